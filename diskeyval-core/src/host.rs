@@ -49,7 +49,7 @@ pub use answers::{Added, Commit, Deleted, Swap, decode, decode_found, encode};
 pub use backup::{BackupError, read_backup, save_backup, save_chunks};
 pub use clock::{Clock, TimeSource};
 #[cfg(feature = "dev-certs")]
-pub use cluster::{ClusterError, dev_cluster};
+pub use cluster::{ClusterError, dev_cluster, leader_among};
 pub use control::Control;
 #[cfg(unix)]
 pub use control::connect;
@@ -59,7 +59,7 @@ pub use error::{StartError, in_words};
 pub use files::{Files, Perform, belongs_to, verb};
 pub use handle::{
     About, Blocking, Campaign, Handle, Lease, Link, Lock, Pending, Promise, Published, ReadAnswer, Runtime,
-    Sleep, Watcher, wait,
+    Sleep, Subscribers, Subscription, Watcher, wait, within,
 };
 pub use inbox::{Ask, Inbox, Requester, Waiting};
 pub use journal::Journal;

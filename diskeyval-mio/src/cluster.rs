@@ -1,9 +1,9 @@
 //! A whole cluster in one process, for development and tests.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use diskeyval_core::host::{ClusterError, dev_cluster};
-use diskeyval_core::{Config, Error, Refusal};
+use diskeyval_core::host::{ClusterError, dev_cluster, leader_among, wait};
+use diskeyval_core::{Config, Error};
 
 use crate::store::Node;
 
@@ -52,29 +52,9 @@ impl Cluster {
     /// Waits until a node leads, and returns it.
     ///
     /// # Errors
-    /// [`Refusal::NoQuorum`] if no node leads in time.
+    /// [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node leads in time.
     pub fn leader(&self, timeout: Duration) -> Result<&Node, Error> {
-        let end = Instant::now().checked_add(timeout);
-        loop {
-            if let Some(leader) = self.nodes.iter().find(|node| node.is_leader()) {
-                return Ok(leader);
-            }
-            let left = end.map_or(timeout, |end| end.saturating_duration_since(Instant::now()));
-            let Some(asked) = self.nodes.iter().find(|node| !node.has_ended()) else {
-                return Err(Refusal::Stopped.into());
-            };
-            let known = asked.wait_leader(left)?;
-            // The leader may not know its role yet, or may have stopped already.
-            let soon = left.min(Duration::from_millis(20));
-            if let Some(leader) =
-                self.nodes.iter().find(|node| *node.id() == known && node.wait_to_lead(soon))
-            {
-                return Ok(leader);
-            }
-            if left.is_zero() {
-                return Err(Refusal::NoQuorum { why: format!("{known} does not lead (any more)") }.into());
-            }
-        }
+        wait(leader_among(&self.nodes, |node| &node.handle, timeout))
     }
 
     /// Stops all nodes.

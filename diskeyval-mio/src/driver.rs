@@ -171,7 +171,7 @@ impl Adapter for Own {
 
     fn add_to(&self, metrics: &mut Metrics) {
         self.net.visitors.add_to(metrics);
-        self.shared.hub.add_to(metrics);
+        self.shared.link.subscribers.add_to(metrics);
     }
 
     fn publish(&self, change: impl FnOnce(&mut News) -> bool) {
@@ -182,6 +182,7 @@ impl Adapter for Own {
         if events.is_empty() && answers.is_empty() {
             return;
         }
+        self.shared.link.subscribers.publish(events);
         self.shared
             .hub
             .publish(events, || answers.drain(..).for_each(|(promise, answer)| promise.keep(answer)));

@@ -4,8 +4,6 @@ mod members;
 mod recovery;
 
 use std::net::{SocketAddr, TcpListener};
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use diskeyval_core::host::command::Operate;
@@ -14,7 +12,6 @@ use diskeyval_core::host::{
 };
 use diskeyval_core::{BackupStream, Config, Error, Fault, Metrics, NodeId, Peer, Read, Status, StorageFault};
 
-use crate::driver::Shared;
 use crate::events::Events;
 use crate::notifier::SubscriptionId;
 use crate::own_loop::Driver;
@@ -137,18 +134,9 @@ impl Node {
     #[doc(alias = "subscribe")]
     pub fn on(
         &self,
-        mut function: impl FnMut(&Notice) + Send + 'static,
+        function: impl FnMut(&Notice) + Send + 'static,
     ) -> Result<SubscriptionId, TooManyWatchers> {
-        let id = SubscriptionId(self.inner.subscriptions.fetch_add(1, Ordering::Relaxed));
-        let guard = Listening::begin(&self.inner.shared);
-        self.inner.shared.hub.add_function(
-            id,
-            Box::new(move |notice| {
-                let _listening = &guard;
-                function(notice);
-            }),
-        )?;
-        Ok(id)
+        Ok(self.inner.shared.hub.add_function(Box::new(function), Some(self.handle.subscribe(None)?)))
     }
 
     /// Ends a subscription of [`on`](Node::on). Does not wait for a running call of its function. If the subscription
@@ -187,7 +175,7 @@ impl Node {
     /// ([`Limits::max_watchers`](crate::Limits)).
     #[doc(alias = "subscribe")]
     pub fn events(&self) -> Result<Events, TooManyWatchers> {
-        self.subscribe(Backlog::default(), Some(Listening::begin(&self.inner.shared)))
+        self.handle.subscribe(Some(Backlog::default())).map(Events)
     }
 
     /// Subscribes to the events of this node, as [`events`](Node::events) does, but not to changes of keys. Use it to follow leaders
@@ -196,16 +184,7 @@ impl Node {
     /// # Errors
     /// As [`events`](Node::events).
     pub fn events_without_changes(&self) -> Result<Events, TooManyWatchers> {
-        self.subscribe(Backlog::without_changes(), None)
-    }
-
-    fn subscribe(&self, backlog: Backlog, guard: Option<Listening>) -> Result<Events, TooManyWatchers> {
-        let shared = self.inner.shared.clone();
-        let mailbox = shared.hub.add_mailbox(backlog)?;
-        Ok(Events::new(mailbox.clone(), move || {
-            shared.hub.remove_mailbox(&mailbox);
-            drop(guard);
-        }))
+        self.handle.subscribe(Some(Backlog::without_changes())).map(Events)
     }
 
     /// Returns the id of this node.
@@ -338,34 +317,5 @@ impl Node {
     #[doc(alias = "move_leader")]
     pub fn transfer_leadership(&self, to: Option<&NodeId>, timeout: Duration) -> Result<(), Error> {
         wait(self.handle.with_timeout(timeout).transfer_leadership(to))
-    }
-
-    /// Whether the node has stopped and everything is closed.
-    #[cfg(feature = "dev-certs")]
-    pub(crate) fn has_ended(&self) -> bool {
-        self.handle.link().published.read(|news| news.end.is_some())
-    }
-
-    /// Waits up to `span` for this node to lead. Returns whether it does.
-    #[cfg(feature = "dev-certs")]
-    pub(crate) fn wait_to_lead(&self, span: Duration) -> bool {
-        let leads = self.handle.link().published.wait(|news| news.is_leader.then_some(()));
-        wait(self.handle.within(span, leads)).is_some()
-    }
-}
-
-/// Makes the engine report every change, as long as there is a subscription.
-struct Listening(Arc<Shared>);
-
-impl Listening {
-    fn begin(shared: &Arc<Shared>) -> Listening {
-        shared.link.inbox.listen(true);
-        Listening(shared.clone())
-    }
-}
-
-impl Drop for Listening {
-    fn drop(&mut self) {
-        self.0.link.inbox.listen(false);
     }
 }

@@ -6,11 +6,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
-use diskeyval_core::host::{Backlog, Notice, TooManyWatchers, text_of};
-use diskeyval_core::{Event, Metrics};
+use diskeyval_core::Event;
+use diskeyval_core::host::{Backlog, Notice, Subscription, text_of};
 use tracing::error;
 
-use crate::events::Mailbox;
 use crate::lock;
 
 /// Identifies a subscription of [`Node::on`](crate::Node::on), for [`Node::off`](crate::Node::off).
@@ -20,16 +19,13 @@ pub struct SubscriptionId(pub(crate) u64);
 /// A callback for the answer to one request.
 pub(crate) type Job = Box<dyn FnOnce() + Send>;
 
-/// All subscribers of a node, and the queue of the notifier's thread.
+/// The callbacks of a node, and the queue of the thread that runs them.
+#[derive(Default)]
 pub(crate) struct Hub {
-    /// The maximum number of subscribers.
-    most: usize,
-    /// How many subscriptions were refused.
-    refused: AtomicU64,
+    last_id: AtomicU64,
     queue: Mutex<Queue>,
     arrived: Condvar,
     functions: Mutex<Vec<Arc<Function>>>,
-    mailboxes: Mutex<Vec<Arc<Mailbox>>>,
 }
 
 #[derive(Default)]
@@ -49,49 +45,25 @@ struct Function {
     /// How many events were put before it was subscribed.
     since: u64,
     live: AtomicBool,
+    subscription: Mutex<Option<Subscription>>,
     call: Mutex<Callback>,
 }
 
 pub(crate) type Callback = Box<dyn FnMut(&Notice) + Send>;
 
 impl Hub {
-    /// For at most so many subscribers.
-    pub(crate) fn new(most: usize) -> Hub {
-        Hub {
-            most,
-            refused: AtomicU64::new(0),
-            queue: Mutex::default(),
-            arrived: Condvar::new(),
-            functions: Mutex::default(),
-            mailboxes: Mutex::default(),
-        }
-    }
-
-    /// Adds the refused subscriptions to the counters of the engine.
-    pub(crate) fn add_to(&self, metrics: &mut Metrics) {
-        metrics.watchers_refused += self.refused.load(Ordering::Relaxed);
-    }
-
-    fn check_room(&self, present: usize) -> Result<(), TooManyWatchers> {
-        if present < self.most {
-            return Ok(());
-        }
-        self.refused.fetch_add(1, Ordering::Relaxed);
-        Err(TooManyWatchers { limit: self.most })
-    }
-
-    /// Calls `call` for everything that happens from now on.
-    pub(crate) fn add_function(&self, id: SubscriptionId, call: Callback) -> Result<(), TooManyWatchers> {
+    /// Calls `call` for everything that happens from now on, and keeps its subscription for as long.
+    pub(crate) fn add_function(&self, call: Callback, subscription: Option<Subscription>) -> SubscriptionId {
+        let id = SubscriptionId(self.last_id.fetch_add(1, Ordering::Relaxed) + 1);
         // The locks are released before the function is dropped, here and below: what it owns may call the node when it
         // is dropped.
         let mut functions = lock(&self.functions);
-        self.check_room(functions.len() + lock(&self.mailboxes).len())?;
         let queue = lock(&self.queue);
         if !queue.closed {
-            let (since, live) = (queue.put, AtomicBool::new(true));
-            functions.push(Arc::new(Function { id, since, live, call: Mutex::new(call) }));
+            let (since, live, subscription) = (queue.put, AtomicBool::new(true), Mutex::new(subscription));
+            functions.push(Arc::new(Function { id, since, live, subscription, call: Mutex::new(call) }));
         }
-        Ok(())
+        id
     }
 
     /// Returns whether there was such a subscription.
@@ -101,36 +73,14 @@ impl Hub {
         let removed = functions.remove(at);
         drop(functions);
         removed.live.store(false, Ordering::Release);
+        lock(&removed.subscription).take();
         true
-    }
-
-    pub(crate) fn add_mailbox(&self, backlog: Backlog) -> Result<Arc<Mailbox>, TooManyWatchers> {
-        let mailbox = Arc::new(Mailbox::new(backlog));
-        let functions = lock(&self.functions).len();
-        let mut mailboxes = lock(&self.mailboxes);
-        self.check_room(functions + mailboxes.len())?;
-        if lock(&self.queue).closed {
-            mailbox.close();
-        } else {
-            mailboxes.push(mailbox.clone());
-        }
-        Ok(mailbox)
-    }
-
-    pub(crate) fn remove_mailbox(&self, mailbox: &Arc<Mailbox>) {
-        lock(&self.mailboxes).retain(|other| !Arc::ptr_eq(other, mailbox));
     }
 
     /// Queues the events of a turn, then gives the answers: a subscriber receives a change before the callback of its write runs.
     /// The thread is woken once for all of them.
     pub(crate) fn publish(&self, events: &[Event], answer: impl FnOnce()) {
-        let mut heard = false;
-        if !events.is_empty() {
-            for mailbox in lock(&self.mailboxes).iter() {
-                mailbox.put(events);
-            }
-            heard = !lock(&self.functions).is_empty();
-        }
+        let heard = !events.is_empty() && !lock(&self.functions).is_empty();
         let mut queue = lock(&self.queue);
         if heard {
             for event in events {
@@ -171,14 +121,10 @@ impl Hub {
         }
     }
 
-    /// Lets the thread run what is queued, and end. Ends every [`Events`](crate::Events).
+    /// Lets the thread run what is queued, and end.
     pub(crate) fn close(&self) {
-        let mut mailboxes = lock(&self.mailboxes);
         lock(&self.queue).closed = true;
         self.arrived.notify_one();
-        for mailbox in mailboxes.drain(..) {
-            mailbox.close();
-        }
     }
 
     /// The main loop of the notifier's thread.
@@ -267,7 +213,7 @@ mod tests {
     }
 
     fn served() -> (Arc<Hub>, thread::JoinHandle<()>) {
-        let hub = Arc::new(Hub::new(8));
+        let hub = Arc::new(Hub::default());
         let serving = hub.clone();
         (hub, thread::spawn(move || serving.serve()))
     }
@@ -285,10 +231,10 @@ mod tests {
     fn a_function_hears_of_what_happens_after_its_subscription_and_until_its_end() {
         let (hub, thread) = served();
         let (function, early) = recorder();
-        hub.add_function(SubscriptionId(1), function).expect("room");
+        hub.add_function(function, None);
         hub.publish(&[new_leader(1)], || ());
         let (function, late) = recorder();
-        hub.add_function(SubscriptionId(2), function).expect("room");
+        hub.add_function(function, None);
         hub.publish(&[new_leader(2)], || ());
         assert_eq!(next(&early), Notice::Event(new_leader(1)));
         assert_eq!(next(&early), Notice::Event(new_leader(2)));
@@ -305,9 +251,9 @@ mod tests {
     #[test]
     fn a_function_that_panics_loses_its_subscription_and_harms_nobody() {
         let (hub, thread) = served();
-        hub.add_function(SubscriptionId(1), Box::new(|_| panic!("on purpose"))).expect("room");
+        hub.add_function(Box::new(|_| panic!("on purpose")), None);
         let (function, healthy) = recorder();
-        hub.add_function(SubscriptionId(2), function).expect("room");
+        hub.add_function(function, None);
         hub.publish(&[new_leader(1), new_leader(2)], || hub.run(Box::new(|| panic!("on purpose"))));
         assert_eq!(next(&healthy), Notice::Event(new_leader(1)));
         assert_eq!(next(&healthy), Notice::Event(new_leader(2)));
@@ -333,12 +279,12 @@ mod tests {
             let _held = &held;
             assert!(inner.remove_function(SubscriptionId(1)));
         };
-        hub.add_function(SubscriptionId(1), Box::new(function)).expect("room");
+        hub.add_function(Box::new(function), None);
         let last = Spiteful;
         let function = move |_: &Notice| {
             let _held = &last;
         };
-        hub.add_function(SubscriptionId(2), Box::new(function)).expect("room");
+        hub.add_function(Box::new(function), None);
         hub.publish(&[new_leader(1)], || ());
         let (sender, receiver) = mpsc::channel();
         hub.run(Box::new(move || sender.send(()).expect("the test still listens")));
@@ -353,14 +299,14 @@ mod tests {
         let inner = hub.clone();
         let (sender, receiver) = mpsc::channel();
         let added = hub.add_function(
-            SubscriptionId(1),
             Box::new(move |_| {
                 assert!(inner.remove_function(SubscriptionId(1)));
-                inner.add_function(SubscriptionId(2), Box::new(|_| {})).expect("room");
+                inner.add_function(Box::new(|_| {}), None);
                 sender.send(()).expect("the test still listens");
             }),
+            None,
         );
-        assert_eq!(added, Ok(()));
+        assert_eq!(added, SubscriptionId(1));
         hub.publish(&[new_leader(1)], || ());
         next(&receiver);
         assert!(hub.remove_function(SubscriptionId(2)));
@@ -372,7 +318,7 @@ mod tests {
     fn what_was_handed_over_runs_before_the_end_and_in_order() {
         let (hub, thread) = served();
         let (function, notices) = recorder();
-        hub.add_function(SubscriptionId(1), function).expect("room");
+        hub.add_function(function, None);
         let (sender, ends) = mpsc::channel();
         let job = move || sender.send(notices.try_recv()).expect("still heard");
         hub.publish(&[new_leader(1)], || hub.run(Box::new(job)));

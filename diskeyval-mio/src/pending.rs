@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
-use diskeyval_core::host::{Blocking, Runtime, wait};
+use diskeyval_core::host::{Blocking, wait, within};
 use diskeyval_core::{Error, host};
 
 use crate::lock;
@@ -45,11 +45,7 @@ impl<T> Pending<T> {
     /// Blocks for the answer, for `span` at most. Returns `None` if it has not arrived; you can then wait again. If the
     /// answer was returned before, this waits for all of `span`.
     pub fn wait_timeout(&mut self, span: Duration) -> Option<Result<T, Error>> {
-        let mut late = Blocking.sleep(span);
-        wait(poll_fn(|context| match self.answer.poll_answer(context) {
-            Poll::Ready(answer) => Poll::Ready(Some(answer)),
-            Poll::Pending => late.as_mut().poll(context).map(|()| None),
-        }))
+        wait(within(&Blocking, span, poll_fn(|context| self.answer.poll_answer(context))))
     }
 
     /// Returns the answer if it has arrived and was not returned before. Does not wait.
@@ -132,7 +128,7 @@ mod tests {
     }
 
     fn pair() -> (Promise, Pending<u64>) {
-        pair_on(&Arc::new(Hub::new(1)))
+        pair_on(&Arc::new(Hub::default()))
     }
 
     fn keep(promise: Promise, answer: u64) {
@@ -159,7 +155,7 @@ mod tests {
     #[test]
     fn a_function_gets_the_answer_whether_it_comes_first_or_last() {
         let (sender, receiver) = mpsc::channel();
-        let hub = Arc::new(Hub::new(1));
+        let hub = Arc::new(Hub::default());
         hub.close();
         for is_first in [true, false] {
             let (promise, pending) = pair_on(&hub);

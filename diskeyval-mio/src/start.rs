@@ -5,7 +5,6 @@ mod tests;
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
-use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -20,7 +19,6 @@ use tracing::error;
 use crate::disk::Disk;
 use crate::driver::{Driving, Shared};
 use crate::net::Net;
-use crate::notifier::Hub;
 use crate::store::{Client, Inner, Node};
 use crate::tls::Context;
 
@@ -74,23 +72,9 @@ fn make_with<P: Perform>(
     let limits = settings.limits().clone();
     let turns = Turns::new(node, Engine::open(settings, seed), disk.is_some(), config.election_timeout);
     let budget = config.proposal_timeout;
-    let about = About {
-        id: config.node_id,
-        is_client: false,
-        joins: config.join,
-        peers: config.peers,
-        has_disk: disk.is_some(),
-    };
+    let about = About::node(&config);
     let (shared, threads, driving) = assemble(about, turns, net, disk, &limits, renewal)?;
-    let inner = Inner {
-        shared,
-        local_addr,
-        threads: Mutex::new(threads),
-        subscriptions: AtomicU64::new(1),
-        control,
-        monitor,
-        redis,
-    };
+    let inner = Inner { shared, local_addr, threads: Mutex::new(threads), control, monitor, redis };
     Ok((Node::of(inner, budget)?, driving))
 }
 
@@ -101,13 +85,12 @@ pub(crate) fn connect(config: ClientConfig) -> Result<Client, StartError> {
     let net =
         Net::new(None, name.clone(), Context::new(&policy), DIAL_WITHIN, &limits).map_err(no_sockets)?;
     let turns = Turns::new(name.clone(), ClientEngine::open(settings, seed), false, Duration::ZERO);
-    let about = About { id: name, is_client: true, joins: false, peers: Vec::new(), has_disk: false };
+    let about = About::client(name);
     let (shared, threads, driving) = assemble(about, turns, net, None, &limits, renewal)?;
     let inner = Inner {
         shared,
         local_addr: (Ipv4Addr::UNSPECIFIED, 0).into(),
         threads: Mutex::new(threads),
-        subscriptions: AtomicU64::new(1),
         control: None,
         monitor: None,
         redis: None,
@@ -141,7 +124,7 @@ fn assemble(
     };
     let name = about.id.clone();
     let link = Link::new(about, limits, Some(renewal), Blocking, wake);
-    let shared = Arc::new(Shared { link: Arc::new(link), hub: Arc::new(Hub::new(limits.max_watchers)) });
+    let shared = Arc::new(Shared { link: Arc::new(link), hub: Arc::default() });
     let hub = shared.hub.clone();
     let notifier = thread::Builder::new().name(format!("dkv-{name}-events"));
     let notifier = notifier.spawn(move || hub.serve()).map_err(no_thread)?;

@@ -8,7 +8,6 @@ mod tls;
 use std::fmt;
 use std::marker::PhantomData;
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -110,7 +109,6 @@ pub(crate) struct Inner {
     pub(crate) shared: Arc<Shared>,
     pub(crate) local_addr: SocketAddr,
     pub(crate) threads: Mutex<Vec<JoinHandle<()>>>,
-    pub(crate) subscriptions: AtomicU64,
     pub(crate) control: Option<Control>,
     pub(crate) monitor: Option<Monitor>,
     pub(crate) redis: Option<RedisPort>,

@@ -14,20 +14,22 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::{Adapter, Answered, End, Inbox, Link, Loopback, News, Promise, Turns, text_of};
+use diskeyval_core::host::{
+    Adapter, Answered, End, Inbox, Link, Loopback, News, Promise, Turns, text_of, within,
+};
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{
     Address, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Input, Instant, Metrics, NodeId, OpId,
 };
 use futures_lite::FutureExt;
 use futures_lite::future::{poll_once, yield_now};
-use smol::{Executor, Timer};
+use smol::Executor;
 use tracing::{error, info, warn};
 
 use crate::disk::{Disk, InUse};
-use crate::events::Hub;
 use crate::net::Net;
 use crate::repoll::Repolled;
+use crate::start::Timers;
 use crate::timer::DriverTimer;
 use crate::waker::DriverWaker;
 
@@ -70,7 +72,6 @@ impl fmt::Debug for Driver {
 /// What the driver shares with all handles.
 pub(crate) struct Shared {
     pub(crate) link: Arc<Link>,
-    pub(crate) hub: Hub,
     /// `None` without a directory.
     pub(crate) directory: Option<InUse>,
 }
@@ -80,20 +81,8 @@ impl Shared {
     pub(crate) async fn ended(&self) {
         let end = self.link.published.wait(|news| news.end.clone()).await;
         if let (End::Crashed, Some(directory)) = (end, &self.directory) {
-            let free = async {
-                let _ = directory.recv().await;
-            };
-            let late = async {
-                Timer::after(LAST_OPERATIONS).await;
-            };
-            free.or(late).await;
+            within(&Timers, LAST_OPERATIONS, directory.recv()).await;
         }
-    }
-
-    /// Publishes the end, and refuses all requests.
-    fn end(&self, end: &End) {
-        self.link.end(end);
-        self.hub.close();
     }
 }
 
@@ -120,7 +109,7 @@ pub(crate) struct Ending(pub(crate) Arc<Shared>);
 
 impl Drop for Ending {
     fn drop(&mut self) {
-        self.0.end(&End::Crashed);
+        self.0.link.end(&End::Crashed);
     }
 }
 
@@ -140,7 +129,7 @@ impl Parts {
         let end = home.executor.run(driven).await;
         let Home { executor, ending } = home;
         drop(executor);
-        ending.0.end(&end);
+        ending.0.link.end(&end);
     }
 }
 
@@ -265,7 +254,7 @@ impl Adapter for Own<'_> {
 
     fn add_to(&self, metrics: &mut Metrics) {
         self.net.add_to(metrics);
-        self.shared.hub.add_to(metrics);
+        self.shared.link.subscribers.add_to(metrics);
     }
 
     fn publish(&self, change: impl FnOnce(&mut News) -> bool) {
@@ -273,7 +262,7 @@ impl Adapter for Own<'_> {
     }
 
     fn deliver(&mut self, events: &[Event], answers: &mut Vec<Answered<Promise>>) {
-        self.shared.hub.publish(events);
+        self.shared.link.subscribers.publish(events);
         for (promise, answer) in answers.drain(..) {
             promise.keep(answer);
         }

@@ -5,13 +5,12 @@ mod members;
 mod recovery;
 
 use std::net::TcpListener;
-use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_core::host::{Backlog, StartError, TooManyWatchers};
 use diskeyval_core::{BackupStream, Config, Error, NodeId, Read};
 
-use crate::driver::{Driver, Shared};
+use crate::driver::Driver;
 use crate::events::Events;
 use crate::start;
 use crate::store::Node;
@@ -156,7 +155,7 @@ impl Node {
     /// The node has the maximum number of event readers already ([`Limits::max_watchers`](crate::Limits)).
     #[doc(alias = "subscribe")]
     pub fn events(&self) -> Result<Events, TooManyWatchers> {
-        self.subscribe(Backlog::default(), Some(Listening::begin(&self.inner.shared)))
+        self.handle.subscribe(Some(Backlog::default())).map(Events)
     }
 
     /// Subscribes to the events of this node, as [`events`](Node::events) does, but not to changes of keys. Use it to follow leaders
@@ -165,16 +164,7 @@ impl Node {
     /// # Errors
     /// As [`events`](Node::events).
     pub fn events_without_changes(&self) -> Result<Events, TooManyWatchers> {
-        self.subscribe(Backlog::without_changes(), None)
-    }
-
-    fn subscribe(&self, backlog: Backlog, guard: Option<Listening>) -> Result<Events, TooManyWatchers> {
-        let shared = self.inner.shared.clone();
-        let mailbox = shared.hub.add(backlog)?;
-        Ok(Events::new(mailbox.clone(), move || {
-            shared.hub.remove(&mailbox);
-            drop(guard);
-        }))
+        self.handle.subscribe(Some(Backlog::without_changes())).map(Events)
     }
 
     /// Transfers leadership to `to`, or to the most up-to-date other voter if `None`. Works on any node. Returns once
@@ -215,20 +205,4 @@ fn check_executor() -> Result<(), StartError> {
     let why = "the variable SMOL_THREADS gives smol's executor no thread: unset it, set it to 1 or more, or have another \
                executor poll the driver (`Node::with_driver`)";
     Err(StartError::io("drive the node", std::io::Error::other(why)))
-}
-
-/// Makes the engine report every change, as long as there is a subscription.
-struct Listening(Arc<Shared>);
-
-impl Listening {
-    fn begin(shared: &Arc<Shared>) -> Listening {
-        shared.link.inbox.listen(true);
-        Listening(shared.clone())
-    }
-}
-
-impl Drop for Listening {
-    fn drop(&mut self) {
-        self.0.link.inbox.listen(false);
-    }
 }

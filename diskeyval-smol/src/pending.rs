@@ -7,8 +7,8 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use diskeyval_core::{Error, host};
-use futures_lite::FutureExt;
-use smol::Timer;
+
+use crate::start::Timers;
 
 /// The pending answer to a request that was sent, for example by [`Node::submit`](crate::Node::submit). It can be
 /// awaited on any executor.
@@ -36,12 +36,7 @@ impl<T> Pending<T> {
     /// # Cancellation
     /// Dropping the future does not lose the answer: you can wait again.
     pub async fn wait_timeout(&mut self, span: Duration) -> Option<Result<T, Error>> {
-        let late = async {
-            Timer::after(span).await;
-            None
-        };
-        let answer = async { Some(poll_fn(|context| self.0.poll_answer(context)).await) };
-        answer.or(late).await
+        host::within(&Timers, span, poll_fn(|context| self.0.poll_answer(context))).await
     }
 }
 

@@ -16,7 +16,6 @@ use smol::{Executor, Timer, unblock};
 
 use crate::disk::Disk;
 use crate::driver::{Driver, Ending, Home, Parts, Shared};
-use crate::events::Hub;
 use crate::net::Net;
 use crate::store::{Client, Inner, Node};
 use crate::waker::DriverWaker;
@@ -62,13 +61,7 @@ async fn start_with<P: Perform>(
     let limits = settings.limits().clone();
     let turns =
         Turns::new(node.clone(), Engine::open(settings, seed), disk.is_some(), config.election_timeout);
-    let about = About {
-        id: node,
-        is_client: false,
-        joins: config.join,
-        peers: config.peers,
-        has_disk: disk.is_some(),
-    };
+    let about = About::node(&config);
     let (shared, driver) = assemble(about, turns, net, disk, &limits, renewal, (executor, waker));
     let inner = Inner { shared, local_addr, control, monitor, redis };
     Ok((Node::of(inner, config.proposal_timeout)?, driver))
@@ -82,7 +75,7 @@ pub(crate) async fn connect(config: ClientConfig) -> Result<(Client, Driver), St
     let (name, limits) = (settings.name().clone(), Limits::default());
     let net = Net::new(None, name.clone(), &policy, DIAL_WITHIN, &limits, waker.clone(), &executor);
     let turns = Turns::new(name.clone(), ClientEngine::open(settings, seed), false, Duration::ZERO);
-    let about = About { id: name, is_client: true, joins: false, peers: Vec::new(), has_disk: false };
+    let about = About::client(name);
     let (shared, driver) = assemble(about, turns, net, None, &limits, renewal, (executor, waker));
     let local_addr = (Ipv4Addr::UNSPECIFIED, 0).into();
     let inner = Inner { shared, local_addr, control: None, monitor: None, redis: None };
@@ -110,7 +103,7 @@ fn assemble(
         executor.spawn(watch_files(Handle::new(link.clone(), span), span)).detach();
     }
     let directory = disk.as_ref().map(Disk::in_use);
-    let shared = Arc::new(Shared { link, hub: Hub::new(limits.max_watchers), directory });
+    let shared = Arc::new(Shared { link, directory });
     let parts = Parts { turns, node, net, disk, waker, shared: shared.clone() };
     let home = Home { executor, ending: Ending(shared.clone()) };
     (shared, Driver::of(parts.run(home)))
@@ -126,7 +119,7 @@ async fn watch_files(handle: Handle, span: Duration) {
 }
 
 /// The timers of smol, for procedures.
-struct Timers;
+pub(crate) struct Timers;
 
 impl Runtime for Timers {
     fn sleep(&self, span: Duration) -> Sleep {

@@ -6,11 +6,12 @@ use std::format;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 use std::string::String;
+use std::time::Duration;
 use std::vec::Vec;
 
-use super::StartError;
 use super::certs::{Authority, CertsError};
-use crate::types::{Config, ConfigError};
+use super::{Handle, News, StartError};
+use crate::types::{Config, ConfigError, Error, Refusal};
 
 /// Returns listeners and configurations for `n` nodes that know each other, named `node-1`, `node-2` and so
 /// on. `adjust` changes each configuration. The authority that has signed the certificates is discarded.
@@ -39,6 +40,30 @@ pub fn dev_cluster(
         Ok::<_, ClusterError>(adjust(config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem())))
     };
     listeners.into_iter().enumerate().map(|(own, listener)| Ok((listener, config(own)?))).collect()
+}
+
+/// Waits until one of these nodes leads, and returns it.
+///
+/// # Errors
+/// No node leads in time, or all have stopped.
+pub async fn leader_among<N>(nodes: &[N], handle: fn(&N) -> &Handle, timeout: Duration) -> Result<&N, Error> {
+    let mut left = timeout;
+    loop {
+        let find =
+            |holds: fn(&News) -> bool| nodes.iter().find(|node| handle(node).link().published.read(holds));
+        if let Some(leader) = find(|news| news.is_leader) {
+            return Ok(leader);
+        }
+        let asked = handle(find(|news| news.end.is_none()).ok_or(Refusal::Stopped)?);
+        let began = asked.now();
+        let known = asked.wait_leader(left).await?;
+        if left.is_zero() {
+            return Err(Refusal::NoQuorum { why: format!("{known} does not lead (any more)") }.into());
+        }
+        // The leader may not have published its role yet, or may have stopped already.
+        asked.sleep(Duration::from_millis(1)).await;
+        left = left.saturating_sub(asked.now().since(began));
+    }
 }
 
 fn name(number: usize) -> String {

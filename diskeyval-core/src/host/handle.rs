@@ -16,6 +16,7 @@ mod members;
 mod pending;
 mod published;
 mod ranges;
+mod subscription;
 mod wait;
 mod watcher;
 
@@ -34,13 +35,14 @@ pub use leases::{Lease, Lock};
 pub use locks::Campaign;
 pub use pending::{Pending, Promise, ReadAnswer};
 pub use published::Published;
+pub use subscription::{Subscribers, Subscription};
 pub use wait::{Blocking, wait};
 pub use watcher::Watcher;
 
 use super::{Ask, End, Inbox, News, Renewal, TimeSource};
 use crate::explain::explain;
 use crate::io::{Answer, Request};
-use crate::types::{Instant, Limits, NodeId, Peer};
+use crate::types::{Config, Instant, Limits, NodeId, Peer};
 
 /// Returns a function that takes the result of a request out of its answer, and may change it.
 macro_rules! answered {
@@ -67,12 +69,28 @@ pub trait Runtime: Send + Sync {
 /// A pause of a procedure.
 pub type Sleep = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 
+/// Waits for a future, for `span` at most. Returns `None` if it was not ready by then.
+pub async fn within<T>(runtime: &dyn Runtime, span: Duration, future: impl Future<Output = T>) -> Option<T> {
+    let (mut future, mut late) = (pin!(future), None);
+    let both = poll_fn(|context| {
+        if let Poll::Ready(found) = future.as_mut().poll(context) {
+            return Poll::Ready(Some(found));
+        }
+        // A timer costs a system call, and most answers are there at once, or never need one.
+        let late = late.get_or_insert_with(|| runtime.sleep(span));
+        late.as_mut().poll(context).map(|()| None)
+    });
+    both.await
+}
+
 /// What handles share with the driver of their node or client.
 pub struct Link {
     /// The requests of the program.
     pub inbox: Inbox<Promise>,
     /// The state of the node.
     pub published: Published,
+    /// The readers of events.
+    pub subscribers: Subscribers,
     about: About,
     clock: TimeSource,
     runtime: Box<dyn Runtime>,
@@ -97,6 +115,19 @@ pub struct About {
     pub has_disk: bool,
 }
 
+impl About {
+    /// Describes a node.
+    pub fn node(config: &Config) -> About {
+        let (id, peers) = (config.node_id.clone(), config.peers.clone());
+        About { id, is_client: false, joins: config.join, peers, has_disk: config.persistence.is_some() }
+    }
+
+    /// Describes a client.
+    pub fn client(id: NodeId) -> About {
+        About { id, is_client: true, joins: false, peers: Vec::new(), has_disk: false }
+    }
+}
+
 impl Link {
     /// Creates what handles share. `wake` ends the driver's wait.
     pub fn new(
@@ -113,6 +144,7 @@ impl Link {
         Link {
             inbox: Inbox::new(limits, wake),
             published,
+            subscribers: Subscribers::new(limits.max_watchers),
             about,
             clock: runtime.clock(),
             runtime: Box::new(runtime),
@@ -146,6 +178,7 @@ impl Link {
     pub fn end(&self, end: &End) {
         self.inbox.end(end);
         self.published.change(|news| news.end(end.clone()));
+        self.subscribers.close();
         // They hold this link.
         drop(core::mem::take(&mut *lock(&self.locks)));
     }
@@ -216,16 +249,7 @@ impl Handle {
 
     /// Waits for a future, for `span` at most. Returns `None` if it was not ready by then.
     pub async fn within<T>(&self, span: Duration, future: impl Future<Output = T>) -> Option<T> {
-        let (mut future, mut late) = (pin!(future), None);
-        let both = poll_fn(|context| {
-            if let Poll::Ready(found) = future.as_mut().poll(context) {
-                return Poll::Ready(Some(found));
-            }
-            // A timer costs a system call, and most answers are there at once, or never need one.
-            let late = late.get_or_insert_with(|| self.sleep(span));
-            late.as_mut().poll(context).map(|()| None)
-        });
-        both.await
+        within(&*self.link.runtime, span, future).await
     }
 
     /// Says what is wrong with each member.

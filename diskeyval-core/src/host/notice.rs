@@ -97,6 +97,10 @@ impl Backlog {
         Backlog { leaves_out_changes: true, ..Backlog::default() }
     }
 
+    pub(super) fn has_changes(&self) -> bool {
+        !self.leaves_out_changes
+    }
+
     /// Appends the events that the subscriber wants. Returns whether there are any.
     pub fn extend(&mut self, events: &[Event]) -> bool {
         let all = !self.leaves_out_changes;

@@ -119,17 +119,4 @@ impl Node {
     pub async fn wait_ready(&self, timeout: Duration) -> Result<(), Error> {
         self.handle.wait_ready(timeout).await
     }
-
-    /// Whether the node has stopped and everything is closed.
-    #[cfg(feature = "dev-certs")]
-    pub(crate) fn has_ended(&self) -> bool {
-        self.handle.link().published.read(|news| news.end.is_some())
-    }
-
-    /// Waits up to `span` for this node to lead. Returns whether it does.
-    #[cfg(feature = "dev-certs")]
-    pub(crate) async fn wait_to_lead(&self, span: Duration) -> bool {
-        let leads = self.handle.link().published.wait(|news| news.is_leader.then_some(()));
-        self.handle.within(span, leads).await.is_some()
-    }
 }

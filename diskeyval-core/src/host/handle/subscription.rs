@@ -1,0 +1,156 @@
+//! Subscriptions to the events of a node, and the queue of each.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll, Waker};
+use std::vec::Vec;
+
+use super::{Handle, Link, lock};
+use crate::host::{Backlog, Notice, TooManyWatchers, wake};
+use crate::io::Event;
+use crate::types::Metrics;
+
+/// All subscribers of a node.
+#[derive(Debug)]
+pub struct Subscribers {
+    limit: usize,
+    inside: Mutex<Inside>,
+}
+
+#[derive(Debug, Default)]
+struct Inside {
+    queues: BTreeMap<u64, (Option<Backlog>, Option<Waker>)>,
+    last: u64,
+    refused: u64,
+    is_closed: bool,
+}
+
+impl Subscribers {
+    pub(super) fn new(limit: usize) -> Subscribers {
+        Subscribers { limit, inside: Mutex::default() }
+    }
+
+    /// Adds the refused subscriptions to the counters.
+    pub fn add_to(&self, metrics: &mut Metrics) {
+        metrics.watchers_refused += lock(&self.inside).refused;
+    }
+
+    /// Queues the events of a turn.
+    pub fn publish(&self, events: &[Event]) {
+        if !events.is_empty() {
+            self.wake_if(|backlog| backlog.extend(events));
+        }
+    }
+
+    pub(super) fn close(&self) {
+        lock(&self.inside).is_closed = true;
+        self.wake_if(|_| true);
+    }
+
+    fn wake_if(&self, has_news: impl Fn(&mut Backlog) -> bool) {
+        let mut readers: Vec<Waker> = Vec::new();
+        for (backlog, reader) in lock(&self.inside).queues.values_mut() {
+            if backlog.as_mut().is_some_and(&has_news) {
+                readers.extend(reader.take());
+            }
+        }
+        // No lock is held: an executor may drop the task at this moment, and with it the subscription.
+        readers.into_iter().for_each(wake);
+    }
+}
+
+/// A subscription to events. Dropping it ends it.
+#[derive(Debug)]
+pub struct Subscription {
+    link: Arc<Link>,
+    number: u64,
+    has_changes: bool,
+}
+
+impl Handle {
+    /// Subscribes to events. Without a backlog, the adapter delivers them by itself.
+    ///
+    /// # Errors
+    /// The node has the maximum number of subscribers.
+    pub fn subscribe(&self, backlog: Option<Backlog>) -> Result<Subscription, TooManyWatchers> {
+        let has_changes = backlog.as_ref().is_none_or(Backlog::has_changes);
+        let (limit, mut inside) = (self.link.subscribers.limit, lock(&self.link.subscribers.inside));
+        if inside.queues.len() >= limit && !inside.is_closed {
+            inside.refused += 1;
+            return Err(TooManyWatchers { limit });
+        }
+        inside.last += 1;
+        let number = inside.last;
+        inside.queues.insert(number, (backlog, None));
+        drop(inside);
+        if has_changes {
+            self.link.inbox.listen(true);
+        }
+        Ok(Subscription { link: self.link.clone(), number, has_changes })
+    }
+}
+
+impl Subscription {
+    /// Polls for the next event. Returns `None` when the node has stopped.
+    pub fn poll(&self, context: &Context<'_>) -> Poll<Option<Notice>> {
+        let Inside { queues, is_closed, .. } = &mut *lock(&self.link.subscribers.inside);
+        let Some((Some(backlog), reader)) = queues.get_mut(&self.number) else { return Poll::Ready(None) };
+        if backlog.is_empty() && !*is_closed {
+            *reader = Some(context.waker().clone());
+            return Poll::Pending;
+        }
+        Poll::Ready(backlog.pop())
+    }
+
+    /// Returns the next event if one is waiting.
+    pub fn try_next(&self) -> Option<Notice> {
+        lock(&self.link.subscribers.inside).queues.get_mut(&self.number)?.0.as_mut()?.pop()
+    }
+
+    /// Returns `true` if the node has stopped and all its events were read.
+    pub fn is_over(&self) -> bool {
+        let inside = lock(&self.link.subscribers.inside);
+        inside.is_closed && inside.queues[&self.number].0.as_ref().is_none_or(Backlog::is_empty)
+    }
+}
+
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        // Dropped after the lock: its waker may own another subscription.
+        let _queue = lock(&self.link.subscribers.inside).queues.remove(&self.number);
+        if self.has_changes {
+            self.link.inbox.listen(false);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::host::{About, Blocking, End};
+    use crate::types::Limits;
+
+    /// An executor that has ended drops the task instead of running it, together with what the task waits for.
+    #[test]
+    fn a_reader_that_is_dropped_as_it_is_woken_harms_no_other() {
+        struct Gone(Mutex<Option<Subscription>>);
+        impl std::task::Wake for Gone {
+            fn wake(self: Arc<Self>) {
+                drop(lock(&self.0).take());
+                panic!("there is no executor any more");
+            }
+        }
+        let about = About::client(crate::testkit::id("c"));
+        let link = Arc::new(Link::new(about, &Limits::default(), None, Blocking, || ()));
+        let handle = Handle::new(link.clone(), core::time::Duration::ZERO);
+        let [first, other] = [(); 2].map(|()| handle.subscribe(Some(Backlog::default())).expect("room"));
+        let gone = Arc::new(Gone(Mutex::default()));
+        assert!(first.poll(&Context::from_waker(&gone.clone().into())).is_pending());
+        *lock(&gone.0) = Some(first);
+        link.subscribers.publish(&[Event::Admitted]);
+        assert_eq!(lock(&link.subscribers.inside).queues.len(), 1);
+        link.end(&End::Stopped);
+        assert!(!other.is_over());
+        assert_eq!((other.try_next(), other.is_over()), (Some(Event::Admitted.into()), true));
+    }
+}
