@@ -6,7 +6,7 @@
 mod disks;
 mod scene;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod words;
 
 use alloc::collections::BTreeMap;

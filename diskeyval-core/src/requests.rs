@@ -638,42 +638,31 @@ mod tests {
     use super::*;
     use crate::types::{Config, Ticket};
 
-    /// Two requests for a session were sent, and the first one has opened it.
-    #[test]
-    fn a_late_refusal_of_an_open_session_ends_no_write() {
-        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
-        let mut requests = PendingRequests::new(&settings);
-        requests.set_route(Some(Route::Here(Term(1))));
-        requests.want_session();
-        requests.write(
-            Ticket(1),
-            Command::Delete { key: "k".into() },
-            Instant::ZERO + Duration::from_secs(1),
-        );
-        assert!(requests.take_session_request());
-        requests.session_opened(Some(1));
-        assert!(requests.next_to_send().is_some());
-        requests.was_sent();
-        requests.session_rejected(WriteRejection::LogFull);
-        assert!(requests.next_answer().is_none());
+    pub(super) fn at(seconds: u64) -> Instant {
+        Instant::ZERO + Duration::from_secs(seconds)
     }
 
-    /// A delayed session request of a former process must not block the writes of this process.
-    #[test]
-    fn a_node_requests_a_new_session_if_a_former_process_replaced_it() {
+    /// Returns the requests of a leader whose session is open.
+    pub(super) fn requests() -> PendingRequests {
         let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
         let mut requests = PendingRequests::new(&settings);
         requests.set_route(Some(Route::Here(Term(1))));
         requests.want_session();
         assert!(requests.take_session_request());
         requests.session_opened(Some(1));
-        requests.write(
-            Ticket(1),
-            Command::Delete { key: "k".into() },
-            Instant::ZERO + Duration::from_secs(1),
-        );
+        requests
+    }
+
+    #[test]
+    fn a_sent_write_outlives_late_requests_for_a_session() {
+        let mut requests = requests();
+        requests.write(Ticket(1), Command::delete("k"), at(1));
         requests.next_to_send().expect("it is sent");
         requests.was_sent();
+        // A second request of this process is refused.
+        requests.session_rejected(WriteRejection::LogFull);
+        assert!(requests.next_answer().is_none());
+        // One of a former process is granted.
         requests.session_replaced();
         assert!(requests.take_session_request());
         requests.session_opened(Some(2));

@@ -54,7 +54,6 @@ mod leftovers;
 mod load;
 mod remote;
 mod runner;
-mod scratch;
 mod served;
 pub mod sockets;
 mod words;

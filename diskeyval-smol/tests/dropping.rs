@@ -6,7 +6,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use common::{AGES, Scratch, members};
+use common::{AGES, members, path};
 use diskeyval_smol::{
     Address, Command, Doubt, Error, Event, Expect, Member, MemberChange, Node, NodeId, Read, RecoverError,
     Recoverable, Refusal,
@@ -175,9 +175,9 @@ fn events_that_were_waited_for_in_vain_are_told_later() {
 
 #[test]
 fn a_start_that_is_dropped_anywhere_leaves_address_and_directory_free() {
-    let scratch = Scratch::new();
+    let scratch = tempfile::tempdir().expect("a directory");
     block_on(async {
-        let (listener, config) = members(1, |config| config.persist(&scratch.path("n1"))).remove(0);
+        let (listener, config) = members(1, |config| config.persist(&path(&scratch, "n1"))).remove(0);
         drop(listener);
         for polls in 0.. {
             let started = Polled { future: Box::pin(Node::start(config.clone())), left: polls }.await;
@@ -194,7 +194,7 @@ fn a_start_that_is_dropped_anywhere_leaves_address_and_directory_free() {
             }
             assert!(polls < 20_000, "a start does not come to an end");
         }
-        let dir = scratch.path("n1");
+        let dir = path(&scratch, "n1");
         let open = Polled { future: Box::pin(Recoverable::open(&dir)), left: 1 };
         let _ = open.await;
         // It is read to its end, and let go: an opening waits for half a second.
@@ -256,10 +256,10 @@ fn whoever_waits_for_the_end_of_a_driver_that_is_dropped_finds_its_address_free(
 /// The drivers are dropped: no goodbye, no last flush. As if the process had been killed.
 #[test]
 fn what_was_acknowledged_is_there_after_all_drivers_were_dropped() {
-    let scratch = Scratch::new();
+    let scratch = tempfile::tempdir().expect("a directory");
     block_on(async {
         let members = members(3, |config| {
-            let dir = scratch.path(config.node_id.as_str());
+            let dir = path(&scratch, config.node_id.as_str());
             config.persist(&dir)
         });
         let configs: Vec<_> = members.into_iter().map(|(_, config)| config).collect();

@@ -2,7 +2,7 @@
 
 mod common;
 
-use common::{AGES, Scratch, members, until};
+use common::{AGES, members, path, until};
 use diskeyval_smol::Node;
 use smol::{Executor, block_on};
 
@@ -11,11 +11,12 @@ fn descriptors() -> Option<usize> {
     std::fs::read_dir("/proc/self/fd").ok().map(Iterator::count)
 }
 
-async fn live_and_end(scratch: &Scratch, executor: &Executor<'static>, in_order: bool) {
+async fn live_and_end(executor: &Executor<'static>, in_order: bool) {
+    let scratch = tempfile::tempdir().expect("a directory");
     let mut nodes = Vec::new();
     let mut drivers = Vec::new();
     for (listener, config) in members(3, |config| {
-        let dir = scratch.path(config.node_id.as_str());
+        let dir = path(&scratch, config.node_id.as_str());
         config.persist(&dir)
     }) {
         let (node, driver) = Node::with_driver_on(listener, config).await.expect("it starts");
@@ -46,10 +47,10 @@ fn nothing_is_left_when_nodes_have_ended() {
     let executor = Executor::new();
     block_on(executor.run(async {
         // The reactor and its own descriptors come with the first.
-        live_and_end(&Scratch::new(), &executor, true).await;
+        live_and_end(&executor, true).await;
         let before = descriptors();
         for round in 0..4 {
-            live_and_end(&Scratch::new(), &executor, round % 2 == 0).await;
+            live_and_end(&executor, round % 2 == 0).await;
             // A thread that closes files may have a moment's work left.
             until("no descriptor is left", || descriptors() <= before).await;
         }

@@ -24,7 +24,7 @@ fn three() -> Vec<Status> {
     (1..=3).map(node).collect()
 }
 
-fn node(number: usize) -> Status {
+pub(crate) fn node(number: usize) -> Status {
     let leads = number == 1;
     let member = |(seat, name): (u128, &&str)| MemberStatus {
         part: Part::Voter,

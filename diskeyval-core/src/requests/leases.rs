@@ -336,24 +336,10 @@ const LAST_ATTEMPT: Duration = Duration::from_secs(1);
 mod tests {
     use super::*;
     use crate::kv::Decision;
-    use crate::requests::Route;
-    use crate::types::{BatchResult, Config, Term, Ticket};
+    use crate::requests::tests::{at, requests};
+    use crate::types::{BatchResult, Ticket};
 
     const TTL: Duration = Duration::from_secs(9);
-
-    fn at(seconds: u64) -> Instant {
-        Instant::ZERO + Duration::from_secs(seconds)
-    }
-
-    fn requests() -> PendingRequests {
-        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
-        let mut requests = PendingRequests::new(&settings);
-        requests.set_route(Some(Route::Here(Term(1))));
-        requests.want_session();
-        assert!(requests.take_session_request());
-        requests.session_opened(Some(1));
-        requests
-    }
 
     /// Sends the next write, and returns its number and what it does to leases.
     fn sent(requests: &mut PendingRequests) -> (u64, Vec<LeaseAction>) {

@@ -48,25 +48,16 @@ impl PendingRequests {
 
 #[cfg(test)]
 mod tests {
-    use core::time::Duration;
-
     use super::*;
     use crate::kv::Decision;
     use crate::requests::Route;
+    use crate::requests::tests::{at, requests};
     use crate::transport::WriteRejection;
-    use crate::types::{Command, Config, Instant, Outcome, Term, Ticket};
-
-    fn at(seconds: u64) -> Instant {
-        Instant::ZERO + Duration::from_secs(seconds)
-    }
+    use crate::types::{Command, Outcome, Term, Ticket};
 
     /// The write 1 may take long. The write 2 has ended as unknown. The write 3 comes after that.
     fn with_an_unknown_write() -> PendingRequests {
-        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
-        let mut requests = PendingRequests::new(&settings);
-        requests.set_route(Some(Route::Here(Term(1))));
-        requests.want_session();
-        requests.session_opened(Some(1));
+        let mut requests = requests();
         for (ticket, deadline) in [(1, at(9)), (2, at(1))] {
             requests.write(Ticket(ticket), Command::set("k", "v"), deadline);
             assert_eq!(sent(&mut requests), Some((ticket, 1)));

@@ -1,16 +1,13 @@
 //! Nodes with simulated disks.
 
-use std::fs;
-use std::net::Ipv4Addr;
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
+use diskeyval_core::host::dev_cluster;
 use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, Read, RoleName, Standing, StorageFault};
+use tempfile::TempDir;
 
 use super::*;
-use crate::certs::Authority;
 use crate::lock;
 use crate::store::Node;
 
@@ -66,47 +63,19 @@ impl<P: Perform> Perform for Full<P> {
     }
 }
 
-/// A temporary folder, which is deleted at the end.
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn new() -> Scratch {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let name =
-            format!("diskeyval-stall-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-        let path = std::env::temp_dir().join(name);
-        fs::create_dir_all(&path).expect("a directory");
-        Scratch(path)
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
-}
-
 /// Three nodes with their disks.
 struct Three {
     nodes: Vec<Node>,
     stalls: [Arc<Stall>; 3],
-    _scratch: Scratch,
+    _scratch: TempDir,
 }
 
 impl Three {
     fn new() -> Three {
-        let scratch = Scratch::new();
-        let authority = Authority::new("test").expect("a CA");
-        let listeners = [(); 3].map(|()| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port"));
-        let ports = listeners.each_ref().map(|listener| listener.local_addr().expect("bound").port());
+        let scratch = TempDir::new().expect("a directory");
         let stalls: [Arc<Stall>; 3] = Default::default();
         let mut nodes = Vec::new();
-        for (own, listener) in listeners.into_iter().enumerate() {
-            let mut config = config(&authority, &format!("n{own}"), &scratch);
-            for other in (0..3).filter(|other| *other != own) {
-                config = config.peer(&format!("n{other}"), "127.0.0.1", ports[other]).expect("a good name");
-            }
-            let stall = stalls[own].clone();
+        for ((listener, config), stall) in members(3, &scratch).into_iter().zip(stalls.clone()) {
             let on = |directory| Stalling { stall, beneath: Files::new(directory) };
             nodes.push(start_with(listener, config, on).expect("it starts"));
         }
@@ -134,11 +103,12 @@ impl Three {
     }
 }
 
-fn config(authority: &Authority, name: &str, scratch: &Scratch) -> Config {
-    let config = Config::new(name).expect("a good name");
-    let issued = authority.issue_node(&config.node_id).expect("a certificate");
-    let config = config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem());
-    config.persist(scratch.0.join(name).to_str().expect("text"))
+fn members(count: usize, scratch: &TempDir) -> Vec<(TcpListener, Config)> {
+    let durable = |config: Config| {
+        let dir = scratch.path().join(config.node_id.as_str());
+        config.persist(dir.to_str().expect("text"))
+    };
+    dev_cluster(count, durable).expect("free ports")
 }
 
 fn until(what: &str, mut holds: impl FnMut() -> bool) {
@@ -209,27 +179,23 @@ fn a_node_ends_although_its_disk_hangs() {
 
 #[test]
 fn a_disk_that_fails_at_the_start_refuses_the_node() {
-    let scratch = Scratch::new();
-    let authority = Authority::new("test").expect("a CA");
-    let config = config(&authority, "n1", &scratch);
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
+    let scratch = TempDir::new().expect("a directory");
+    let (listener, config) = members(1, &scratch).remove(0);
     let refused = start_with(listener, config, Failing).map(|_| ()).expect_err("no disk");
     assert!(
         matches!(&refused, StartError::Storage(StorageFault::Failed { why, .. }) if why.contains("cheese")),
         "{refused:?}"
     );
     // The directory is free.
-    drop(Directory::open(scratch.0.join("n1").to_str().expect("text")).expect("it is free"));
+    drop(Directory::open(scratch.path().join("node-1").to_str().expect("text")).expect("it is free"));
 }
 
 /// Without room, such a start never ends by itself.
 #[test]
 fn a_node_that_waits_for_room_can_be_stopped() {
-    let scratch = Scratch::new();
-    let authority = Authority::new("test").expect("a CA");
+    let scratch = TempDir::new().expect("a directory");
     for is_dropped in [false, true] {
-        let config = config(&authority, "n1", &scratch);
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
+        let (listener, config) = members(1, &scratch).remove(0);
         let (node, driving) =
             make_with(listener, config, |directory| Full(Files::new(directory))).expect("it can be made");
         let driver = thread::spawn(|| driving.run());
@@ -250,6 +216,6 @@ fn a_node_that_waits_for_room_can_be_stopped() {
             node.end();
         }
         driver.join().expect("no panic");
-        drop(Directory::open(scratch.0.join("n1").to_str().expect("text")).expect("it is free"));
+        drop(Directory::open(scratch.path().join("node-1").to_str().expect("text")).expect("it is free"));
     }
 }

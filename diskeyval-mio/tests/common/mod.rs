@@ -23,16 +23,12 @@ use serde_json::Value;
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A directory that is gone at the end.
-pub(crate) struct Scratch(pub(crate) PathBuf);
+pub(crate) struct Scratch(pub(crate) PathBuf, tempfile::TempDir);
 
 impl Scratch {
     pub(crate) fn new() -> Scratch {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let name =
-            format!("diskeyval-command-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-        let path = std::env::temp_dir().join(name);
-        fs::create_dir_all(&path).expect("a directory");
-        Scratch(path)
+        let dir = tempfile::tempdir().expect("a directory");
+        Scratch(dir.path().to_owned(), dir)
     }
 
     /// The path of something in it, as text.
@@ -54,12 +50,6 @@ impl Scratch {
 
     pub(crate) fn copy(&self, from: &str, to: &str) {
         fs::copy(self.0.join(from), self.0.join(to)).expect(from);
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 

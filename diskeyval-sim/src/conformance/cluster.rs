@@ -13,7 +13,6 @@ use serde_json::Value;
 
 use super::AGES;
 use super::remote::{Gone, Remote, tail};
-use super::scratch::Scratch;
 use super::words::{Ask, Found, Told, Trouble};
 use crate::processes::{Layout, Passage, Proxies, lock};
 
@@ -52,7 +51,7 @@ pub(super) struct Cluster {
     /// The listening address of each node.
     pub(super) addresses: Vec<SocketAddr>,
     nodes: Mutex<Vec<Option<Arc<Remote>>>>,
-    scratch: Scratch,
+    scratch: tempfile::TempDir,
 }
 
 impl Cluster {
@@ -63,7 +62,7 @@ impl Cluster {
             certificates(&names).unwrap_or_else(|why| panic!("the adapter makes no certificates: {why}"));
         assert_eq!(tls.len(), names.len(), "a certificate for each node");
         let layout = Layout::new(&names, tls, true).expect("proxies on loopback");
-        let scratch = Scratch::new();
+        let scratch = tempfile::tempdir().expect("a directory");
         let mut configs = Vec::new();
         for mut config in layout.configs {
             config.election_timeout = Duration::from_millis(500);

@@ -1,17 +1,13 @@
 //! Nodes whose driver is dropped while their disk is busy.
 
-use std::env::temp_dir;
-use std::fs;
-use std::net::Ipv4Addr;
 use std::pin::pin;
-use std::process;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
+use diskeyval_core::host::dev_cluster;
 use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName};
 use futures_lite::future::{block_on, poll_once};
 
 use super::*;
-use crate::certs::Authority;
 use crate::store::Node;
 
 /// A disk with room for the superblock, but for no segment. It notifies the test of each refusal. Dropping
@@ -35,7 +31,7 @@ impl Perform for Full {
 
 #[test]
 fn a_start_that_waits_for_room_ends_when_it_is_dropped() {
-    let (listener, config, dir) = persistent("full");
+    let (listener, config, dir, _scratch) = persistent();
     let (sender, refused) = channel();
     let on = |directory| Full { beneath: Files::new(directory), refused: sender };
     let (started, driver) = block_on(start_with(Some(listener), config, on)).expect("it can be made");
@@ -45,7 +41,6 @@ fn a_start_that_waits_for_room_ends_when_it_is_dropped() {
     // The node retries until it is stopped.
     while refused.recv().is_ok() {}
     drop(Directory::open(&dir).expect("it is free"));
-    fs::remove_dir_all(&dir).expect("it is ours");
 }
 
 /// A disk whose operations wait until the test drops the sender.
@@ -65,7 +60,7 @@ impl Perform for Slow {
 
 #[test]
 fn a_node_has_not_ended_while_a_disk_operation_uses_its_directory() {
-    let (listener, config, dir) = persistent("slow");
+    let (listener, config, dir, _scratch) = persistent();
     let ((begun, has_begun), (hold, go_on)) = (channel(), channel());
     let on = |directory| Slow { beneath: Files::new(directory), begun, go_on };
     let (started, driver) = block_on(start_with(Some(listener), config, on)).expect("it can be made");
@@ -77,17 +72,12 @@ fn a_node_has_not_ended_while_a_disk_operation_uses_its_directory() {
     drop(hold);
     block_on(ended);
     drop(Directory::open(&dir).expect("it is free"));
-    fs::remove_dir_all(&dir).expect("it is ours");
 }
 
 /// Returns a node that keeps its data in a new directory.
-fn persistent(name: &str) -> (TcpListener, Config, String) {
-    let dir = temp_dir().join(format!("diskeyval-smol-{name}-{}", process::id()));
-    let dir = dir.to_str().expect("text");
-    let authority = Authority::new("test").expect("a CA");
-    let config = Config::new("n1").expect("a good name").persist(dir);
-    let issued = authority.issue_node(&config.node_id).expect("a certificate");
-    let config = config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem());
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
-    (listener, config, dir.to_owned())
+fn persistent() -> (TcpListener, Config, String, tempfile::TempDir) {
+    let scratch = tempfile::tempdir().expect("a directory");
+    let dir = scratch.path().to_str().expect("text").to_owned();
+    let (listener, config) = dev_cluster(1, |config| config.persist(&dir)).expect("a free port").remove(0);
+    (listener, config, dir, scratch)
 }

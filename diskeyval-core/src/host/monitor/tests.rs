@@ -7,11 +7,9 @@ use std::vec;
 use std::vec::Vec;
 
 use super::*;
+use crate::explain::tests::node;
 use crate::testkit::id;
-use crate::types::{
-    CertificateStatus, Certificates, ClusterId, Incarnation, Index, MemberStatus, Part, Refusal, RoleName,
-    Standing, Term,
-};
+use crate::types::{CertificateStatus, Certificates, Index, Refusal, RoleName};
 
 #[derive(Clone)]
 struct Fake {
@@ -41,38 +39,13 @@ impl Observe for Fake {
 
 /// Returns the status of a leader of two.
 fn status() -> Status {
-    let member = |name, matched| MemberStatus {
-        node_id: id(name),
-        part: Part::Voter,
-        address: "10.0.0.1:8050".into(),
-        seat: Some(Incarnation(1)),
-        linked: true,
-        trouble: None,
-        disk_full: false,
-        matched: Some(Index(matched)),
-        heard: None,
-    };
-    Status {
-        node_id: id("n1"),
-        incarnation: Incarnation(1),
-        cluster_id: Some(ClusterId(5)),
-        standing: Standing::Member,
-        role: RoleName::Leader,
-        term: Term(7),
-        leader: Some(id("n1")),
-        last_index: Index(2100),
-        last_term: Term(7),
-        commit_index: Index(2100),
-        last_applied: Index(2100),
-        keys: 3,
-        released_index: Index(0),
-        level: 1,
-        log_bytes: 1000,
-        state_hash: 9,
-        members: vec![member("n1", 2100), member("n2", 100)],
-        trouble: None,
-        certificates: None,
+    let mut status = Status { node_id: id("n1"), leader: Some(id("n1")), level: 1, ..node(1) };
+    [status.last_index, status.commit_index, status.last_applied] = [Index(2100); 3];
+    status.members.truncate(2);
+    for (member, (name, matched)) in status.members.iter_mut().zip([("n1", 2100), ("n2", 100)]) {
+        (member.node_id, member.matched) = (id(name), Some(Index(matched)));
     }
+    status
 }
 
 fn serve(node: Option<Fake>) -> Monitor {

@@ -11,20 +11,19 @@ use diskeyval_core::{
     Command, Config, Error, Event, Member, MemberStatus, NodeId, Obstacle, Part, Refusal, Standing, Tls,
 };
 
-use super::super::scratch::Scratch;
 use super::calls::{Cluster, Events, Node, Recoverable, called};
 use super::{AGES, Product};
 use crate::processes::free_address;
 
 pub(super) struct Fixture<'p> {
     pub(super) product: &'p dyn Product,
-    scratch: Scratch,
+    scratch: tempfile::TempDir,
     tls: BTreeMap<NodeId, Tls>,
 }
 
 impl<'p> Fixture<'p> {
     pub(super) fn new(product: &'p dyn Product) -> Fixture<'p> {
-        Fixture { product, scratch: Scratch::new(), tls: certificates(product) }
+        Fixture { product, scratch: tempfile::tempdir().expect("a directory"), tls: certificates(product) }
     }
 
     // ---- Configurations ---------------------------------------------------------------------------

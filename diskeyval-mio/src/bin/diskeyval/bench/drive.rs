@@ -7,6 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use diskeyval_core::host::wait;
 use diskeyval_mio::{Batch, BatchResult, Client, Command, Error, Node, Outcome, Pending, Read, Versioned};
 
 use super::{By, Op};
@@ -25,21 +26,25 @@ pub(super) const FILLING: usize = 1_000;
 
 /// Writes every key once, with values of the usual size.
 pub(super) fn fill(node: &Node, keys: u64) -> Result<(), Error> {
-    fill_with(node, keys, &value(VALUE))
+    fill_by(|set| node.submit(set), keys, &value(VALUE))
 }
 
 /// Writes every key once.
-pub(super) fn fill_with(node: &Node, keys: u64, value: &Bytes) -> Result<(), Error> {
+pub(super) fn fill_by<P: Future<Output = Result<Outcome, Error>>>(
+    submit: impl Fn(Command) -> P,
+    keys: u64,
+    value: &Bytes,
+) -> Result<(), Error> {
     let mut pending = VecDeque::new();
     for number in 0..keys {
         if pending.len() == FILLING
             && let Some(oldest) = pending.pop_front()
         {
-            Pending::wait(oldest)?;
+            wait(oldest)?;
         }
-        pending.push_back(node.submit(set_to(number, value)));
+        pending.push_back(submit(set_to(number, value)));
     }
-    pending.into_iter().try_for_each(|oldest| oldest.wait().map(drop))
+    pending.into_iter().try_for_each(|oldest| wait(oldest).map(drop))
 }
 
 /// Returns a value of this size.

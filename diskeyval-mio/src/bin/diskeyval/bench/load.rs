@@ -9,7 +9,7 @@ use diskeyval_mio::{Cluster, Error, Metrics, Node};
 use super::drive::{self, Counted, KEY, Load, Span, To};
 use super::memory::resident;
 use super::outside::Outside;
-use super::place::{Place, durable};
+use super::place::{below, durable};
 use super::row::Row;
 use super::{By, Op, own_loop};
 use crate::exit::Failure;
@@ -146,7 +146,7 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     if case.by == By::Loop {
         return own_loop::measure(case);
     }
-    let place = case.data.map(Place::below).transpose()?;
+    let place = case.data.map(below).transpose()?;
     let outside = Outside::new().map_err(Failure::failed)?;
     let cluster = Cluster::dev_with(case.nodes, |config| {
         let config = if case.is_remote { outside.let_in(config) } else { config };
@@ -159,7 +159,7 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let failed = |error: Error| Failure::failed(format!("{case}: {error}"));
     let leader = lead(&cluster).map_err(failed)?;
     let (value, size) = (drive::value(case.value), resident());
-    drive::fill_with(leader, case.keys, &value).map_err(failed)?;
+    drive::fill_by(|set| leader.submit(set), case.keys, &value).map_err(failed)?;
     let bytes_per_key = case.bytes_per_key(size);
     let span = Span::of(case.span, WARM_UP);
     let to = match case.is_remote {
@@ -231,7 +231,7 @@ mod tests {
 
     #[test]
     fn a_durable_cluster_tells_what_a_write_costs_and_leaves_nothing_behind() {
-        let parent = Place::below(&std::env::temp_dir()).expect("a directory");
+        let parent = below(&std::env::temp_dir()).expect("a directory");
         let data = Some(parent.path());
         let case = Case { in_flight: 1, value: 100, data, ..small(Op::Put, By::Waits) };
         let rows = measure(&case).expect("it runs").rows(OURS, &case, 0);

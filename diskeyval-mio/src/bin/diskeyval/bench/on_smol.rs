@@ -2,29 +2,25 @@
 //! a task, all of them on one thread.
 
 use std::cell::RefCell;
-use std::collections::VecDeque;
 use std::future::Future;
-use std::io;
-use std::net::TcpListener;
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
-use bytes::Bytes;
-use diskeyval_mio::certs::Authority;
+use diskeyval_core::host::dev_cluster;
 use diskeyval_mio::{Config, Error, Metrics, Read};
-use diskeyval_smol::{Node, Pending};
+use diskeyval_smol::Node;
 use smol::{LocalExecutor, block_on};
 
 use super::Op;
-use super::drive::{self, Counted, Draws, FILLING, Span, batch, key, set_to};
+use super::drive::{self, Counted, Draws, Span, batch, key, set_to};
 use super::load::{Case, Cost, Measured, PATIENCE, WARM_UP, changed_leader};
 use super::memory::resident;
-use super::place::{Place, durable};
+use super::place::{below, durable};
 use crate::exit::Failure;
 
 /// Measures one case in a new cluster.
 pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
-    let place = case.data.map(Place::below).transpose()?;
+    let place = case.data.map(below).transpose()?;
     let (nodes, threads) = start(case.nodes, |config| match &place {
         Some(place) => durable(config, place.path()),
         None => config,
@@ -33,7 +29,7 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let failed = |error: Error| Failure::failed(format!("{case}: {error}"));
     let leader = block_on(lead(&nodes)).map_err(failed)?;
     let (value, size) = (drive::value(case.value), resident());
-    fill(leader, case.keys, &value).map_err(failed)?;
+    drive::fill_by(|set| leader.submit(set), case.keys, &value).map_err(failed)?;
     let bytes_per_key = case.bytes_per_key(size);
     let before: Vec<Metrics> = nodes.iter().map(Node::metrics).collect();
     let span = Span::of(case.span, WARM_UP);
@@ -63,19 +59,9 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
 type Started = (Vec<Node>, Vec<JoinHandle<()>>);
 
 fn start(count: usize, adjust: impl Fn(Config) -> Config) -> Result<Started, Box<dyn std::error::Error>> {
-    let authority = Authority::new("diskeyval bench")?;
-    let names: Vec<String> = (1..=count).map(|number| format!("node-{number}")).collect();
-    let listeners: Vec<_> =
-        names.iter().map(|_| TcpListener::bind("127.0.0.1:0")).collect::<io::Result<_>>()?;
-    let ports: Vec<u16> = listeners.iter().map(|l| Ok(l.local_addr()?.port())).collect::<io::Result<_>>()?;
     let (mut nodes, mut threads) = (Vec::new(), Vec::new());
-    for (name, listener) in names.iter().zip(listeners) {
-        let mut config = Config::new(name)?;
-        for (other, port) in names.iter().zip(&ports).filter(|(other, _)| *other != name) {
-            config = config.peer(other, "127.0.0.1", *port)?;
-        }
-        let issued = authority.issue_node(&config.node_id)?;
-        let config = adjust(config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem()));
+    for (listener, config) in dev_cluster(count, adjust)? {
+        let name = config.node_id.clone();
         let (node, driver) = block_on(Node::with_driver_on(listener, config))?;
         threads.push(thread::Builder::new().name(format!("drives-{name}")).spawn(|| block_on(driver))?);
         nodes.push(node);
@@ -96,26 +82,6 @@ async fn lead(nodes: &[Node]) -> Result<&Node, Error> {
         }
         smol::future::yield_now().await;
     }
-}
-
-/// Writes every key once.
-fn fill(node: &Node, keys: u64, value: &Bytes) -> Result<(), Error> {
-    block_on(async {
-        let mut pending = VecDeque::new();
-        for number in 0..keys {
-            if pending.len() == FILLING
-                && let Some(oldest) = pending.pop_front()
-            {
-                let oldest: Pending<_> = oldest;
-                oldest.await?;
-            }
-            pending.push_back(node.submit(set_to(number, value)));
-        }
-        for oldest in pending {
-            oldest.await?;
-        }
-        Ok(())
-    })
 }
 
 /// Each operation in flight is a task, which starts the next one when it ends.

@@ -9,7 +9,7 @@ use diskeyval_mio::{Config, Driver, Error, Node, Refusal};
 use super::drive::{self, Counted, Draws, Ended, FILLING, Flight, Load, Span, To};
 use super::load::{Case, Cost, Measured, PATIENCE, WARM_UP, counters, still_leads};
 use super::memory::resident;
-use super::place::{Place, durable};
+use super::place::{below, durable};
 use crate::exit::Failure;
 
 /// The longest wait between two looks at the state of the cluster.
@@ -17,7 +17,7 @@ const LOOK: Duration = Duration::from_millis(10);
 
 /// Measures one case in a new cluster.
 pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
-    let place = case.data.map(Place::below).transpose()?;
+    let place = case.data.map(below).transpose()?;
     let adjust = |config: Config| match &place {
         Some(place) => durable(config, place.path()),
         None => config,

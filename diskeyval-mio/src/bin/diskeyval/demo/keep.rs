@@ -1,19 +1,17 @@
 //! The directories of the nodes in a run.
 
-use std::env;
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
-use std::process;
-use std::sync::atomic::{AtomicU32, Ordering};
+
+use tempfile::TempDir;
 
 use super::cluster::name;
 
 /// A directory with one subdirectory for each node.
 pub(super) struct Keep {
     root: PathBuf,
-    /// Whether it is deleted at the end.
-    is_temporary: bool,
+    /// Deletes it at the end.
+    _temporary: Option<TempDir>,
 }
 
 impl Keep {
@@ -36,17 +34,13 @@ impl Keep {
                 dir.display()
             ));
         }
-        Ok(Keep { root: dir.to_owned(), is_temporary: false })
+        Ok(Keep { root: dir.to_owned(), _temporary: None })
     }
 
     fn temporary() -> Result<Keep, String> {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let number = COUNT.fetch_add(1, Ordering::Relaxed);
-        let root = env::temp_dir().join(format!("diskeyval-demo-{}-{number}", process::id()));
-        // The name can be guessed, so an existing directory may belong to someone else.
-        fs::create_dir(&root)
-            .map_err(|error| format!("cannot create the directory {}: {error}", root.display()))?;
-        Ok(Keep { root, is_temporary: true })
+        let dir = TempDir::with_prefix("diskeyval-demo-")
+            .map_err(|error| format!("cannot create a temporary directory: {error}"))?;
+        Ok(Keep { root: dir.path().to_owned(), _temporary: Some(dir) })
     }
 
     /// Returns the directory of a node.
@@ -55,17 +49,6 @@ impl Keep {
         path.to_str().map(str::to_owned).ok_or_else(|| {
             format!("the path {} is not valid UTF-8: choose another directory", path.display())
         })
-    }
-}
-
-impl Drop for Keep {
-    fn drop(&mut self) {
-        if self.is_temporary {
-            let removed: io::Result<()> = fs::remove_dir_all(&self.root);
-            if let Err(error) = removed {
-                tracing::warn!(dir = %self.root.display(), %error, "cannot delete a temporary directory");
-            }
-        }
     }
 }
 

@@ -4,7 +4,6 @@ use std::process::{Command, Stdio};
 
 use clap::ValueEnum as _;
 
-use super::super::place::Place;
 use super::super::row::Row;
 use super::{Part, StorageArgs};
 use crate::exit::Failure;
@@ -16,7 +15,7 @@ pub(super) struct Child {
 }
 
 impl Child {
-    pub(super) fn new(part: Part, args: &StorageArgs, place: &Place) -> Child {
+    pub(super) fn new(part: Part, args: &StorageArgs, place: &tempfile::TempDir) -> Child {
         let own = std::env::current_exe().unwrap_or_else(|_| "diskeyval".into());
         let name = part.to_possible_value().map_or_else(String::new, |value| value.get_name().into());
         let mut command = Command::new(own);

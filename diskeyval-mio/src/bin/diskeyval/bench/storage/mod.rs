@@ -12,7 +12,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 
 use self::child::Child;
-use super::place::Place;
+use super::place::below;
 use super::report::print_rows;
 use super::row::Row;
 use super::taken::Taken;
@@ -128,7 +128,7 @@ pub(super) fn run(args: &StorageArgs) -> Result<(), Failure> {
     let mut taken = Taken::new(args.json);
     if args.what.contains(&What::Recovery) {
         // All rounds recover from the same files.
-        let place = Place::below(&parent)?;
+        let place = below(&parent)?;
         progress(format_args!("writing {} keys", args.keys));
         taken.add(Child::new(Part::Fill, args, &place).run(0)?)?;
         for round in 0..args.rounds {
@@ -139,11 +139,11 @@ pub(super) fn run(args: &StorageArgs) -> Result<(), Failure> {
     if args.what.contains(&What::Snapshots) {
         for round in 0..args.rounds {
             progress(format_args!("round {} of {}: writes without a snapshot", round + 1, args.rounds));
-            let quiet = Child::new(Part::Quiet, args, &Place::below(&parent)?).run(round)?;
+            let quiet = Child::new(Part::Quiet, args, &below(&parent)?).run(round)?;
             let log = quiet.iter().find(|row| row.metric == writes::LOG_BYTES).and_then(|row| row.value);
             taken.add(quiet)?;
             progress(format_args!("round {} of {}: writes with a snapshot", round + 1, args.rounds));
-            let place = Place::below(&parent)?;
+            let place = below(&parent)?;
             let child = Child::new(Part::Snapshot, args, &place).compact_every(log.unwrap_or_default());
             taken.add(child.run(round)?)?;
         }
