@@ -30,9 +30,9 @@ use crate::transport::client_wire::{CLIENT_VERSIONS, INSTANCES};
 use crate::transport::{ClientMessage, Failure, WriteRejection};
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, Batch, ClientKey, ClientSettings, CloseReason, ClusterId, ConnId, Content, Deadline, Entry,
-    Instant, LeaseId, Limits, Member, Metrics, Payload, Refusal, Term, Ticket, Timer, Write, WriteResult,
-    millis,
+    Asker, Batch, BatchResult, ClientKey, ClientSettings, CloseReason, ClusterId, ConnId, Content, Deadline,
+    Entry, Instant, LeaseId, Limits, Member, Metrics, Payload, Refusal, Term, Ticket, Timer, Write,
+    WriteResult, millis,
 };
 use connection::{Connection, Open, Waiting};
 use nodes::Nodes;
@@ -271,6 +271,9 @@ impl ClientEngine {
             ClientMessage::Members(members) if is_up => self.nodes.learn(members),
             ClientMessage::Session(result) if is_up => self.session_answered(result),
             ClientMessage::Written { seq, attempt, result } if is_up => self.written(seq, attempt, result),
+            ClientMessage::ReadBack { seq, attempt, result, value } if is_up => {
+                self.written(seq, attempt, Ok(BatchResult { value: Some(value), ..result }));
+            }
             ClientMessage::Answer { question, applied, answer } if is_up => {
                 match &answer {
                     Ok(_) => self.was_served(),
@@ -317,7 +320,7 @@ impl ClientEngine {
         self.effects.push_back(Effect::Event(Event::LinkUp { peer: node }));
     }
 
-    fn written(&mut self, seq: u64, attempt: u32, result: Result<crate::types::BatchResult, Failure>) {
+    fn written(&mut self, seq: u64, attempt: u32, result: Result<BatchResult, Failure>) {
         match result {
             Ok(result) if result.results.is_empty() => {
                 // This attempt had no effect, but others may have had one before the session ended. If the client itself has

@@ -486,7 +486,7 @@ impl PendingRequests {
                     if let Some(write) = self.pending(seq)
                         && let Some(result) = sessions.answer(id, seq)
                     {
-                        let result = kv.with_real_revisions(&write.content, result);
+                        let result = kv.for_sender(&write.content, result);
                         self.end_write(seq, Ok(result));
                     }
                 }

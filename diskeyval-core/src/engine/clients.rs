@@ -176,6 +176,7 @@ impl Clients {
             | ClientMessage::Welcome { .. }
             | ClientMessage::Session(_)
             | ClientMessage::Written { .. }
+            | ClientMessage::ReadBack { .. }
             | ClientMessage::Members(_)
             | ClientMessage::Answer { .. } => server.transport.close_client(conn, CloseReason::OutOfPlace),
         }
@@ -280,9 +281,15 @@ impl Clients {
                 };
                 server.transport.clients.answer(conn, ClientMessage::Session(session));
             }
-            (Asked::Write { seq, attempt }, Answer::Batched(result)) => {
-                let result = result.map_err(|error| failure(&error));
-                server.transport.clients.answer(conn, ClientMessage::Written { seq, attempt, result });
+            (Asked::Write { seq, attempt }, Answer::Batched(mut result)) => {
+                let value = result.as_mut().ok().and_then(|result| result.value.take());
+                let message = match (result.map_err(|error| failure(&error)), value) {
+                    (Ok(result), Some(value)) if server.transport.clients.takes_values(conn) => {
+                        ClientMessage::ReadBack { seq, attempt, result, value }
+                    }
+                    (result, _) => ClientMessage::Written { seq, attempt, result },
+                };
+                server.transport.clients.answer(conn, message);
             }
             (Asked::Answer { question, worth }, answer) => {
                 let reply = self.reply(conn, answer, worth, server.now);

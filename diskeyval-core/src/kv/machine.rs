@@ -160,10 +160,8 @@ impl Machine {
                 });
                 let content = Content::Batch(operations);
                 let decision = match decision {
-                    Decision::First(result) => Decision::First(self.with_real_revisions(&content, result)),
-                    Decision::Repeated(result) => {
-                        Decision::Repeated(self.with_real_revisions(&content, result))
-                    }
+                    Decision::First(result) => Decision::First(self.for_sender(&content, result)),
+                    Decision::Repeated(result) => Decision::Repeated(self.for_sender(&content, result)),
                     other => other,
                 };
                 return Applied::Batch { session, seq, decision, updates };

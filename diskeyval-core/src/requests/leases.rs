@@ -354,7 +354,7 @@ mod tests {
     }
 
     fn end(requests: &mut PendingRequests, seq: u64, revision: u64, result: OpResult) {
-        let result = BatchResult { revision, applied: result.is_applied(), results: alloc::vec![result] };
+        let result = BatchResult::new(revision, result.is_applied(), alloc::vec![result]);
         requests.decided(1, seq, Decision::First(WriteResult::Batch(Box::new(result))));
     }
 

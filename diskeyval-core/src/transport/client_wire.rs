@@ -17,13 +17,16 @@ use crate::types::{
 };
 
 /// The lowest and highest supported version of these messages. Commit `d35d546d` has version 1.
-pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 2);
+pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 3);
 
 /// From this version on, a new session ends that of the former process with the same instance.
 pub(crate) const INSTANCES: u16 = 2;
 
 /// From this version on, a node sends `Members`.
 pub(crate) const MEMBERS: u16 = 2;
+
+/// From this version on, a node sends `ReadBack`.
+pub(crate) const READ_BACK: u16 = 3;
 
 /// A message. Those of the client come first, then those of the node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,6 +57,8 @@ pub(crate) enum ClientMessage {
     Answer { question: u64, applied: u64, answer: Result<ClientReply, Failure> },
     /// The members have changed. These are all.
     Members(#[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")] Vec<Member>),
+    /// As `Written`, with the value that the batch has read back.
+    ReadBack { seq: u64, attempt: u32, result: BatchResult, value: Bytes },
 }
 
 /// What a client wants to know.

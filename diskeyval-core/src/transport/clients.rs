@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
-use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MEMBERS};
+use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MEMBERS, READ_BACK};
 use super::frame::{FrameDecoder, TooLarge};
 use super::wire::{self, Frame};
 use super::{Delivery, Transport};
@@ -105,6 +105,11 @@ impl ClientLinks {
     /// Returns `true` if the client has so much to read that it should ask for nothing more.
     pub(crate) fn is_behind(&self, conn: ConnId) -> bool {
         self.links.get(&conn).is_some_and(|link| !link.answers.is_empty())
+    }
+
+    /// Returns `true` if the client understands a value that is read back, and has room for it.
+    pub(crate) fn takes_values(&self, conn: ConnId) -> bool {
+        self.links.get(&conn).is_some_and(|link| link.version >= READ_BACK && link.unsent < MOST_UNSENT)
     }
 
     /// Queues an answer for a client.

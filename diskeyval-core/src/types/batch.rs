@@ -146,6 +146,12 @@ impl Op {
         }
     }
 
+    /// Asks for the value that the operation before it leaves. In the log, it is a check without a condition.
+    #[cfg(any(test, feature = "host"))]
+    pub(crate) fn read_back(key: impl IntoBytes) -> Op {
+        Op::new(key, Action::Check)
+    }
+
     pub(crate) fn lease(action: LeaseAction) -> Op {
         Op::new(Bytes::new(), Action::Lease(action))
     }

@@ -50,7 +50,7 @@ impl<K> Store<K> {
     }
 
     /// Returns the value of a key, and changes when the key expires, as one operation: a session that is used stays alive. Returns
-    /// `None` if there is no such key.
+    /// `None` if there is no such key. It takes one request, and a second one for a value of more than 64 KiB.
     ///
     /// # Errors
     /// As [`set_with`](Node::set_with).

@@ -52,7 +52,7 @@ fn a_late_copy_of_an_ended_write_does_not_end_the_session() {
     let before = session(&cluster);
     let ticket = cluster.ask(Request::Batch(Op::set("k", "2").into()));
     cluster.step();
-    let without_effect = || BatchResult { revision: 99, applied: false, results: Vec::new() };
+    let without_effect = || BatchResult::new(99, false, Vec::new());
     cluster.client.written(1, 1, Ok(without_effect()));
     assert_eq!(session(&cluster), before);
     assert!(matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_))), "nor any other write");
@@ -64,4 +64,12 @@ fn a_late_copy_of_an_ended_write_does_not_end_the_session() {
     assert_eq!(session(&cluster), None);
     cluster.is_mute = false;
     assert!(matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_))));
+}
+
+#[test]
+fn the_answer_to_a_write_has_the_value_that_is_read_back() {
+    let mut cluster = web();
+    assert!(cluster.batch(Op::set("k", "v")).is_ok());
+    let result = cluster.answer(Request::Batch([Op::expire("k", WITHIN), Op::read_back("k")].into()));
+    assert!(matches!(result, Answer::Batched(Ok(result)) if result.value == Some("v".into())));
 }

@@ -97,7 +97,7 @@ pub(super) fn batch(node: &impl Operate, batch: Batch) -> Result<String, Error> 
         results: Vec<Shown>,
     }
 
-    let BatchResult { revision, applied, results } = node.batch(batch)?;
+    let BatchResult { revision, applied, results, .. } = node.batch(batch)?;
     Ok(json(&Answer { revision, applied, results: results.into_iter().map(Shown).collect() }))
 }
 

@@ -156,13 +156,22 @@ impl Handle {
         expiry: impl Into<Expiry>,
     ) -> Result<Option<Versioned>, Error> {
         let (key, expiry) = (key.into_bytes(), expiry.into());
+        let mut result = self.batch([Op::expire(key.clone(), expiry), Op::read_back(key.clone())]).await?;
         loop {
-            let Some(found) = self.get_with(key.clone(), Read::Linearizable).await? else { return Ok(None) };
-            let expire = Op::expire(key.clone(), expiry).only_if(Expect::Revision(found.revision));
-            let result = self.batch(expire).await?;
-            if !matches!(result.results[..], [OpResult::Mismatch { .. }]) {
-                return Commit::try_from(result).map(|_| Some(found));
+            let (value, revision) = (result.value.take(), result.revision);
+            if !matches!(result.results[..], [OpResult::Mismatch { .. }])
+                && (!key_found(Ok(result))? || value.is_some())
+            {
+                return Ok(value.map(|value| Versioned { value, revision }));
             }
+            // The answer has no value: it is large, the key has changed since, or the node is of an earlier release.
+            let found = match self.get_with(key.clone(), Read::Linearizable).await? {
+                Some(found) if found.revision != revision => found,
+                found => return Ok(found),
+            };
+            result =
+                self.batch(Op::expire(key.clone(), expiry).only_if(Expect::Revision(found.revision))).await?;
+            result.value = Some(found.value);
         }
     }
 

@@ -16,6 +16,9 @@ use crate::types::{
     TOUCHED, Update, Versioned, WriteResult, compact, millis,
 };
 
+/// The longest value that is read back. Thousands of answers can wait at once.
+const MOST_READ_BACK: usize = 64 << 10;
+
 /// What a batch has changed so far, in order.
 #[derive(Default)]
 struct Changes {
@@ -87,18 +90,25 @@ impl Machine {
             Verdict::Applied(WriteResult::Command(_))
             | Verdict::Stale
             | Verdict::NoSession
-            | Verdict::TooFar => (BatchResult { revision, applied: false, results: Vec::new() }, Vec::new()),
+            | Verdict::TooFar => (BatchResult::new(revision, false, Vec::new()), Vec::new()),
         }
     }
 
-    /// Corrects the result of a batch without effect. An operation of it may have found what an earlier one had set, but no key
-    /// ever has that revision, so this names the present one. The stored result stays as it is: it has to be the same on all
-    /// nodes, whatever version they run.
-    pub(crate) fn with_real_revisions(&self, content: &Content, mut result: WriteResult) -> WriteResult {
-        if let (Content::Batch(operations), WriteResult::Batch(batch)) = (content, &mut result)
-            && !batch.applied
-            && !operations.independent
+    /// Returns the result of a write as its sender gets it. The stored result stays as it is: it has to be the same on all nodes,
+    /// whatever version they run.
+    pub(crate) fn for_sender(&self, content: &Content, mut result: WriteResult) -> WriteResult {
+        let (Content::Batch(operations), WriteResult::Batch(batch)) = (content, &mut result) else {
+            return result;
+        };
+        if let [_, OpResult::Matched] = batch.results[..]
+            && let Some(Op { key, action: Action::Check, condition: None, .. }) = operations.iter().last()
+            && let Some(Versioned { value, revision }) = self.map.get(&key)
         {
+            batch.value =
+                (*revision == batch.revision && value.len() <= MOST_READ_BACK).then(|| value.clone());
+        }
+        // An operation of a batch without effect may have found what an earlier one had set. No key ever has that revision.
+        if !batch.applied && !operations.independent {
             let never = Some(batch.revision);
             for (op, result) in operations.iter().zip(&mut batch.results) {
                 if let OpResult::Mismatch { actual } = result
@@ -160,7 +170,7 @@ impl Machine {
                 .for_each(|done| *done = OpResult::Skipped);
         }
         core::mem::take(&mut changes.ended).into_iter().for_each(|lease| self.clients.end(lease));
-        (BatchResult { revision, applied, results }, changes.into_updates())
+        (BatchResult::new(revision, applied, results), changes.into_updates())
     }
 
     fn execute_op(&mut self, revision: u64, op: &Op, changes: &mut Changes) -> OpResult {

@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::MAX_OPERATIONS;
@@ -20,6 +21,15 @@ pub struct BatchResult {
     /// The result of each operation, in order.
     #[serde(deserialize_with = "bounded::<MAX_OPERATIONS, _, _>")]
     pub results: Vec<OpResult>,
+    /// The value that was read back, if the node that answers still has it. It is no part of the replicated state.
+    #[serde(skip)]
+    pub(crate) value: Option<Bytes>,
+}
+
+impl BatchResult {
+    pub(crate) fn new(revision: u64, applied: bool, results: Vec<OpResult>) -> BatchResult {
+        BatchResult { revision, applied, results, value: None }
+    }
 }
 
 /// The result of one operation of a batch.

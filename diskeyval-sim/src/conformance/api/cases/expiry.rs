@@ -50,9 +50,11 @@ pub(super) fn changed_keys_expire(fixture: &Fixture<'_>) {
     lease.revoke().expect("committed");
     assert_eq!(nodes[2].len(), Ok(0));
 
-    nodes[0].set_with("used", "1", AGES).expect("committed");
-    let used = nodes[1].get_and_expire("used", Expiry::Never).expect("committed").expect("it is there");
-    assert_eq!(used.value, "1");
+    for value in ["1".to_owned(), "large".repeat(20_000)] {
+        nodes[0].set_with("used", value, AGES).expect("committed");
+        let used = nodes[1].get_and_expire("used", Expiry::Never);
+        assert_eq!(used, nodes[2].get_with("used", Read::Linearizable));
+    }
     let view = nodes[2].view_with(Read::Linearizable).expect("all keys");
     assert_eq!((view.len(), view.expires_in(b"used")), (1, None));
     assert_eq!(nodes[1].get_and_expire("none", AGES), Ok(None));
