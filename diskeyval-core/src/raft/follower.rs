@@ -213,16 +213,16 @@ fn confirm(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) {
     common.pledge_with_ballot(from, confirmed);
 }
 
-/// Answers a request for a vote or a pre-vote.
-pub(super) fn vote(
+/// Answers a pre-vote, and refuses a candidate that must not change the term. Returns `true` if [`vote`] has to answer.
+pub(super) fn hears_candidate(
     common: &mut Common,
     role: &Role,
     from: &NodeId,
     incarnation: Incarnation,
     request: &VoteRequest,
-) -> Option<Transition> {
+) -> bool {
     if !common.accepts_from(from, incarnation, request.configuration) {
-        return None;
+        return false;
     }
     let is_past = request.term < common.term;
     mutate!(is_past, VotesInPastTerm => false);
@@ -231,39 +231,42 @@ pub(super) fn vote(
     mutate!(has_living_leader, LeaderIsNotSticky => follows, FollowersAreNotSticky => leads);
     let is_loyal = has_living_leader && !request.handed_over;
     if is_past || is_loyal || (request.pre && !may_pre_vote(common, from, incarnation, request)) {
-        return reply(common, from, request, false);
+        reply(common, from, request, false);
+        return false;
     }
-    let is_complete = request.last.at_least_as_complete_as(common.log.last());
-    mutate!(is_complete, VotesForAnyLog => true);
     let only_asks = request.pre;
     mutate!(only_asks, PreVoteIsVote => false);
     if only_asks {
         // A pre-vote promises nothing and changes no state.
-        return reply(common, from, request, is_complete && common.may_vote_with(request.configuration));
+        reply(common, from, request, is_eligible(common, request));
     }
-    let next = (request.term > common.term).then_some(Transition::Follow(request.term, None));
-    if next.is_some() {
-        common.enter(request.term, None);
-    }
-    let granted =
-        is_complete && common.may_vote_with(request.configuration) && common.may_vote_for(from, incarnation);
+    !only_asks
+}
+
+/// Answers a request for a vote, after this node has entered its term.
+pub(super) fn vote(common: &mut Common, from: &NodeId, incarnation: Incarnation, request: &VoteRequest) {
+    let granted = is_eligible(common, request) && common.may_vote_for(from, incarnation);
     if granted {
         common.cast_vote(from, incarnation);
         common.rearm_election();
     }
     reply(common, from, request, granted);
-    // `enter` has already set the new term, so that the vote belongs to it. Here only the role changes.
-    next.filter(|_| !matches!(role, Role::Follower))
+}
+
+/// Returns whether the log and the configuration of a candidate allow it to lead.
+fn is_eligible(common: &Common, request: &VoteRequest) -> bool {
+    let is_complete = request.last.at_least_as_complete_as(common.log.last());
+    mutate!(is_complete, VotesForAnyLog => true);
+    is_complete && common.may_vote_with(request.configuration)
 }
 
 fn may_pre_vote(common: &Common, from: &NodeId, incarnation: Incarnation, request: &VoteRequest) -> bool {
     request.term > common.term || common.may_vote_for(from, incarnation)
 }
 
-fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: bool) -> Option<Transition> {
+fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: bool) {
     let term = if granted { request.term } else { common.term };
     common.pledge_with_ballot(from, Pledge::VoteReply { term, pre: request.pre, granted });
-    None
 }
 
 /// The tests go through a complete decision table for votes.

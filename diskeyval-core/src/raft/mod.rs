@@ -220,7 +220,13 @@ impl Raft {
                 follower::handle_directive(&mut self.common, from, directive, entries)
             }
             Received::Pledge(Pledge::VoteRequest(request)) => {
-                follower::vote(&mut self.common, &self.role, from, incarnation, &request)
+                if follower::hears_candidate(&mut self.common, &self.role, from, incarnation, &request) {
+                    self.follow_up(
+                        (request.term > self.common.term).then_some(Transition::Follow(request.term, None)),
+                    );
+                    follower::vote(&mut self.common, from, incarnation, &request);
+                }
+                None
             }
             Received::Pledge(pledge) => self.receive_pledge(from, incarnation, pledge)?,
         };
