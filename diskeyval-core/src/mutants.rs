@@ -133,6 +133,7 @@ mutants! {
     KeepsWhatConflicts, "keeps-what-conflicts", "14", "A conflicting entry is kept and acknowledged.";
     HeartbeatCommitUnclamped, "heartbeat-commit-unclamped", "15", "A heartbeat has a commit index that the follower's log may not reach.";
     CommitNoticeUnclamped, "commit-notice-unclamped", "15", "A commit message has an index that the follower's log may not reach.";
+    SpareFollowerStarves, "spare-follower-starves", "15", "A follower that commits do not need gets no entries while writes go on.";
     PostponedCommitForgotten, "postponed-commit-forgotten", "15", "A postponed commit message is never sent.";
     NackAdvancesMatch, "nack-advances-match", "17a", "The hint of a rejected append counts as acknowledgement.";
     AckOutlivesTerm, "ack-outlives-term", "17b", "Entries of a former leader are acknowledged to the new one.";

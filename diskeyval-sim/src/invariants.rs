@@ -6,7 +6,7 @@
 
 mod clients;
 mod clusters;
-mod commit_messages;
+mod delays;
 mod expiry;
 mod facts;
 mod findings;
@@ -27,7 +27,7 @@ use diskeyval_core::{
 use crate::notes::name;
 use crate::observe::{Checker, ClientTurn, Time, Turn, Violation, Wrong};
 use clusters::{Cluster, Clusters};
-use commit_messages::CommitMessages;
+use delays::Delays;
 use expiry::Expiry;
 pub use facts::Comparisons;
 pub(crate) use facts::LEAP;
@@ -107,7 +107,10 @@ pub const RULES: &[(&str, &str)] = &[
     ),
     ("W3", "a watch of a client ends only with its program"),
     ("V7", "a node holds no more than its limits allow"),
-    ("V11", "a leader tells its followers within a millisecond what is committed"),
+    (
+        "V11",
+        "a leader tells its followers within a millisecond what is committed, and holds no entry for more than two",
+    ),
 ];
 
 /// All checkers, in order. The facts come first, since the others use what is committed.
@@ -115,7 +118,8 @@ pub const RULES: &[(&str, &str)] = &[
 pub struct Invariants {
     clusters: Clusters,
     caps: Caps,
-    commit_messages: CommitMessages,
+    commit_messages: Delays,
+    entries: Delays,
     promises: Option<Promises>,
     expiry: Option<Expiry>,
     /// What went wrong on the disk of each node.
@@ -140,7 +144,8 @@ impl Invariants {
         Invariants {
             clusters: Clusters::new(names, founders),
             caps: Caps::new(names.len(), limits),
-            commit_messages: CommitMessages::new(names.len()),
+            commit_messages: Delays::new(names.len(), "the commit index", Duration::from_millis(1)),
+            entries: Delays::new(names.len(), "entry", Duration::from_millis(2)),
             promises: None,
             expiry: None,
             disks: vec![Disk::default(); names.len()],
@@ -358,7 +363,9 @@ impl Checker for Invariants {
         if let Some(promises) = &mut self.promises {
             promises.check(turn, &mut self.findings);
         }
-        self.commit_messages.check(turn.node, turn.clock, turn.engine.told(), &mut self.findings);
+        self.entries.check(turn.node, turn.clock, turn.engine.sent(), &mut self.findings);
+        let told = turn.engine.told().map(|told| (told.peer, told.commit, told.known));
+        self.commit_messages.check(turn.node, turn.clock, told, &mut self.findings);
         let burden = turn.engine.burden();
         self.caps.check(turn.node, &turn.vitals, &burden, &mut self.findings);
         self.caps.check_disk(turn, burden.disk_full, &mut self.findings);
@@ -376,6 +383,7 @@ impl Checker for Invariants {
     fn crashed(&mut self, _: Time, node: usize, wiped: bool) -> Result<(), Violation> {
         self.clusters.crashed(node, wiped);
         self.commit_messages.forget(node);
+        self.entries.forget(node);
         self.expiry.iter_mut().for_each(|expiry| expiry.crashed(node));
         if wiped {
             self.promises.iter_mut().for_each(|promises| promises.forget(node));

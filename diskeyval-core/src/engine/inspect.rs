@@ -93,6 +93,12 @@ impl Engine {
         told.map(|(peer, commit, known)| Told { peer, commit, known })
     }
 
+    /// Returns the followers of this leader that could take more entries: the last one that each was sent, and the last of the log.
+    pub fn sent(&self) -> impl Iterator<Item = (&crate::NodeId, crate::Index, crate::Index)> {
+        let sent = self.raft.sent().filter(|_| !self.is_over());
+        sent.map(|(peer, sent)| (peer, sent, self.raft.log().last().index))
+    }
+
     /// Returns the handles of the leases that the node renews.
     pub fn leases(&self) -> alloc::vec::Vec<u64> {
         self.requests.leases()

@@ -74,7 +74,7 @@ impl Leader {
 }
 
 /// Returns `true` if a follower waits for an entry that it does not know to be committed.
-fn is_awaited(common: &Common, peer: &NodeId, progress: &Progress, by_all: Index) -> bool {
+pub(super) fn is_awaited(common: &Common, peer: &NodeId, progress: &Progress, by_all: Index) -> bool {
     progress.awaited.max(by_all) > progress.told_commit
         || common.peers.watching.contains(peer)
         || common.asked.reads.iter().any(|(requester, _)| requester.is_peer(peer))
@@ -89,6 +89,17 @@ impl Raft {
         let followers = leader.into_iter().flat_map(|leader| leader.followers());
         followers.filter(|(_, follower)| follower.linked).map(|(peer, Follower { progress, .. })| {
             (peer, progress.told_commit, progress.matched.min(self.common.commit))
+        })
+    }
+
+    /// Returns the followers of this leader that could take more entries, each with the last one that was sent to it.
+    #[cfg(any(test, feature = "inspect"))]
+    pub(crate) fn sent(&self) -> impl Iterator<Item = (&NodeId, Index)> {
+        self.told().filter_map(|(peer, ..)| match self.progress(peer)?.replication {
+            super::Replication::Stream { next, bytes, .. } if bytes < self.common.settings.append_window => {
+                Some((peer, Index(next.0 - 1)))
+            }
+            _ => None,
         })
     }
 

@@ -10,10 +10,11 @@ use crate::mutants::{Mutant, is, mutate, want_small_batches};
 use crate::raft::NotNow;
 use crate::raft::change::PendingChange;
 use crate::raft::check_quorum::KnownQuorum;
-use crate::raft::commit_message::CommitMessages;
+use crate::raft::commit_message::{CommitMessages, is_awaited};
 use crate::raft::common::Common;
 use crate::raft::lease::Lease;
 use crate::raft::message::{Append, Directive, Heartbeat, Outgoing, Pledge};
+use crate::raft::pacing::Pacing;
 use crate::raft::progress::{InFlight, Progress, Replication};
 use crate::raft::quorum::{nearly_reached, reached};
 use crate::raft::read_index::{Requester, Rounds};
@@ -46,6 +47,7 @@ pub(super) struct Leader {
     pub(super) rounds: Rounds,
     pub(super) lease: Lease,
     pub(super) commit_messages: CommitMessages,
+    pub(super) pacing: Pacing,
     comparison: Comparison,
     pub(super) transfer: Option<Transfer>,
     /// The membership change in progress.
@@ -88,6 +90,7 @@ impl Leader {
             rounds: Rounds::default(),
             lease: Lease::new(common.settings.lease),
             commit_messages: CommitMessages::default(),
+            pacing: Pacing::default(),
             comparison: Comparison::default(),
             transfer: None,
             change: None,
@@ -213,7 +216,8 @@ impl Leader {
         let transfer = self.transfer.as_ref().map(|t| Deadline { at: t.give_up_at, why: Timer::Transfer });
         let change = self.change_deadline(common).map(|at| Deadline { at, why: Timer::Request });
         let commit = self.commit_messages.due_at.map(|at| Deadline { at, why: Timer::Commit });
-        [quorum, transfer, change, commit].into_iter().flatten().fold(heartbeat, Ord::min)
+        let held = self.held_until(common.now).map(|at| Deadline { at, why: Timer::Commit });
+        [quorum, transfer, change, commit, held].into_iter().flatten().fold(heartbeat, Ord::min)
     }
 
     pub(super) fn tick(&mut self, common: &mut Common) {
@@ -468,6 +472,7 @@ impl Leader {
         mutate!(is_of_own_term, CommitsOlderTerms => true);
         if is_of_own_term {
             common.raise_commit(index);
+            self.choose_spares(common);
         }
     }
 
@@ -539,11 +544,25 @@ impl Leader {
     fn replicate(&mut self, common: &mut Common) {
         let configuration = common.configuration().entry();
         let log = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
+        let last = common.log.last().index;
         let header = AppendHeader { term: common.term, log, configuration, commit: common.commit };
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
-            while let Some((append, entries)) = next_append(&mut follower.progress, common, &header) {
+            let progress = &mut follower.progress;
+            if progress.was_sent(last) {
+                continue;
+            }
+            if self.pacing.holds(progress, common.now)
+                && self.transfer.is_none()
+                && !is_awaited(common, peer, progress, self.commit_messages.awaited)
+            {
+                continue;
+            }
+            while let Some((append, entries)) = next_append(progress, common, &header) {
                 common.metrics.append_entries_sent += 1;
                 common.send(peer.clone(), Outgoing::Directive(Directive::Append(append), entries));
+            }
+            if progress.was_sent(last) {
+                progress.held_until = None;
             }
         }
         self.send_commit_messages(common);

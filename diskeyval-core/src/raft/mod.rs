@@ -17,6 +17,7 @@ mod lease;
 mod levels;
 mod log;
 mod message;
+mod pacing;
 mod progress;
 mod quorum;
 mod read_index;

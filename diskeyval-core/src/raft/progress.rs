@@ -16,6 +16,10 @@ pub(crate) struct Progress {
     pub(crate) told_commit: Index,
     /// The follower waits until this entry is committed.
     pub(crate) awaited: Index,
+    /// The last commit did not need this follower (`pacing.rs`).
+    pub(super) is_spare: bool,
+    /// Entries wait until then. After that, none does before all were sent.
+    pub(super) held_until: Option<Instant>,
     /// The last answer in our term.
     pub(crate) last_contact: Option<Instant>,
     /// The highest round that was sent on this link.
@@ -69,6 +73,8 @@ impl Progress {
             replication: Replication::Probe { next, asked: None },
             told_commit: Index(0),
             awaited: Index(0),
+            is_spare: false,
+            held_until: None,
             last_contact: None,
             asked_round: 0,
             confirmed_round: 0,
@@ -94,6 +100,11 @@ impl Progress {
                 in_flight.iter().rev().skip(1).map(|append| append.bytes).sum()
             }
         }
+    }
+
+    /// Returns `true` if the logs match, and all entries up to this one were sent.
+    pub(super) fn was_sent(&self, last: Index) -> bool {
+        matches!(self.replication, Replication::Stream { next, .. } if next > last)
     }
 
     /// Returns the mark for a message that is sent now.

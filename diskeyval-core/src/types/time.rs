@@ -73,7 +73,7 @@ pub enum Timer {
     Election,
     /// Sends the heartbeats of a leader.
     Heartbeat,
-    /// Tells the followers what is committed, if no entries follow that would tell them.
+    /// Tells the followers what is committed, if no entries follow that would tell them, or sends entries that were held.
     Commit,
     /// Checks whether a majority still answers this leader.
     CheckQuorum,

@@ -32,6 +32,7 @@ pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
         0..=15 if setting.lease && setting.nodes == 3 && setting.late.is_empty() => {
             script.restart_a_voter_without_a_log()
         }
+        8..=19 if script.trip() < Duration::from_millis(2) => script.write_without_pause(),
         20 => script.let_leadership_return(),
         21 => script.read_pages(),
         22 => script.restart_clients(),
@@ -160,6 +161,22 @@ impl Script<'_> {
             let back = over + self.span(trip, trip * 4);
             self.fault(back, Fault::Transfer, Target::Leader, to, second, 1);
             at = over + long + self.span(Duration::from_millis(100), second);
+        }
+    }
+
+    /// Writes follow each other so closely that the leader paces its followers, and meanwhile a fault begins.
+    fn write_without_pause(&mut self) {
+        let faults = self.deeds.iter().filter(|deed| matches!(deed.what, What::Disturb(_)));
+        let times: Vec<Duration> = faults.map(|deed| deed.at).chain([self.setting.hostile / 2]).collect();
+        for _ in 0..6 {
+            let mut at = self.choices.pick(&times).saturating_sub(Duration::from_millis(12));
+            let node = self.choices.place(self.setting.nodes);
+            for client in (1..=8).cycle().take(32) {
+                self.ask(at, client, node, Request::Set, Duration::from_secs(2));
+                at += self.span(Duration::from_micros(100), Duration::from_millis(1));
+            }
+            let reader = self.choices.place(self.setting.nodes);
+            self.ask(at, 1, reader, Request::Get, Duration::from_secs(2));
         }
     }
 

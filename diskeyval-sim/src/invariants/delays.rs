@@ -1,19 +1,18 @@
-//! V11: a leader may delay commit messages to its followers, but not for long.
+//! V11: a leader may delay commit messages and entries for its followers, but not for long.
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::Told;
 use diskeyval_core::{Index, Instant, NodeId};
 
 use super::findings::Findings;
 use crate::notes::name;
 
-/// The longest delay, by the clock of the leader.
-const PAUSE: Duration = Duration::from_millis(1);
-
 /// What each leader has not told its followers yet.
 #[derive(Clone, Debug)]
-pub(crate) struct CommitMessages {
+pub(crate) struct Delays {
+    /// What is delayed, and the longest delay by the clock of the leader.
+    what: &'static str,
+    pause: Duration,
     postponed: Vec<Vec<Postponed>>,
 }
 
@@ -24,28 +23,28 @@ struct Postponed {
     since: Instant,
 }
 
-impl CommitMessages {
-    pub(crate) fn new(nodes: usize) -> CommitMessages {
-        CommitMessages { postponed: vec![Vec::new(); nodes] }
+impl Delays {
+    pub(crate) fn new(nodes: usize, what: &'static str, pause: Duration) -> Delays {
+        Delays { what, pause, postponed: vec![Vec::new(); nodes] }
     }
 
-    /// Checks a node at the end of a turn. `told` is empty unless it leads.
+    /// Checks a node at the end of a turn. For each follower, `told` has what it was sent, and what it could be sent.
     pub(crate) fn check<'t>(
         &mut self,
         node: usize,
         clock: Instant,
-        told: impl Iterator<Item = Told<'t>>,
+        told: impl Iterator<Item = (&'t NodeId, Index, Index)>,
         findings: &mut Findings,
     ) {
         let postponed = &mut self.postponed[node];
         let former = core::mem::take(postponed);
-        for Told { peer, commit, known } in told.filter(|told| told.commit < told.known) {
+        for (peer, commit, known) in told.filter(|(_, sent, known)| sent < known) {
             let same = former.iter().find(|former| former.peer == *peer && former.commit > commit);
             let since = same.map_or(clock, |former| former.since);
-            if clock.since(since) >= PAUSE {
+            if clock.since(since) >= self.pause {
                 findings.broken("V11", || {
                     let node = name(node);
-                    format!("{node} has not told {peer} for {PAUSE:?} that entry {known} is committed")
+                    format!("{node} has not sent {peer} {} {known} for {:?}", self.what, self.pause)
                 });
             }
             let commit = same.map_or(known, |former| former.commit);
@@ -63,12 +62,14 @@ impl CommitMessages {
 mod tests {
     use super::*;
 
+    const PAUSE: Duration = Duration::from_millis(1);
+
     /// The commit index that was sent, and the one that the follower may know, at each millisecond.
     fn is_broken(told: &[(u64, u64)]) -> bool {
         let peer = NodeId::new("n2").expect("a good name");
-        let (mut messages, mut findings) = (CommitMessages::new(1), Findings::default());
+        let (mut messages, mut findings) = (Delays::new(1, "entry", PAUSE), Findings::default());
         for (at, (commit, known)) in told.iter().enumerate() {
-            let told = Told { peer: &peer, commit: Index(*commit), known: Index(*known) };
+            let told = (&peer, Index(*commit), Index(*known));
             let clock = Instant::ZERO + PAUSE * u32::try_from(at).expect("few");
             messages.check(0, clock, core::iter::once(told), &mut findings);
         }

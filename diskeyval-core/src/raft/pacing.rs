@@ -1,0 +1,72 @@
+//! Pacing: while writes follow each other closely, only a majority gets each of them at once.
+//!
+//! A commit waits for the quickest followers alone. The others are *spare*: they get the entries of a short pause in one append,
+//! which saves a message, a wake-up and an fsync for each write.
+//!
+//! 1. Pacing only delays appends, as a network may. No rule of safety depends on it.
+//! 2. No entry is held for longer than the pause. So a follower that fails delays one commit by that much, and the one that
+//!    acknowledges in its place is no longer spare.
+//! 3. Nothing is held for a follower that waits for it (`commit_message.rs`).
+
+use core::time::Duration;
+
+use crate::mutants::{Mutant, is};
+use crate::raft::common::Common;
+use crate::raft::leader::Leader;
+use crate::raft::progress::{Progress, Replication};
+use crate::types::Instant;
+
+/// For how long entries are held at most.
+const PAUSE: Duration = Duration::from_millis(2);
+
+/// Pacing begins after so many commits, each within the pause after the one before.
+const BUSY: u8 = 8;
+
+/// How closely commits have followed each other.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Pacing {
+    commits: u8,
+    /// The end of the pause after the last one.
+    until: Instant,
+}
+
+impl Pacing {
+    /// Returns `true` if the next entries for a follower have to wait.
+    pub(super) fn holds(&self, progress: &mut Progress, now: Instant) -> bool {
+        let streams = matches!(progress.replication, Replication::Stream { .. });
+        if !(progress.is_spare && streams && now < self.until) {
+            return false;
+        }
+        now < *progress.held_until.get_or_insert(self.until) || is(Mutant::SpareFollowerStarves)
+    }
+}
+
+impl Leader {
+    /// Notes that the commit index has advanced, and which followers that did not need.
+    pub(super) fn choose_spares(&mut self, common: &Common) {
+        let Pacing { commits, until } = &mut self.pacing;
+        *commits = if common.now < *until { commits.saturating_add(1) } else { 1 };
+        *until = common.now + PAUSE;
+        let mut halves = common.configuration().halves();
+        // If the own disk is the slowest one, or voters change, every follower counts.
+        let is_paced = *commits >= BUSY && self.own_matched >= common.commit && common.is_voter();
+        let voters = halves.next().filter(|_| is_paced && halves.next().is_none());
+        let mut needed = voters.map_or(0, |voters| voters.quorum() - 1);
+        for (id, follower) in &mut self.followers {
+            let progress = &mut follower.progress;
+            let is_quick = needed > 0 && progress.matched >= common.commit;
+            let is_needed = is_quick && voters.is_some_and(|voters| voters.counts(id, progress.incarnation));
+            needed -= usize::from(is_needed);
+            progress.is_spare = voters.is_some() && !is_needed;
+        }
+    }
+
+    /// Returns when held entries have to be sent.
+    pub(super) fn held_until(&self, now: Instant) -> Option<Instant> {
+        self.followers
+            .values()
+            .filter_map(|follower| follower.progress.held_until)
+            .filter(|at| *at > now)
+            .min()
+    }
+}
