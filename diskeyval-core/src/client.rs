@@ -334,7 +334,7 @@ impl ClientEngine {
                 self.was_served();
                 self.seen = self.seen.max(result.revision);
                 let session = self.session.open.map_or(0, |open| open.id.0);
-                let result = WriteResult::Batch(alloc::boxed::Box::new(result));
+                let result = WriteResult::from(result);
                 self.requests.decided(session, seq, Decision::First(result));
             }
             Err(Failure::Unknown) => self.requests.doubted(seq, attempt),

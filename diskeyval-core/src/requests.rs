@@ -568,10 +568,10 @@ impl PendingRequests {
             Purpose::Asked(asker) => asker,
             Purpose::Lease(write) => return self.lease_write_ended(*write, result),
         };
-        let answer = match result {
-            Ok(WriteResult::Command(outcome)) => Answer::Written(Ok(outcome)),
-            Ok(WriteResult::Batch(result)) => match content {
-                Content::Batch(_) => Answer::Batched(Ok(*result)),
+        let answer = match result.map(WriteResult::into_batch) {
+            Ok(Err(outcome)) => Answer::Written(Ok(outcome)),
+            Ok(Ok(result)) => match content {
+                Content::Batch(_) => Answer::Batched(Ok(result)),
                 // A client sends a command as a batch.
                 Content::Command(command) => Answer::Written(command.outcome(&result).ok_or_else(|| {
                     let why = "the answer does not fit the write".into();

@@ -397,6 +397,11 @@ impl Server<'_> {
     }
 
     fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
+        let name = self.transport.clients.client(conn).map_or("", |(name, _)| name);
+        if self.transport.clients.access_of(name).any(|access| !access.read_only && access.prefix.is_empty())
+        {
+            return Ok(());
+        }
         let access = self.prefixes_to_write(conn)?;
         let may = |op: &Op| {
             matches!(op.action, Action::Lease(_))
@@ -404,10 +409,7 @@ impl Server<'_> {
         };
         match operations.iter().find(|op| !may(op)) {
             None => Ok(()),
-            Some(_) => {
-                let name = self.transport.clients.client(conn).map_or("", |(name, _)| name);
-                Err(format!("the client {name} may only write keys that begin with {access:?} here"))
-            }
+            Some(_) => Err(format!("the client {name} may only write keys that begin with {access:?} here")),
         }
     }
 }

@@ -99,15 +99,13 @@ impl State {
     ) -> Option<(BatchResult, Vec<Change>)> {
         let content = Content::Batch(batch.into_operations().ok()?);
         let write = Payload::Write(Write { session, seq, floor, content });
-        match self.machine.apply(self.machine.applied().next(), write) {
-            Applied::Batch {
-                decision:
-                    Decision::First(WriteResult::Batch(result)) | Decision::Repeated(WriteResult::Batch(result)),
-                updates,
-                ..
-            } => Some((*result, updates.iter().map(Change::from).collect())),
-            _ => None,
-        }
+        let (decision, updates) = match self.machine.apply(self.machine.applied().next(), write) {
+            Applied::Batch { decision, updates, .. } => (decision, updates),
+            Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
+            _ => return None,
+        };
+        let (Decision::First(result) | Decision::Repeated(result)) = decision else { return None };
+        Some((result.into_batch().ok()?, updates.iter().map(Change::from).collect()))
     }
 
     /// Returns the last applied index.

@@ -140,6 +140,8 @@ fn answer_hash(session: u64, seq: u64, result: &WriteResult) -> u128 {
         WriteResult::Command(Outcome::Deleted { revision, found }) => (2, *revision, u64::from(*found)),
         WriteResult::Command(Outcome::Swapped { revision }) => (3, *revision, 0),
         WriteResult::Command(Outcome::Mismatch { revision, actual }) => (4, *revision, *actual),
+        // As below, for the encoding of this one result.
+        WriteResult::OneSet(revision) => (6, *revision, xxh3_64(&[1, 1])),
         WriteResult::Batch(result) => {
             let results = postcard::to_allocvec(&result.results).unwrap_or_default();
             (5 + u64::from(result.applied), result.revision, xxh3_64(&results))
@@ -150,4 +152,18 @@ fn answer_hash(session: u64, seq: u64, result: &WriteResult) -> u128 {
         chunk.copy_from_slice(&u64::to_le_bytes(word));
     }
     xxh3_128(&bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Nodes of earlier releases compare these hashes, and read these bytes.
+    #[test]
+    fn one_set_is_hashed_and_stored_like_any_batch() {
+        let short = WriteResult::OneSet(7);
+        let long = WriteResult::Batch(short.clone().into_batch().expect("a batch").into());
+        assert_eq!(answer_hash(1, 2, &short), answer_hash(1, 2, &long));
+        assert_eq!(postcard::from_bytes(&postcard::to_allocvec(&long).expect("bytes")), Ok(short));
+    }
 }

@@ -71,7 +71,7 @@ pub(crate) enum Applied {
     Members,
     /// The session with this id is open. `None`: the owner's incarnation is not an admitted member.
     Session { owner: Owner, id: Option<SessionId> },
-    /// A write has an outcome.
+    /// A write of one key has an outcome.
     Write { session: SessionId, seq: u64, decision: Decision, update: Option<Update> },
     /// A batch has one. There is an update for each key that it has changed.
     Batch { session: SessionId, seq: u64, decision: Decision, updates: Vec<Update> },
@@ -99,7 +99,7 @@ impl Machine {
         self.applied = at;
         self.level = self.level.max(payload.level());
         let is_late = || matches!(payload, Payload::Write(_)) && is(Mutant::DeadlineFromFormerTime);
-        if let Some(time) = payload.time().filter(|_| !is_late()) {
+        if let Some(time) = payload.time().filter(|time| *time > self.expiries.time() && !is_late()) {
             self.expiries_mut().advance(time);
         }
         match payload {
@@ -139,6 +139,7 @@ impl Machine {
     pub(crate) fn touch<'p>(&self, payloads: impl Iterator<Item = &'p Payload>) -> usize {
         self.map.touch(payloads.take(TOUCHED).filter_map(|payload| match payload {
             Payload::Write(Write { content: Content::Command(command), .. }) => Some(&command.key()[..]),
+            Payload::Write(Write { content: Content::Batch(operations), .. }) => operations.only_key(),
             _ => None,
         }));
         TOUCHED
@@ -149,23 +150,7 @@ impl Machine {
         let verdict = self.sessions.check_repeat(session, seq, floor);
         let command = match content {
             Content::Command(command) => command,
-            Content::Batch(operations) => {
-                let mut updates = Vec::new();
-                let decision = decision(verdict, || {
-                    let (result, changed) = self.execute_once(at.0, &operations);
-                    updates = changed;
-                    let result = WriteResult::Batch(Box::new(result));
-                    self.sessions.record(session, seq, result.clone());
-                    result
-                });
-                let content = Content::Batch(operations);
-                let decision = match decision {
-                    Decision::First(result) => Decision::First(self.for_sender(&content, result)),
-                    Decision::Repeated(result) => Decision::Repeated(self.for_sender(&content, result)),
-                    other => other,
-                };
-                return Applied::Batch { session, seq, decision, updates };
-            }
+            Content::Batch(operations) => return self.write_batch(at.0, (session, seq), verdict, operations),
         };
         let mut update = None;
         if let Verdict::Applied(WriteResult::Command(outcome)) = &verdict
@@ -421,6 +406,7 @@ mod tests {
         match machine.apply(machine.applied().next(), payload) {
             Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
             Applied::Batch { decision, updates, .. } => (decision, updates),
+            Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
             other => panic!("{other:?}"),
         }
     }

@@ -270,6 +270,7 @@ impl PendingRequests {
     /// Handles the end of a write that concerns leases.
     pub(super) fn lease_write_ended(&mut self, write: LeaseWrite, result: Result<WriteResult, Error>) {
         let result = result.map(|result| match result {
+            WriteResult::OneSet(revision) => (LeaseId(revision), Vec::new()),
             WriteResult::Batch(result) => (LeaseId(result.revision), result.results),
             WriteResult::Command(outcome) => (LeaseId(outcome.revision()), Vec::new()),
         });

@@ -22,6 +22,9 @@ pub(crate) fn check_size(content: &Content, limits: &Limits) -> Result<(), Refus
         }
         Content::Batch(operations) => operations,
     };
+    if operations.bytes.len() <= limits.max_key.min(limits.max_value) {
+        return Ok(());
+    }
     // As large as the largest compare-and-set, for which every buffer has room.
     check_part("batch", operations.bytes.len(), limits.max_key + 2 * limits.max_value)?;
     for op in operations.iter() {

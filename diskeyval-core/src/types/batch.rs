@@ -245,7 +245,13 @@ impl Op {
 
 impl From<Vec<Op>> for Batch {
     fn from(ops: Vec<Op>) -> Batch {
-        let mut bytes = BytesMut::new();
+        Batch::of(&ops)
+    }
+}
+
+impl Batch {
+    fn of(ops: &[Op]) -> Batch {
+        let mut bytes = BytesMut::with_capacity(ops.iter().map(encoding::size).sum());
         ops.iter().for_each(|op| encoding::write(op, &mut bytes));
         let count = u32::try_from(ops.len()).unwrap_or(u32::MAX);
         Batch {
@@ -256,14 +262,14 @@ impl From<Vec<Op>> for Batch {
                 client: None,
                 bytes: bytes.freeze(),
             },
-            mistake: mistake(&ops),
+            mistake: mistake(ops),
         }
     }
 }
 
 impl<const N: usize> From<[Op; N]> for Batch {
     fn from(ops: [Op; N]) -> Batch {
-        Vec::from(ops).into()
+        Batch::of(&ops)
     }
 }
 

@@ -7,13 +7,13 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{Machine, apart};
+use super::{Applied, Decision, Machine, apart, decision};
 use crate::kv::answers::Verdict;
 use crate::kv::expiries::End;
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Content, Expiry, LeaseAction, LeaseId, Op, OpResult, Operations,
-    TOUCHED, Update, Versioned, WriteResult, compact, millis,
+    SessionId, TOUCHED, Update, Versioned, WriteResult, compact, millis,
 };
 
 /// The longest value that is read back. Thousands of answers can wait at once.
@@ -68,29 +68,65 @@ impl Changes {
 }
 
 impl Machine {
-    /// Carries out a batch, as [`execute_batch`](Machine::execute_batch) does. If a client has sent it by another node before, it
-    /// changes nothing and returns the first result. If the session of the client has ended, there is no result of any operation.
-    pub(super) fn execute_once(
+    /// Decides about a batch, and carries it out if it is new.
+    pub(super) fn write_batch(
         &mut self,
         revision: u64,
-        operations: &Operations,
-    ) -> (BatchResult, Vec<Update>) {
-        let Some(ClientWrite { client, number: Some(number) }) = operations.client.as_deref() else {
-            return self.execute_batch(revision, operations);
+        (session, seq): (SessionId, u64),
+        verdict: Verdict,
+        operations: Operations,
+    ) -> Applied {
+        let (mut update, mut updates) = (None, Vec::new());
+        let decision = decision(verdict, || {
+            let result =
+                self.once(revision, operations.client.as_deref(), |machine| match operations.plain_set() {
+                    Some(set) => {
+                        (_, update) = machine.execute(revision, set);
+                        WriteResult::OneSet(revision)
+                    }
+                    None => {
+                        let (result, changed) = machine.execute_batch(revision, &operations);
+                        updates = changed;
+                        result.into()
+                    }
+                });
+            self.sessions.record(session, seq, result.clone());
+            result
+        });
+        if update.is_some() {
+            return Applied::Write { session, seq, decision, update };
+        }
+        let content = Content::Batch(operations);
+        let decision = match decision {
+            Decision::First(result) => Decision::First(self.for_sender(&content, result)),
+            Decision::Repeated(result) => Decision::Repeated(self.for_sender(&content, result)),
+            other => other,
         };
+        Applied::Batch { session, seq, decision, updates }
+    }
+
+    /// Carries out a batch by `execute`. If a client has sent it by another node before, it changes nothing and returns the first
+    /// result. If the session of the client has ended, there is no result of any operation.
+    fn once(
+        &mut self,
+        revision: u64,
+        client: Option<&ClientWrite>,
+        execute: impl FnOnce(&mut Machine) -> WriteResult,
+    ) -> WriteResult {
+        let Some(ClientWrite { client, number: Some(number) }) = client else { return execute(self) };
         let is_open =
             self.expiries.owner(number.session) == Some(client.0) || is(Mutant::UnknownSessionIsServed);
         match if is_open { self.clients.check_repeat(*number) } else { Verdict::NoSession } {
             Verdict::New => {
-                let (result, updates) = self.execute_batch(revision, operations);
-                self.clients.record(*number, WriteResult::Batch(Box::new(result.clone())));
-                (result, updates)
+                let result = execute(self);
+                self.clients.record(*number, result.clone());
+                result
             }
-            Verdict::Applied(WriteResult::Batch(first)) => (*first, Vec::new()),
             Verdict::Applied(WriteResult::Command(_))
             | Verdict::Stale
             | Verdict::NoSession
-            | Verdict::TooFar => (BatchResult::new(revision, false, Vec::new()), Vec::new()),
+            | Verdict::TooFar => BatchResult::new(revision, false, Vec::new()).into(),
+            Verdict::Applied(first) => first,
         }
     }
 
@@ -307,7 +343,7 @@ mod tests {
     fn carried_out(machine: &mut Machine, seq: u64, batch: impl Into<Batch>) -> (BatchResult, Vec<Update>) {
         let operations = batch.into().into_operations().expect("no mistake");
         match run(machine, seq, Content::Batch(operations)) {
-            (Decision::First(WriteResult::Batch(result)), updates) => (*result, updates),
+            (Decision::First(result), updates) => (result.into_batch().expect("a batch"), updates),
             other => panic!("{other:?}"),
         }
     }
@@ -495,7 +531,7 @@ mod tests {
         let operations = batch.into().into_operations().expect("no mistake");
         let operations = Operations { client: Some(Box::new(ClientWrite { client, number })), ..operations };
         match run(machine, seq, Content::Batch(operations)) {
-            (Decision::First(WriteResult::Batch(result)), updates) => (*result, updates.len()),
+            (Decision::First(result), updates) => (result.into_batch().expect("a batch"), updates.len()),
             other => panic!("{other:?}"),
         }
     }

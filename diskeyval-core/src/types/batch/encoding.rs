@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{Action, ClientWrite, Condition, LeaseAction, MAX_OPERATIONS, Op};
 use crate::types::entry::write_head;
 use crate::types::expiry::Encoded;
-use crate::types::{Expect, LeaseId, millis};
+use crate::types::{Command, Expect, Expiry, LeaseId, millis};
 
 /// The operations of a batch, encoded one after the other.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,6 +63,11 @@ enum ConditionHead {
     Exists,
     Value { len: u32 },
     Revision(u64),
+}
+
+/// Returns about how many bytes an operation takes.
+pub(super) fn size(op: &Op) -> usize {
+    24 + op.key.len() + if let Action::Set(value, _) = &op.action { value.len() } else { 0 }
 }
 
 pub(super) fn write(op: &Op, out: &mut BytesMut) {
@@ -125,12 +130,38 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
     Some(Op { key, action, condition, mistake: None })
 }
 
+/// Returns the head and the key of the first operation, and the bytes after it. Nothing is shared, so this is cheaper than [`take`].
+fn peek(bytes: &[u8]) -> Option<(Head, &[u8], &[u8])> {
+    let (head, rest): (Head, _) = postcard::take_from_bytes(bytes).ok()?;
+    let value = if let ActionHead::Set { value_len, .. } = head.action { value_len } else { 0 };
+    let expected = if let ConditionHead::Value { len } = head.condition { len } else { 0 };
+    let (key, rest) = rest.split_at_checked(head.key_len as usize)?;
+    Some((head, key, rest.get(value as usize..)?.get(expected as usize..)?))
+}
+
 impl Operations {
+    /// Returns the key if there is only one operation.
+    pub(crate) fn only_key(&self) -> Option<&[u8]> {
+        (self.count == 1).then(|| peek(&self.bytes))?.map(|(_, key, _)| key)
+    }
+
+    /// Returns the command that does the same, if this only sets one key.
+    pub(crate) fn plain_set(&self) -> Option<Command> {
+        let (head, key, _) = (self.count == 1).then(|| peek(&self.bytes))??;
+        let (ActionHead::Set { value_len, expiry }, ConditionHead::None) = (head.action, head.condition)
+        else {
+            return None;
+        };
+        let value = self.bytes.len() - value_len as usize;
+        (Expiry::from(expiry) == Expiry::Never)
+            .then(|| Command::Set { key: self.bytes.slice_ref(key), value: self.bytes.slice(value..) })
+    }
+
     /// Returns the operations in these bytes. `None` if they are not exactly so many valid ones.
     pub(crate) fn parse(independent: bool, count: u32, time: u64, bytes: Bytes) -> Option<Operations> {
         let operations = Operations { independent, count, time, client: None, bytes };
-        let mut rest = operations.bytes.clone();
-        let is_whole = (0..count).all(|_| take(&mut rest).is_some()) && rest.is_empty();
+        let rest = (0..count).try_fold(&operations.bytes[..], |rest, _| peek(rest).map(|(_, _, rest)| rest));
+        let is_whole = rest.is_some_and(<[u8]>::is_empty);
         ((1..=MAX_OPERATIONS).contains(&operations.len()) && is_whole).then_some(operations)
     }
 
@@ -149,7 +180,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::types::{Batch, Expiry};
+    use crate::types::Batch;
 
     fn every_kind() -> Vec<Op> {
         alloc::vec![

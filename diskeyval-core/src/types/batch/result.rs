@@ -97,6 +97,28 @@ impl OpResult {
 pub(crate) enum WriteResult {
     Command(Outcome),
     Batch(Box<BatchResult>),
+    /// The revision of a batch that has set one key. Most writes from outside are, and this needs no memory of its own.
+    OneSet(u64),
+}
+
+impl From<BatchResult> for WriteResult {
+    fn from(result: BatchResult) -> WriteResult {
+        match result.results[..] {
+            [OpResult::Set] if result.applied => WriteResult::OneSet(result.revision),
+            _ => WriteResult::Batch(Box::new(result)),
+        }
+    }
+}
+
+impl WriteResult {
+    /// Returns the result of a batch, or else the outcome of a command.
+    pub(crate) fn into_batch(self) -> Result<BatchResult, Outcome> {
+        match self {
+            WriteResult::Command(outcome) => Err(outcome),
+            WriteResult::Batch(result) => Ok(*result),
+            WriteResult::OneSet(revision) => Ok(BatchResult::new(revision, true, alloc::vec![OpResult::Set])),
+        }
+    }
 }
 
 /// The stored form. The results of commands are encoded as they were before there were batches.
@@ -106,7 +128,7 @@ enum Stored {
     Deleted { revision: u64, found: bool },
     Swapped { revision: u64 },
     Mismatch { revision: u64, actual: u64 },
-    Batch(Box<BatchResult>),
+    Batch(BatchResult),
 }
 
 impl From<Stored> for WriteResult {
@@ -116,21 +138,19 @@ impl From<Stored> for WriteResult {
             Stored::Deleted { revision, found } => Outcome::Deleted { revision, found },
             Stored::Swapped { revision } => Outcome::Swapped { revision },
             Stored::Mismatch { revision, actual } => Outcome::Mismatch { revision, actual },
-            Stored::Batch(result) => return WriteResult::Batch(result),
+            Stored::Batch(result) => return result.into(),
         })
     }
 }
 
 impl From<WriteResult> for Stored {
     fn from(result: WriteResult) -> Stored {
-        match result {
-            WriteResult::Command(Outcome::Set { revision }) => Stored::Set { revision },
-            WriteResult::Command(Outcome::Deleted { revision, found }) => Stored::Deleted { revision, found },
-            WriteResult::Command(Outcome::Swapped { revision }) => Stored::Swapped { revision },
-            WriteResult::Command(Outcome::Mismatch { revision, actual }) => {
-                Stored::Mismatch { revision, actual }
-            }
-            WriteResult::Batch(result) => Stored::Batch(result),
+        match result.into_batch() {
+            Err(Outcome::Set { revision }) => Stored::Set { revision },
+            Err(Outcome::Deleted { revision, found }) => Stored::Deleted { revision, found },
+            Err(Outcome::Swapped { revision }) => Stored::Swapped { revision },
+            Err(Outcome::Mismatch { revision, actual }) => Stored::Mismatch { revision, actual },
+            Ok(result) => Stored::Batch(result),
         }
     }
 }
