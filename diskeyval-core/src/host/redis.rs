@@ -99,6 +99,7 @@ impl RedisPort {
             node: config.node_id.to_string(),
             port: local_addr.port(),
             password: redis.password.as_ref().map(|password| Bytes::copy_from_slice(password.as_bytes())),
+            read: if redis.lease_reads { Read::Lease } else { Read::Linearizable },
             max_key: config.limits.max_key,
             max_value: config.limits.max_value,
         };

@@ -7,6 +7,7 @@ use std::string::String;
 use bytes::Bytes;
 
 use super::transaction::Failure;
+use crate::io::Read;
 use crate::types::Refusal;
 
 /// The most entries of a [`Latest`], and the most bytes that they take.
@@ -37,6 +38,8 @@ pub(super) struct Settings {
     pub(super) node: String,
     pub(super) port: u16,
     pub(super) password: Option<Bytes>,
+    /// How a new connection reads.
+    pub(super) read: Read,
     pub(super) max_key: usize,
     pub(super) max_value: usize,
 }

@@ -40,6 +40,8 @@ pub(super) const MOST_OF_ALL: usize = 256 << 20;
 /// For how many milliseconds a client that sends and does not read may hold as much as is kept for it.
 const PATIENCE: u64 = 30_000;
 
+const READS: [Read; 3] = [Read::Linearizable, Read::Lease, Read::Local];
+
 /// A request to the node.
 #[derive(Debug)]
 pub(super) enum Ask {
@@ -83,8 +85,8 @@ pub(super) struct Server {
 #[derive(Debug, Default)]
 struct Gathered {
     writes: Writes,
-    /// The clients that wait for a view: of a majority's state, and of that of this node.
-    readers: [Vec<u64>; 2],
+    /// The clients that wait for a view: with each consistency of [`READS`].
+    readers: [Vec<u64>; 3],
     last_number: u64,
 }
 
@@ -98,8 +100,8 @@ impl Gathered {
 #[derive(Debug)]
 enum UnderWay {
     Writes(Writes),
-    /// Whether the view is that of this node, and who waits for it.
-    View(bool, Vec<u64>),
+    /// The consistency of the view, and who waits for it.
+    View(Read, Vec<u64>),
     /// What a client has changed on a view.
     Commit(u64, Portion),
     Messages,
@@ -167,7 +169,14 @@ impl Server {
 
     pub(super) fn connect(&mut self, id: u64, address: String) {
         let is_authenticated = self.common.settings.password.is_none();
-        let session = Session { id, address, since: self.common.now, is_authenticated, ..Session::default() };
+        let session = Session {
+            id,
+            address,
+            since: self.common.now,
+            is_authenticated,
+            read: self.common.settings.read,
+            ..Session::default()
+        };
         self.clients.insert(id, Client::new(session));
         self.common.clients = self.clients.len();
     }
@@ -236,10 +245,9 @@ impl Server {
         if !is_writing {
             self.send_writes();
         }
-        for is_local in [false, true] {
-            let is_asked =
-                |under_way: &UnderWay| matches!(under_way, UnderWay::View(of, _) if *of == is_local);
-            let readers = &mut self.gathered.readers[usize::from(is_local)];
+        for read in READS {
+            let is_asked = |under_way: &UnderWay| matches!(under_way, UnderWay::View(of, _) if *of == read);
+            let readers = &mut self.gathered.readers[read as usize];
             if !readers.is_empty() && !self.under_way.values().any(is_asked) {
                 let readers = core::mem::take(readers);
                 for id in &readers {
@@ -247,9 +255,8 @@ impl Server {
                         client.had_arrived = client.parser.len();
                     }
                 }
-                let read = if is_local { Read::Local } else { Read::Linearizable };
                 let number = self.gathered.number();
-                self.ask(number, Ask::View(read), UnderWay::View(is_local, readers));
+                self.ask(number, Ask::View(read), UnderWay::View(read, readers));
             }
         }
         core::mem::take(&mut self.asks)
@@ -281,7 +288,7 @@ impl Server {
             Next::Request(words) if !is_http(&words[0]) => self.begin(id, words),
             next if !client.is_free() => Some(next),
             Next::Transaction(..) => {
-                self.wait_for_view(id, false);
+                self.wait_for_view(id, Read::Linearizable);
                 Some(next)
             }
             Next::Refused(why) => {
@@ -322,7 +329,7 @@ impl Server {
         if !client.is_free() {
             return Some(Next::Request(words));
         }
-        let is_local = client.session.reads_locally && matches!(command, Ok(Run::Read(_)));
+        let read = if let Ok(Run::Read(_)) = command { client.session.read } else { Read::Linearizable };
         let run = match command {
             Ok(run) => run,
             Err(why) => {
@@ -333,7 +340,7 @@ impl Server {
         };
         match self.begin_alone(id, run, words) {
             Ok(Some(next)) => {
-                self.wait_for_view(id, is_local);
+                self.wait_for_view(id, read);
                 return Some(next);
             }
             Ok(None) => {}
@@ -343,10 +350,10 @@ impl Server {
         None
     }
 
-    fn wait_for_view(&mut self, id: u64, is_local: bool) {
+    fn wait_for_view(&mut self, id: u64, read: Read) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.busy = Busy::Alone;
-            self.gathered.readers[usize::from(is_local)].push(id);
+            self.gathered.readers[read as usize].push(id);
         }
     }
 
@@ -446,9 +453,9 @@ impl Server {
     pub(super) fn answered(&mut self, number: u64, answer: Answer) {
         match (self.under_way.remove(&number), answer) {
             (Some(UnderWay::Writes(writes)), Answer::Batched(result)) => self.written(writes, result),
-            (Some(UnderWay::View(is_local, readers)), Answer::Viewed(view)) => {
+            (Some(UnderWay::View(read, readers)), Answer::Viewed(view)) => {
                 let view = view.map_err(|error| in_words(&error));
-                readers.into_iter().for_each(|id| self.carry_out(id, view.as_ref(), is_local));
+                readers.into_iter().for_each(|id| self.carry_out(id, view.as_ref(), read));
             }
             (Some(UnderWay::Commit(id, portion)), Answer::Batched(result)) => {
                 self.committed(id, portion, result);
@@ -484,9 +491,9 @@ impl Server {
     }
 
     /// Carries out the next requests of a client on a view, and commits their changes.
-    fn carry_out(&mut self, id: u64, view: Result<&View, &Failure>, is_local: bool) {
+    fn carry_out(&mut self, id: u64, view: Result<&View, &Failure>, read: Read) {
         let Some(client) = self.clients.get_mut(&id) else { return };
-        let mut portion = Portion::new(client, is_local);
+        let mut portion = Portion::new(client, read == Read::Local);
         let ops = match view {
             Ok(view) => {
                 let room = MOST_OF_ALL.saturating_sub(self.held);

@@ -15,6 +15,7 @@ use super::request::{Words, integer};
 use super::round::OPERATION;
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, REDIS_VERSION, SYNTAX};
+use crate::io::Read;
 use crate::types::{MAX_OPERATIONS, compact};
 
 /// The most channels and patterns of a client.
@@ -28,8 +29,8 @@ pub(super) struct Session {
     pub(super) version: Version,
     /// Whether it has given the password, or there is none.
     pub(super) is_authenticated: bool,
-    /// Whether it reads what this node has applied.
-    pub(super) reads_locally: bool,
+    /// The consistency of commands that only read.
+    pub(super) read: Read,
     /// The requests since `MULTI`.
     pub(super) queue: Option<Queue>,
     /// The keys of `WATCH`, with their revisions.
@@ -190,12 +191,12 @@ pub(super) fn select(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Outcom
 }
 
 pub(super) fn readonly(session: &mut Session, _: &mut Common, _: &[Bytes]) -> Outcome {
-    session.reads_locally = true;
+    session.read = Read::Local;
     Ok(Reply::OK)
 }
 
-pub(super) fn readwrite(session: &mut Session, _: &mut Common, _: &[Bytes]) -> Outcome {
-    session.reads_locally = false;
+pub(super) fn readwrite(session: &mut Session, common: &mut Common, _: &[Bytes]) -> Outcome {
+    session.read = common.settings.read;
     Ok(Reply::OK)
 }
 
@@ -203,7 +204,8 @@ pub(super) fn reset(session: &mut Session, common: &mut Common, _: &[Bytes]) -> 
     let Session { id, since, .. } = *session;
     let address = core::mem::take(&mut session.address);
     let is_authenticated = common.settings.password.is_none();
-    *session = Session { id, since, address, is_authenticated, ..Session::default() };
+    *session =
+        Session { id, since, address, is_authenticated, read: common.settings.read, ..Session::default() };
     Ok(Reply::Simple("RESET"))
 }
 
@@ -263,6 +265,15 @@ pub(super) fn client(session: &mut Session, common: &mut Common, words: &[Bytes]
         (b"GETNAME", []) if session.name.is_empty() => Ok(Reply::Null),
         (b"GETNAME", []) => Ok(Reply::Bulk(session.name.clone())),
         (b"SETNAME", [name]) => session.set_name(name).map(|()| Reply::OK),
+        (b"READS", [how]) => {
+            session.read = match &how.to_ascii_uppercase()[..] {
+                b"LINEARIZABLE" => Read::Linearizable,
+                b"LEASE" => Read::Lease,
+                b"LOCAL" => Read::Local,
+                _ => return Err("ERR CLIENT READS takes LINEARIZABLE, LEASE or LOCAL".into()),
+            };
+            Ok(Reply::OK)
+        }
         // Clients say which library they are.
         (b"SETINFO", [_, _]) => Ok(Reply::OK),
         (b"INFO", []) => Ok(Reply::Text(session.describe(common.now))),

@@ -28,6 +28,9 @@ pub struct Redis {
     /// Password that clients must give. Without one, only this machine can connect. It is sent as plain text.
     #[serde(default, deserialize_with = "secret", skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
+    /// Whether clients [read by lease](crate::Read::Lease) unless they ask for something else.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub lease_reads: bool,
 }
 
 impl Redis {
@@ -36,7 +39,7 @@ impl Redis {
     /// # Errors
     /// [`ConfigError::BadAddress`](crate::ConfigError::BadAddress).
     pub fn listen(host: &str, port: u16) -> Result<Redis, ConfigError> {
-        Ok(Redis { listen: Address::new(host, port)?, password: None })
+        Ok(Redis { listen: Address::new(host, port)?, password: None, lease_reads: false })
     }
 
     /// Serves only clients that give this password.

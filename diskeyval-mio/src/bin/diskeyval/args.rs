@@ -196,6 +196,14 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) redis_password_file: Option<PathBuf>,
 
+    /// Redis clients read by lease, without a round trip to a majority. Needs --max-clock-drift-permille at all nodes
+    #[arg(long)]
+    pub(crate) redis_lease_reads: bool,
+
+    /// Allows lease reads: the largest difference in clock rate between two nodes, 1 to 500 (100 = 10 %)
+    #[arg(long, value_name = "N")]
+    pub(crate) max_clock_drift_permille: Option<u32>,
+
     /// A client that may read and write, and the prefix of the keys that it may use; `*` for every client of the CA. Can be given
     /// several times; give it to all nodes
     #[arg(long, value_name = "NAME[=PREFIX]")]

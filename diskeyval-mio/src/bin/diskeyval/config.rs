@@ -53,10 +53,14 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
         config.monitor = Some(monitor.clone());
     }
     if let Some(redis) = &args.redis {
-        let password = config.redis.take().and_then(|redis| redis.password);
-        let mut given = Redis::listen(redis.host(), redis.port()).map_err(Failure::input)?;
-        given.password = password;
-        config.redis = Some(given);
+        let given = Redis::listen(redis.host(), redis.port()).map_err(Failure::input)?;
+        config.redis.get_or_insert(given).listen = redis.clone();
+    }
+    config.max_clock_drift = args.max_clock_drift_permille.or(config.max_clock_drift);
+    if args.redis_lease_reads {
+        let redis = config.redis.as_mut().filter(|_| config.max_clock_drift.is_some());
+        let lacks = || Failure::input("--redis-lease-reads needs --redis and --max-clock-drift-permille");
+        redis.ok_or_else(lacks)?.lease_reads = true;
     }
     config.clients.extend(args.allow_client.iter().cloned());
     config.clients.extend(args.allow_reader.iter().cloned().map(|mut client| {

@@ -205,6 +205,7 @@ impl Load {
         match self.op {
             Op::Put => Flight::Put(ask!(&self.to, submit(set_to(number, &self.value)))),
             Op::Get => Flight::Get(ask!(&self.to, submit_get(key(number), Read::Linearizable))),
+            Op::Lease => Flight::Get(ask!(&self.to, submit_get(key(number), Read::Lease))),
             Op::Batch => Flight::Batch(ask!(&self.to, submit_batch(batch(number, self.keys, &self.value)))),
         }
     }

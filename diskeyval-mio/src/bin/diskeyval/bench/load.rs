@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::Path;
 use std::time::Duration;
 
-use diskeyval_mio::{Cluster, Error, Metrics, Node};
+use diskeyval_mio::{Cluster, Config, Error, Metrics, Node};
 
 use super::drive::{self, Counted, KEY, Load, Span, To};
 use super::memory::resident;
@@ -45,6 +45,15 @@ impl fmt::Display for Case<'_> {
 }
 
 impl Case<'_> {
+    /// Returns the configuration of a node. `place` has the directories of durable ones.
+    pub(super) fn configure(&self, mut config: Config, place: Option<&tempfile::TempDir>) -> Config {
+        config.max_clock_drift = (self.op == Op::Lease).then_some(100);
+        match place {
+            Some(place) => durable(config, place.path()),
+            None => config,
+        }
+    }
+
     /// Returns the size of a key and its value in bytes.
     pub(super) fn payload(&self) -> u64 {
         KEY + u64::from(self.value)
@@ -150,10 +159,7 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let outside = Outside::new().map_err(Failure::failed)?;
     let cluster = Cluster::dev_with(case.nodes, |config| {
         let config = if case.is_remote { outside.let_in(config) } else { config };
-        match &place {
-            Some(place) => durable(config, place.path()),
-            None => config,
-        }
+        case.configure(config, place.as_ref())
     })
     .map_err(Failure::failed)?;
     let failed = |error: Error| Failure::failed(format!("{case}: {error}"));

@@ -145,6 +145,8 @@ enum Op {
     Put,
     /// Linearizable reads
     Get,
+    /// Reads by lease
+    Lease,
     /// Batches of 100 writes
     Batch,
 }
@@ -167,6 +169,7 @@ impl Op {
         match self {
             Op::Put => "put",
             Op::Get => "get",
+            Op::Lease => "lease",
             Op::Batch => "batch",
         }
     }

@@ -21,11 +21,8 @@ use crate::exit::Failure;
 /// Measures one case in a new cluster.
 pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let place = case.data.map(below).transpose()?;
-    let (nodes, threads) = start(case.nodes, |config| match &place {
-        Some(place) => durable(config, place.path()),
-        None => config,
-    })
-    .map_err(Failure::failed)?;
+    let (nodes, threads) =
+        start(case.nodes, |config| case.configure(config, place.as_ref())).map_err(Failure::failed)?;
     let failed = |error: Error| Failure::failed(format!("{case}: {error}"));
     let leader = block_on(lead(&nodes)).map_err(failed)?;
     let (value, size) = (drive::value(case.value), resident());
@@ -36,6 +33,7 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let counted = match case.op {
         Op::Put => by_tasks(span, case, |number| leader.submit(set_to(number, &value))),
         Op::Get => by_tasks(span, case, |number| leader.submit_get(key(number), Read::Linearizable)),
+        Op::Lease => by_tasks(span, case, |number| leader.submit_get(key(number), Read::Lease)),
         Op::Batch => by_tasks(span, case, |number| leader.submit_batch(batch(number, case.keys, &value))),
     };
     let counted = counted.map_err(failed)?;

@@ -18,10 +18,7 @@ const LOOK: Duration = Duration::from_millis(10);
 /// Measures one case in a new cluster.
 pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let place = case.data.map(below).transpose()?;
-    let adjust = |config: Config| match &place {
-        Some(place) => durable(config, place.path()),
-        None => config,
-    };
+    let adjust = |config: Config| case.configure(config, place.as_ref());
     let mut configs = dev_cluster(case.nodes, adjust).map_err(Failure::failed)?.into_iter();
     let Some((listener, mut own)) = configs.next() else {
         return Err(Failure::failed("a cluster has a node"));
