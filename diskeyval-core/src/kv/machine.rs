@@ -2,7 +2,6 @@
 
 mod batch;
 
-use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -407,7 +406,6 @@ mod tests {
             Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
             Applied::Batch { decision, updates, .. } => (decision, updates),
             Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
-            other => panic!("{other:?}"),
         }
     }
 

@@ -11,7 +11,7 @@ use alloc::collections::VecDeque;
 
 use bytes::Bytes;
 
-use crate::mutants::{Mutant, is, is_armed};
+use crate::mutants::{Mutant, is};
 use crate::raft::segments::Segments;
 use crate::types::entry::OVERHEAD;
 use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, touch};
@@ -212,8 +212,7 @@ impl Log {
 
     /// Returns the encoded entries from an index on.
     pub(crate) fn entries(&self, from: Index) -> impl Iterator<Item = &Bytes> + Clone {
-        let beyond = if is_armed(Mutant::ReleasedIsTermZero) { 0 } else { self.entries.len() };
-        let start = self.place(from).unwrap_or(beyond);
+        let start = self.place(from).unwrap_or(self.entries.len());
         self.entries.from(start).map(|entry| &entry.bytes)
     }
 

@@ -12,9 +12,10 @@ use core::time::Duration;
 
 use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
-use crate::raft::leader::Leader;
+use crate::raft::leader::{Follower, Leader};
 use crate::raft::progress::{Progress, Replication};
-use crate::types::Instant;
+use crate::raft::{Raft, Role};
+use crate::types::{Index, Instant};
 
 /// For how long entries are held at most.
 const PAUSE: Duration = Duration::from_millis(2);
@@ -68,5 +69,21 @@ impl Leader {
             .filter_map(|follower| follower.progress.held_until)
             .filter(|at| *at > now)
             .min()
+    }
+}
+
+impl Raft {
+    /// Returns the last entry that is not held for any follower. If later ones were compacted, that would need a snapshot.
+    pub(crate) fn sent_to_spares(&self) -> Index {
+        let last = self.common.log.last().index;
+        let Role::Leader(leader) = &self.role else { return last };
+        let held =
+            leader.followers.values().filter_map(|Follower { progress, .. }| match progress.replication {
+                Replication::Stream { next, .. } if progress.held_until > Some(self.common.now) => {
+                    Some(Index(next.0 - 1))
+                }
+                _ => None,
+            });
+        held.fold(last, Index::min)
     }
 }

@@ -209,7 +209,8 @@ impl Compaction {
         raft.note_snapshot();
         // A part of the log stays, so that slightly lagging followers need no snapshot.
         let keep = (self.every / 4).min(self.log_bytes as u64 / 4);
-        self.release_to = raft.log().tail_of(durable.index.min(kv.applied()), keep);
+        self.release_to =
+            raft.log().tail_of(durable.index.min(kv.applied()), keep).min(raft.sent_to_spares());
         self.answer_durable(requests);
     }
 

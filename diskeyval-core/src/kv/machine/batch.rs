@@ -1,6 +1,5 @@
 //! Carries out the operations of a batch.
 
-use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::string::ToString;
 use alloc::vec::Vec;

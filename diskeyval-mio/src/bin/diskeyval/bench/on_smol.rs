@@ -15,7 +15,7 @@ use super::Op;
 use super::drive::{self, Counted, Draws, Span, batch, key, set_to};
 use super::load::{Case, Cost, Measured, PATIENCE, WARM_UP, changed_leader};
 use super::memory::resident;
-use super::place::{below, durable};
+use super::place::below;
 use crate::exit::Failure;
 
 /// Measures one case in a new cluster.

@@ -9,7 +9,7 @@ use diskeyval_mio::{Config, Driver, Error, Node, Refusal};
 use super::drive::{self, Counted, Draws, Ended, FILLING, Flight, Load, Span, To};
 use super::load::{Case, Cost, Measured, PATIENCE, WARM_UP, counters, still_leads};
 use super::memory::resident;
-use super::place::{below, durable};
+use super::place::below;
 use crate::exit::Failure;
 
 /// The longest wait between two looks at the state of the cluster.
