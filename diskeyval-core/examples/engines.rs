@@ -10,7 +10,7 @@
 //!
 //! Load: 16-byte keys out of 100,000, all of them there before anything is counted; 100-byte values; so
 //! many writes are asked for in one turn of the leader as the batch says, and the next batch follows when
-//! every node has applied the last. Keys and values are made beforehand. With `--together` the writes of a turn are
+//! the last is answered. Keys and values are made beforehand. With `--together` the writes of a turn are
 //! one `Batch`.
 
 #![allow(clippy::print_stdout, clippy::print_stderr)]
@@ -59,6 +59,7 @@ fn main() -> ExitCode {
         Mode::Run(batch, writes, nodes) => {
             let mut cluster = loaded(nodes, options.keys);
             cluster.write(batch, writes);
+            cluster.finish();
             // To give all that memory back is no part of a write.
             std::process::exit(0)
         }
@@ -172,6 +173,7 @@ fn rates(options: &Options) -> Result<(), String> {
             let region = Region::new(&INSTRUMENTED_SYSTEM);
             let (began, worked) = (Clock::now(), cpu_time());
             cluster.write(batch, writes);
+            cluster.finish();
             let took = began.elapsed().as_secs_f64();
             let worked = cpu_time().zip(worked).map(|(now, then)| now.saturating_sub(then));
             let made = region.change();
@@ -187,12 +189,23 @@ fn rates(options: &Options) -> Result<(), String> {
     Ok(())
 }
 
+/// Returns the size of a batch, and the most allocations and instructions for each of its writes.
+pub(crate) fn limits() -> impl Iterator<Item = (usize, f64, f64)> {
+    let lines = include_str!("../tests/cost/limits.txt").lines().filter(|line| !line.starts_with('#'));
+    let row = |line: &str| {
+        let mut columns = line.split_whitespace();
+        Some((columns.next()?.parse().ok()?, columns.next()?.parse().ok()?, columns.next()?.parse().ok()?))
+    };
+    lines.map(move |line| row(line).expect("a size and two limits in each line"))
+}
+
 /// Allocations for each of so many writes, on three nodes together: for the test `cost`.
 #[allow(dead_code)]
 pub(crate) fn allocations(batch: usize, writes: usize, keys: usize) -> f64 {
     let mut cluster = loaded(3, keys);
     let region = Region::new(&INSTRUMENTED_SYSTEM);
     cluster.write(batch, writes);
+    cluster.finish();
     let made = region.change();
     (made.allocations + made.reallocations) as f64 / writes as f64
 }
@@ -204,7 +217,15 @@ fn instructions(options: &Options) -> Result<(), String> {
         let writes = 20_480usize.div_ceil(batch) * batch;
         let (short, long) =
             (counted(batch, writes, options.nodes)?, counted(batch, 2 * writes, options.nodes)?);
-        options.row(batch, "instructions", "per op", 0, long.saturating_sub(short) as f64 / writes as f64);
+        let each = long.saturating_sub(short) as f64 / writes as f64;
+        options.row(batch, "instructions", "per op", 0, each);
+        let limit = limits()
+            .find(|(writes, ..)| *writes == batch && options.nodes == 3 && cfg!(target_arch = "x86_64"));
+        if let Some((.., most)) = limit.filter(|(.., most)| each > *most) {
+            return Err(format!(
+                "{each:.0} instructions for each write in batches of {batch}; the limit is {most}"
+            ));
+        }
     }
     Ok(())
 }
@@ -305,6 +326,7 @@ fn loaded(nodes: usize, keys: usize) -> Cluster {
     for first in (0..keys).step_by(200) {
         cluster.ask((first..keys.min(first + 200)).map(|n| n * 7_919 % keys));
     }
+    cluster.finish();
     cluster
 }
 
@@ -388,7 +410,17 @@ impl Cluster {
         }
     }
 
-    /// One turn's writes, until every node has applied them.
+    /// Lets time pass until every node has applied every write: the leader holds some back for a while.
+    fn finish(&mut self) {
+        let applied = |engine: &Engine| engine.status().last_applied;
+        while self.engines.iter().any(|engine| applied(engine) < applied(&self.engines[self.leader])) {
+            self.now = self.now + Duration::from_millis(1);
+            self.turn(self.leader);
+            self.run();
+        }
+    }
+
+    /// One turn's writes, until they are answered.
     fn ask(&mut self, keys: impl Iterator<Item = usize>) {
         let (value, load) = (self.value.clone(), self.load);
         let set = |key: usize| Op::set(self.keys[key].clone(), value.clone());

@@ -36,7 +36,7 @@ use crate::transport::{Delivery, PeerState, Transport};
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
     Asker, CloseReason, Configuration, Deadline, Error, Fault, Instant, Membership, Metrics, NodeId, Payload,
-    Refusal, Standing, Status, Timer, Update,
+    Refusal, Standing, Status, Timer, Update, earlier,
 };
 use announced::Announced;
 use clients::{Clients, Server};
@@ -177,34 +177,19 @@ impl Engine {
         if self.is_damaged() {
             return self.transport.deadline().into_iter().chain(self.recovery.deadline()).min();
         }
-        let request = [self.requests.deadline(), self.admin.deadline(), self.state.watches.deadline()]
-            .into_iter()
-            .flatten()
-            .min();
-        let request = request.map(|at| Deadline { at, why: Timer::Request });
-        let request = [request, self.recovery.deadline()].into_iter().flatten().min();
+        let request =
+            earlier(earlier(self.requests.deadline(), self.admin.deadline()), self.state.watches.deadline());
         if let Some(opener) = &self.disk.opening {
+            let request = request.map(|at| Deadline { at, why: Timer::Request });
             let disk = opener.opening.deadline().map(|at| Deadline { at, why: Timer::Disk });
-            return [disk, request].into_iter().flatten().min();
+            return [disk, request, self.recovery.deadline()].into_iter().flatten().min();
         }
-        let stop = match self.phase {
-            Phase::Stopping { give_up_at, .. } => Some(Deadline { at: give_up_at, why: Timer::Disk }),
-            _ => None,
-        };
-        [
-            Some(self.raft.deadline()),
-            self.transport.deadline(),
-            request,
-            stop,
-            self.snapshots.deadline(&self.raft),
-            self.state
-                .clock
-                .tick_at(self.now, &self.raft, &self.state.kv)
-                .map(|at| Deadline { at, why: Timer::Expiry }),
-        ]
-        .into_iter()
-        .flatten()
-        .min()
+        let stop = if let Phase::Stopping { give_up_at, .. } = self.phase { Some(give_up_at) } else { None };
+        let tick = self.state.clock.tick_at(self.now, &self.raft, &self.state.kv);
+        let own =
+            self.raft.deadline().or(request, Timer::Request).or(stop, Timer::Disk).or(tick, Timer::Expiry);
+        let own = own.or_other(self.transport.deadline()).or_other(self.recovery.deadline());
+        Some(own.or_other(self.snapshots.deadline(&self.raft)))
     }
 
     /// Returns `true` if the node has stopped or halted. From then on it only answers requests.
@@ -261,7 +246,11 @@ impl Engine {
             Input::Listen { changes } => self.reported.listening = changes,
             Input::Disk { op, result } if is_damaged => self.salvage_done(op, result),
             Input::Disk { op, result } => self.disk_done(op, result),
-            link_input => self.take_link_input(link_input),
+            Input::Opened { conn, who, origin } => self.transport.opened(conn, who, origin),
+            Input::DialFailed { dial, why } => self.transport.dial_failed(dial, why),
+            Input::Received { conn, bytes } => self.transport.received(conn, bytes),
+            Input::Drained { conn, bytes } => self.transport.drained(conn, bytes),
+            Input::Closed { conn, why } => self.transport.closed(conn, why),
         }
         match is_damaged {
             true => self.reset_if_permitted(),
@@ -269,17 +258,7 @@ impl Engine {
         }
     }
 
-    fn take_link_input(&mut self, input: Input) {
-        match input {
-            Input::Opened { conn, who, origin } => self.transport.opened(conn, who, origin),
-            Input::DialFailed { dial, why } => self.transport.dial_failed(dial, why),
-            Input::Received { conn, bytes } => self.transport.received(conn, bytes),
-            Input::Drained { conn, bytes } => self.transport.drained(conn, bytes),
-            Input::Closed { conn, why } => self.transport.closed(conn, why),
-            Input::Ask { .. } | Input::Listen { .. } | Input::Disk { .. } => {}
-        }
-    }
-
+    #[inline]
     fn deliver_all(&mut self) {
         while let Some(delivery) = self.transport.next_delivery() {
             self.deliver(delivery);
@@ -415,6 +394,8 @@ impl Engine {
         }
     }
 
+    // Most inputs deliver nothing, and need not set up its large frame.
+    #[inline(never)]
     fn deliver(&mut self, delivery: Delivery) {
         match delivery {
             // Before the storage is open, there is no term and no log to answer with.

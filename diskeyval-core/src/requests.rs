@@ -27,7 +27,7 @@ use crate::mutants::{Mutant, is};
 use crate::transport::WriteRejection;
 use crate::types::{
     Asker, Batch, Command, Content, Doubt, Error, Index, Instant, Limits, Metrics, NodeId, Owner, Refusal,
-    SessionId, Settings, Term, Write, WriteResult,
+    SessionId, Settings, Term, Write, WriteResult, earlier,
 };
 pub(crate) use admin::{AdminAction, AdminError, AdminRequests, check_voters};
 pub(crate) use kept_results::FOR_LEASES;
@@ -604,10 +604,10 @@ impl PendingRequests {
     }
 
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        [self.earliest, self.to_send.pause_until(), self.reads.again_at(), self.leases.deadline()]
-            .into_iter()
-            .flatten()
-            .min()
+        earlier(
+            earlier(self.earliest, self.to_send.pause_until()),
+            earlier(self.reads.again_at(), self.leases.deadline()),
+        )
     }
 
     /// Returns the number of pending writes, their size in bytes, and the number of pending reads.

@@ -160,6 +160,7 @@ fn run_command(world: &mut World, line: &str) {
         ["step"] => world.step(),
         ["elect", node] => world.elect(node),
         ["set", node, key, value] => world.write(node, world::set(key, value)),
+        ["stream", node, count] => world.stream(node, count.parse().expect("a number")),
         ["setbig", node, key, size] => {
             world.write(node, world::set(key, &"x".repeat(size.parse().expect("a size"))));
         }

@@ -182,6 +182,9 @@ impl Snapshots {
 
     /// Replaces state and log by the received snapshot, once that is durable.
     fn finish_install(&mut self, raft: &mut Raft, kv: &mut Machine) -> bool {
+        if self.incoming.is_none() && self.installing.is_none() {
+            return false;
+        }
         // A partial snapshot is of no use once its entries are applied.
         self.incoming.take_if(|incoming| incoming.last.index <= kv.applied());
         let durable = raft.store().durable_snapshot();

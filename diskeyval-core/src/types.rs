@@ -44,5 +44,6 @@ pub(crate) use level::Level;
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};
 pub use status::{CertificateStatus, Certificates, MemberStatus, Metrics, Part, RoleName, Standing, Status};
+pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
 pub use update::{BadPosition, Cause, Position, Update};

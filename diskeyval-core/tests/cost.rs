@@ -10,19 +10,9 @@
 #[path = "../examples/engines.rs"]
 mod engines;
 
-/// Size of a batch, and the most allocations for each of its writes.
-fn limits() -> impl Iterator<Item = (usize, f64)> {
-    let lines = include_str!("cost/limits.txt").lines().filter(|line| !line.starts_with('#'));
-    lines.map(|line| {
-        let mut columns = line.split_whitespace();
-        let batch = columns.next().and_then(|batch| batch.parse().ok());
-        batch.zip(columns.next().and_then(|most| most.parse().ok())).expect("a size and a limit in each line")
-    })
-}
-
 #[test]
 fn a_write_makes_no_more_allocations_than_its_limit() {
-    for (batch, most) in limits() {
+    for (batch, most, _) in engines::limits() {
         let made = engines::allocations(batch, 4096, 1000);
         assert!(
             made <= most,

@@ -381,7 +381,7 @@ fn acts(request: &Request) -> bool {
 #[derive(Debug)]
 pub struct Tickets<R> {
     last: u64,
-    waiting: HashMap<u64, R, BuildHasherDefault<Spread>>,
+    waiting: ByNumber<R>,
 }
 
 impl<R> Tickets<R> {
@@ -412,9 +412,12 @@ impl<R> Default for Tickets<R> {
     }
 }
 
-/// A fast hasher. Tickets are numbers of this process, so no attacker can choose them to collide.
+/// A map whose keys are numbers of this process, so that no attacker can choose them to collide. Its order means nothing.
+pub(super) type ByNumber<T> = HashMap<u64, T, BuildHasherDefault<Spread>>;
+
+/// A fast hasher, without a random seed.
 #[derive(Default)]
-struct Spread(u64);
+pub(super) struct Spread(u64);
 
 impl Hasher for Spread {
     fn finish(&self) -> u64 {

@@ -56,6 +56,7 @@ impl Default for Answers {
 impl Answers {
     /// Checks whether a write has been applied before. A new one is at most `window` above the low-water mark. Its entry declares
     /// all numbers below `floor` as ended, so their results are dropped. `session` is the writer's session.
+    #[inline(always)]
     pub(super) fn check_repeat(&mut self, (session, seq, floor): (u64, u64, u64), window: u64) -> Verdict {
         while self.floor < floor.min(seq) {
             if let Some(Some(result)) = self.results.pop_front()
@@ -82,6 +83,7 @@ impl Answers {
     }
 
     /// Records the result of a new write.
+    #[inline(always)]
     pub(super) fn record(&mut self, (session, seq): (u64, u64), result: WriteResult) {
         let Ok(ahead) = usize::try_from(seq - self.floor) else { return };
         if seq < self.summed.end {

@@ -4,7 +4,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::mutants::{Mutant, is};
-use crate::types::{Index, KeyRange, TOUCHED, Update, touch};
+use crate::types::{Index, KeyRange, Update, touch};
 
 /// The memory of one update besides its key and values, in bytes.
 const OVERHEAD: usize = 128;
@@ -46,29 +46,26 @@ impl History {
     }
 
     /// Removes the oldest updates, some more than necessary: it is cheaper to do that for many at once.
+    #[cold]
     fn trim(&mut self) {
         let kept = self.max_bytes - self.max_bytes / 64;
-        let mut touched = 0;
-        while self.bytes > kept && self.has_several_revisions() {
-            if touched == 0 {
-                touched = TOUCHED;
-                touch(self.updates.iter().take(TOUCHED).flat_map(|update| {
-                    let previous = update.previous.as_ref().map(|previous| &previous.value);
-                    [Some(&update.key), previous].into_iter().flatten()
-                }));
+        let last = self.updates.back().map(|update| update.revision);
+        let mut count = 0;
+        for oldest in &self.updates {
+            if self.bytes <= kept || Some(oldest.revision) == last {
+                break;
             }
-            touched -= 1;
-            let Some(oldest) = self.updates.pop_front() else { return };
-            self.bytes -= size(&oldest);
+            touch(
+                [&oldest.key, oldest.previous.as_ref().map_or(&oldest.key, |previous| &previous.value)]
+                    .into_iter(),
+            );
+            self.bytes -= size(oldest);
+            count += 1;
             if !is(Mutant::HistoryForgetsSilently) {
                 self.complete_after = oldest.revision;
             }
         }
-    }
-
-    fn has_several_revisions(&self) -> bool {
-        let revision = |update: Option<&Update>| update.map(|update| update.revision);
-        revision(self.updates.front()) != revision(self.updates.back())
+        self.updates.drain(..count);
     }
 
     /// The state has been applied up to here. If it got there by other means than one entry after the other, such as a snapshot,

@@ -166,6 +166,7 @@ impl Machine {
         Applied::Write { session, seq, decision, update }
     }
 
+    #[inline(always)]
     fn execute(&mut self, revision: u64, command: Command) -> (Outcome, Option<Update>) {
         match command {
             Command::Set { key, value } => {
@@ -201,6 +202,7 @@ impl Machine {
     }
 
     /// Sets the value of a key, and does not change when it expires. Returns the value before.
+    #[inline(always)]
     fn put(&mut self, key: &Bytes, value: Bytes, revision: u64) -> Option<Versioned> {
         let versioned = Versioned { value, revision };
         self.map_hash = self.map_hash.wrapping_add(pair_hash(key, &versioned));
@@ -405,7 +407,7 @@ mod tests {
         match machine.apply(machine.applied().next(), payload) {
             Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
             Applied::Batch { decision, updates, .. } => (decision, updates),
-            Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
+            other => panic!("{other:?}"),
         }
     }
 

@@ -68,6 +68,12 @@ impl View {
         self.expiries.left(key, self.time).map(Duration::from_millis)
     }
 
+    /// Loads the memory that reads of these keys need ([`Map::touch`]).
+    #[cfg(feature = "host")]
+    pub(crate) fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
+        self.map.touch(keys);
+    }
+
     /// Returns the number of keys that expire.
     #[cfg(feature = "host")]
     pub(crate) fn expiring(&self) -> usize {

@@ -320,7 +320,7 @@ impl Common {
     /// voter of a cluster starts at once, unless it recently had contact with a leader: that leader may be
     /// leaving the cluster and still rely on a lease.
     pub(super) fn rearm_election(&mut self) {
-        let alone = self.own_role().is_alone;
+        let alone = self.is_alone();
         let promised =
             self.election.leader_contact.map_or(self.now, |heard| heard + self.settings.election_timeout);
         self.election.election_at =
@@ -340,6 +340,7 @@ impl Common {
     }
 
     /// Appends an entry to the log, and stores it.
+    #[inline(always)]
     pub(super) fn push(&mut self, entry: Entry) -> Index {
         self.disk.store.admit_level(entry.payload.level());
         let index = self.log.last().index.next();
@@ -349,6 +350,7 @@ impl Common {
     }
 
     /// Appends an entry in memory. A configuration is in force from here on.
+    #[inline(always)]
     fn place(&mut self, entry: Entry) -> Index {
         let term = entry.term;
         let members = match &entry.payload {
@@ -449,6 +451,11 @@ impl Common {
             is_voter: configuration.counts(&self.id, self.own),
             is_alone: configuration.is_majority(0, |id| *id == self.id),
         }
+    }
+
+    /// Returns `true` if this node alone is a majority.
+    pub(super) fn is_alone(&self) -> bool {
+        self.own_role().is_alone
     }
 
     fn own_role(&self) -> OwnRole {
@@ -637,6 +644,7 @@ impl Common {
         durable_records
     }
 
+    #[inline]
     pub(super) fn send(&mut self, to: NodeId, message: Outgoing) {
         self.outbox.outgoing.push_back((to, message));
     }

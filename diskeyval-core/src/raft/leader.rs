@@ -24,7 +24,7 @@ use crate::raft::transfer::{Transfer, TransferError};
 use crate::types::entry::{MAX_BATCH_ENTRIES, that_fit_a_batch};
 use crate::types::{
     CloseReason, ClusterId, Configuration, Deadline, Entry, EntryId, Genesis, Incarnation, Index, Instant,
-    MAX_BATCH, Membership, NodeId, Payload, Seat, Term, Timer,
+    MAX_BATCH, Membership, NodeId, Payload, Seat, Term, Timer, earlier,
 };
 
 #[derive(Clone, Debug)]
@@ -210,14 +210,12 @@ impl Leader {
     }
 
     pub(super) fn deadline(&self, common: &Common) -> Deadline {
-        let heartbeat = Deadline { at: self.heartbeat_at, why: Timer::Heartbeat };
-        let quorum_until = self.quorum_until(common).unwrap_or(common.now);
-        let quorum = Some(Deadline { at: quorum_until, why: Timer::CheckQuorum });
-        let transfer = self.transfer.as_ref().map(|t| Deadline { at: t.give_up_at, why: Timer::Transfer });
-        let change = self.change_deadline(common).map(|at| Deadline { at, why: Timer::Request });
-        let commit = self.commit_messages.due_at.map(|at| Deadline { at, why: Timer::Commit });
-        let held = self.held_until(common.now).map(|at| Deadline { at, why: Timer::Commit });
-        [quorum, transfer, change, commit, held].into_iter().flatten().fold(heartbeat, Ord::min)
+        Deadline { at: self.heartbeat_at, why: Timer::Heartbeat }
+            .or(self.quorum_until(common).or(Some(common.now)), Timer::CheckQuorum)
+            .or(self.transfer.as_ref().map(|transfer| transfer.give_up_at), Timer::Transfer)
+            .or(self.change_deadline(common), Timer::Request)
+            .or(self.commit_messages.due_at, Timer::Commit)
+            .or(self.pacing.due_at, Timer::Commit)
     }
 
     pub(super) fn tick(&mut self, common: &mut Common) {
@@ -462,7 +460,8 @@ impl Leader {
     /// Advances the commit index to the last entry that a majority of the voters holds durably, if it
     /// belongs to the current term. All earlier entries are then committed as well (Raft, 5.4.2).
     fn commit(&mut self, common: &mut Common) {
-        if common.commit == common.log.last().index {
+        let has_more = |follower: &Follower| follower.progress.matched > common.commit;
+        if !common.is_alone() && !self.followers.values().any(has_more) {
             return;
         }
         let Some(index) = self.held_by_majority(common).filter(|index| *index > common.commit) else {
@@ -545,6 +544,7 @@ impl Leader {
         let configuration = common.configuration().entry();
         let log = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
         let last = common.log.last().index;
+        self.pacing.due_at = None;
         let header = AppendHeader { term: common.term, log, configuration, commit: common.commit };
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;
@@ -555,6 +555,8 @@ impl Leader {
                 && self.transfer.is_none()
                 && !is_awaited(common, peer, progress, self.commit_messages.awaited)
             {
+                self.pacing.due_at =
+                    earlier(self.pacing.due_at, progress.held_until.filter(|at| *at > common.now));
                 continue;
             }
             while let Some((append, entries)) = next_append(progress, common, &header) {

@@ -78,6 +78,9 @@ impl Log {
     /// Returns the term of the entry at an index: zero for index zero, and `None` if there is no entry or
     /// it is compacted.
     pub(crate) fn term(&self, index: Index) -> Option<Term> {
+        if index == self.last.index {
+            return Some(self.last.term);
+        }
         if index == self.base.index {
             return Some(self.base.term);
         }
@@ -92,6 +95,7 @@ impl Log {
     }
 
     /// Appends an entry.
+    #[inline(always)]
     pub(crate) fn push(&mut self, entry: Entry) -> Index {
         let EntryId { index: last, term } = self.last();
         assert!(entry.term >= term, "terms never decrease");

@@ -163,8 +163,7 @@ impl Raft {
             Role::Leader(leader) => leader.deadline(&self.common),
         };
         let stalls = self.is_leader().then(|| self.common.disk_stalls_at()).flatten();
-        let disk = [stalls, self.common.storage_deadline()].into_iter().flatten();
-        disk.fold(own, |own, at| own.min(Deadline { at, why: Timer::Disk }))
+        own.or(stalls, Timer::Disk).or(self.common.storage_deadline(), Timer::Disk)
     }
 
     /// Stores the leader priority of a peer whose link is about to come up.

@@ -29,6 +29,8 @@ pub(super) struct Pacing {
     commits: u8,
     /// The end of the pause after the last one.
     until: Instant,
+    /// When the first held entries have to be sent.
+    pub(super) due_at: Option<Instant>,
 }
 
 impl Pacing {
@@ -45,7 +47,7 @@ impl Pacing {
 impl Leader {
     /// Notes that the commit index has advanced, and which followers that did not need.
     pub(super) fn choose_spares(&mut self, common: &Common) {
-        let Pacing { commits, until } = &mut self.pacing;
+        let Pacing { commits, until, .. } = &mut self.pacing;
         *commits = if common.now < *until { commits.saturating_add(1) } else { 1 };
         *until = common.now + PAUSE;
         let mut halves = common.configuration().halves();
@@ -60,15 +62,6 @@ impl Leader {
             needed -= usize::from(is_needed);
             progress.is_spare = voters.is_some() && !is_needed;
         }
-    }
-
-    /// Returns when held entries have to be sent.
-    pub(super) fn held_until(&self, now: Instant) -> Option<Instant> {
-        self.followers
-            .values()
-            .filter_map(|follower| follower.progress.held_until)
-            .filter(|at| *at > now)
-            .min()
     }
 }
 

@@ -35,14 +35,13 @@ fn reached_by_each<'h, 'v, T: Ord + Copy>(
 /// missing in `values`. There are at most [`MAX_MEMBERS`].
 fn reached_by<T: Ord + Copy>(values: impl Iterator<Item = T>, quorum: usize) -> Option<T> {
     let mut highest_first: [Option<T>; MAX_MEMBERS] = [None; MAX_MEMBERS];
-    let mut known = 0;
-    for (place, value) in highest_first.iter_mut().zip(values) {
-        *place = Some(value);
-        known += 1;
-    }
-    let known = &mut highest_first[..known];
-    known.sort_unstable_by(|left, right| right.cmp(left));
-    known.get(quorum.checked_sub(1)?).copied().flatten()
+    let kept = highest_first.get_mut(..quorum)?;
+    values.map(Some).for_each(|mut value| {
+        for place in &mut *kept {
+            (*place, value) = (value.max(*place), value.min(*place));
+        }
+    });
+    *kept.last()?
 }
 
 #[cfg(test)]

@@ -83,7 +83,7 @@ impl<T> Segments<T> {
     /// Returns the elements from a position on.
     pub(super) fn from(&self, at: usize) -> impl Iterator<Item = &T> + Clone {
         let start = self.gone + at.min(self.len);
-        let segments = self.segments.iter().skip(start / ROOM).map(Vec::as_slice);
+        let segments = self.segments.range((start / ROOM).min(self.segments.len())..).map(Vec::as_slice);
         segments.enumerate().flat_map(move |(n, segment)| match n {
             0 => segment.get(start % ROOM..).unwrap_or_default(),
             _ => segment,

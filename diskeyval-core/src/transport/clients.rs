@@ -162,6 +162,9 @@ impl ClientLinks {
         now: Instant,
         effects: &mut VecDeque<Effect>,
     ) {
+        if self.links.is_empty() {
+            return;
+        }
         for (conn, link) in &mut self.links {
             if let Some((at, members)) = members {
                 link.tell_members(*at, members);
@@ -268,7 +271,9 @@ impl Transport {
             let conns: Vec<ConnId> = self.clients.links.keys().copied().collect();
             conns.into_iter().for_each(|conn| self.close_client(conn, why.clone()));
         }
-        self.clients.refusal = refusal;
+        if refusal.is_some() || self.clients.refusal.is_some() {
+            self.clients.refusal = refusal;
+        }
     }
 
     /// Disconnects the clients that are gone, or read nothing.

@@ -204,6 +204,7 @@ enum ExpectHead {
 
 impl Entry {
     /// Encodes an entry. Keys and values of the result are slices of its bytes.
+    #[inline(always)]
     pub(crate) fn new(term: Term, payload: Payload) -> Entry {
         let head = match payload {
             Payload::Write(write) => return Entry::of_write(term, write),
@@ -272,6 +273,7 @@ impl Entry {
     }
 
     /// Decodes an entry. The bytes can be arbitrary.
+    #[inline]
     pub(crate) fn parse(bytes: Bytes) -> Result<Entry, NotAnEntry> {
         let (term, payload) = decode(&bytes)?;
         Ok(Entry { term, bytes, payload })
@@ -293,6 +295,7 @@ pub(crate) const OVERHEAD: usize = 64;
 const MAX_WRITE_HEAD: usize = 112;
 
 /// Encodes a write. Returns its bytes, and the slices of them that hold the parts.
+#[inline(always)]
 fn join(term: Term, head: Head, parts: [&[u8]; 3]) -> (Bytes, [Bytes; 3]) {
     let mut room = [0; MAX_WRITE_HEAD];
     let head = match postcard::to_slice(&(term, head), &mut room) {
@@ -315,11 +318,15 @@ pub(crate) fn write_head<T: Serialize>(bytes: &mut BytesMut, value: &T) {
     impl postcard::ser_flavors::Flavor for Tail<'_> {
         type Output = ();
         fn try_extend(&mut self, data: &[u8]) -> postcard::Result<()> {
-            self.0.put_slice(data);
+            match data {
+                // Most numbers have one byte, which is not worth a call of `memcpy`.
+                [byte] => self.0.extend_from_slice(&[*byte]),
+                _ => self.0.extend_from_slice(data),
+            }
             Ok(())
         }
         fn try_push(&mut self, data: u8) -> postcard::Result<()> {
-            self.0.put_u8(data);
+            self.0.extend_from_slice(&[data]);
             Ok(())
         }
         fn finalize(self) -> postcard::Result<()> {

@@ -158,6 +158,7 @@ impl<'c> Half<'c> {
     }
 
     /// Returns `true` if votes and acknowledgements of this incarnation count.
+    #[inline]
     pub(crate) fn counts(self, id: &NodeId, incarnation: Incarnation) -> bool {
         match self {
             Half::Names(names) => names.contains(id),

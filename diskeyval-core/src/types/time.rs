@@ -65,6 +65,29 @@ pub struct Deadline {
     pub why: Timer,
 }
 
+impl Deadline {
+    /// Returns the earlier one of this and another timer, if that runs.
+    #[inline]
+    pub(crate) fn or(self, at: Option<Instant>, why: Timer) -> Deadline {
+        match at {
+            Some(at) if at < self.at || at == self.at && why < self.why => Deadline { at, why },
+            _ => self,
+        }
+    }
+
+    /// The same for a deadline.
+    #[inline]
+    pub(crate) fn or_other(self, other: Option<Deadline>) -> Deadline {
+        other.map_or(self, |other| self.or(Some(other.at), other.why))
+    }
+}
+
+/// Returns the earlier of two times, as far as there are any.
+#[inline]
+pub(crate) fn earlier(one: Option<Instant>, other: Option<Instant>) -> Option<Instant> {
+    one.map_or(other, |one| Some(other.map_or(one, |other| one.min(other))))
+}
+
 /// Timer of the engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]

@@ -89,6 +89,12 @@ impl Client {
         })
     }
 
+    /// Returns the first argument of the request that waits: mostly a key.
+    pub(super) fn next_key(&self) -> Option<&[u8]> {
+        let Next::Request(words) = self.next.front()? else { return None };
+        Some(words.get(1)?)
+    }
+
     pub(super) fn answer(&mut self, reply: &Reply) {
         reply.write(self.session.version, &mut self.unread);
     }

@@ -6,7 +6,6 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 use std::boxed::Box;
-use std::collections::BTreeMap;
 use std::format;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::Shutdown;
@@ -22,6 +21,7 @@ use tracing::warn;
 
 use super::ServeRedis;
 use super::server::{Answer, Ask, Server};
+use crate::host::turns::ByNumber;
 use crate::host::{Clock, Jammed, Visitor, in_words, leaves_enough};
 use crate::types::Instant;
 
@@ -84,7 +84,7 @@ pub(super) struct Listener<F> {
     pub(super) alarm: Arc<Alarm>,
     /// Returns the node while it runs.
     pub(super) node: F,
-    clients: BTreeMap<u64, Client>,
+    clients: ByNumber<Client>,
     /// The clients that may have sent something.
     readable: Vec<u64>,
     next: u64,
@@ -129,7 +129,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             server,
             alarm,
             node,
-            clients: BTreeMap::new(),
+            clients: ByNumber::default(),
             readable: Vec::new(),
             next: FIRST,
             pending: Vec::new(),

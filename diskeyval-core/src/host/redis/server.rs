@@ -30,9 +30,10 @@ use super::request::Words;
 use super::round::{OPERATION, Shape, Writes};
 use super::session::Session;
 use super::transaction::Failure;
+use crate::host::turns::ByNumber;
 use crate::io::{Read, Watched};
 use crate::kv::View;
-use crate::types::{Action, Batch, BatchResult, Error, MAX_OPERATIONS, Position};
+use crate::types::{Action, Batch, BatchResult, Error, MAX_OPERATIONS, Position, TOUCHED};
 
 /// The most bytes that all clients together may have sent or not read yet, for those that take more than their share.
 pub(super) const MOST_OF_ALL: usize = 256 << 20;
@@ -66,7 +67,7 @@ pub(super) struct Server {
     clock: u64,
     /// The time for a request.
     budget: u64,
-    clients: BTreeMap<u64, Client>,
+    clients: ByNumber<Client>,
     /// The clients whose next request can perhaps be carried out.
     ready: VecDeque<u64>,
     /// The clients that have something to read.
@@ -116,7 +117,7 @@ impl Server {
             common: Common { settings, now, started: now, random, ..Common::default() },
             clock: 0,
             budget,
-            clients: BTreeMap::new(),
+            clients: ByNumber::default(),
             ready: VecDeque::new(),
             answered: Vec::new(),
             gathered,
@@ -368,7 +369,8 @@ impl Server {
         let is_list = words[0].eq_ignore_ascii_case(b"client")
             && words[1..].iter().all(|word| word.eq_ignore_ascii_case(b"list"));
         let list = is_list.then(|| {
-            let lines = self.clients.values().map(|client| client.session.describe(self.common.now));
+            let clients: BTreeMap<&u64, &Client> = self.clients.iter().collect();
+            let lines = clients.values().map(|client| client.session.describe(self.common.now));
             Reply::Text(lines.collect())
         });
         let Some(client) = self.clients.get_mut(&id) else { return Ok(None) };
@@ -455,7 +457,12 @@ impl Server {
             (Some(UnderWay::Writes(writes)), Answer::Batched(result)) => self.written(writes, result),
             (Some(UnderWay::View(read, readers)), Answer::Viewed(view)) => {
                 let view = view.map_err(|error| in_words(&error));
-                readers.into_iter().for_each(|id| self.carry_out(id, view.as_ref(), read));
+                for readers in readers.chunks(TOUCHED) {
+                    if let Ok(view) = &view {
+                        view.touch(readers.iter().filter_map(|id| self.clients.get(id)?.next_key()));
+                    }
+                    readers.iter().for_each(|id| self.carry_out(*id, view.as_ref(), read));
+                }
             }
             (Some(UnderWay::Commit(id, portion)), Answer::Batched(result)) => {
                 self.committed(id, portion, result);

@@ -528,7 +528,7 @@ mod tests {
         let number =
             number.map(|(session, seq, floor)| ClientNumber { session: LeaseId(session), seq, floor });
         let operations = batch.into().into_operations().expect("no mistake");
-        let operations = Operations { client: Some(Box::new(ClientWrite { client, number })), ..operations };
+        let operations = Operations { client: Some(ClientWrite { client, number }.into()), ..operations };
         match run(machine, seq, Content::Batch(operations)) {
             (Decision::First(result), updates) => (result.into_batch().expect("a batch"), updates.len()),
             other => panic!("{other:?}"),

@@ -27,6 +27,28 @@ impl From<&[u8]> for Prefix {
     }
 }
 
+impl Prefix {
+    /// Returns the length of the prefix if the key starts with it.
+    #[inline]
+    pub(super) fn length_in(&self, key: &[u8]) -> Option<usize> {
+        let prefix = &**self;
+        let start = key.get(..prefix.len())?;
+        // Two words, which may overlap, take less than a call of `memcmp`.
+        let is_same = match prefix.len() {
+            4..8 => {
+                start.first_chunk::<4>() == prefix.first_chunk()
+                    && start.last_chunk::<4>() == prefix.last_chunk()
+            }
+            8..=16 => {
+                start.first_chunk::<8>() == prefix.first_chunk()
+                    && start.last_chunk::<8>() == prefix.last_chunk()
+            }
+            _ => start == prefix,
+        };
+        is_same.then_some(prefix.len())
+    }
+}
+
 impl Deref for Prefix {
     type Target = [u8];
 

@@ -60,11 +60,12 @@ impl<T: Keyed, const N: usize> Sorted<T, N> {
     }
 
     /// Returns where the key is, or else where it belongs.
+    #[inline(always)]
     pub(super) fn find(&self, key: &[u8]) -> Result<usize, usize> {
-        if !key.starts_with(&self.prefix) {
+        let Some(common) = self.prefix.length_in(key) else {
             return Err(if *key < *self.prefix { 0 } else { self.items.len() });
-        }
-        let head = head(key, self.prefix.len());
+        };
+        let head = head(key, common);
         let less = self.heads.partition_point(|other| *other < head);
         if self.heads.get(less) == Some(&head) { self.find_among_equals(key, less) } else { Err(less) }
     }

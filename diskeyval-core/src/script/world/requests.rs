@@ -59,6 +59,15 @@ impl World {
         self.ask(name, Request::Write(command));
     }
 
+    /// Writes again and again, without letting time pass.
+    pub(crate) fn stream(&mut self, name: &str, count: usize) {
+        let at = self.node(name).at;
+        for _ in 0..count {
+            self.engines.ask(at, Request::Write(set("k", "v")), BUDGET);
+            self.exchange();
+        }
+    }
+
     pub(crate) fn batch(&mut self, name: &str, operations: &[&str]) {
         let operations: Vec<Op> = operations.iter().map(|text| operation(text)).collect();
         self.ask(name, Request::Batch(operations.into()));
