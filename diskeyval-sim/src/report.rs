@@ -260,11 +260,17 @@ impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Violation { rule, key, detail, evidence } = self;
         writeln!(f, "{rule}, key {}: {detail}", Quoted(key))?;
-        for Evidence { line, record, is_culprit } in evidence.iter().take(SHOWN) {
+        // What explains the marked record comes just before it.
+        let culprit = evidence.iter().position(|one| one.is_culprit);
+        let skipped = culprit.map_or(0, |place| (place + 1).saturating_sub(SHOWN));
+        if skipped > 0 {
+            writeln!(f, "  ... {skipped} earlier ones")?;
+        }
+        for Evidence { line, record, is_culprit } in evidence.iter().skip(skipped).take(SHOWN) {
             let mark = if *is_culprit { "  <- has no explanation" } else { "" };
             writeln!(f, "  line {line}: {record}{mark}")?;
         }
-        match evidence.len().saturating_sub(SHOWN) {
+        match evidence.len().saturating_sub(skipped + SHOWN) {
             0 => Ok(()),
             more => writeln!(f, "  ... and {more} more"),
         }
