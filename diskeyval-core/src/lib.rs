@@ -56,6 +56,6 @@ pub use types::{
     Deadline, DialError, DialId, Doubt, EntryId, Error, Expect, Expiry, Fault, FileName, Hindrance,
     Incarnation, Index, Instant, IntoBytes, KeyRange, LeaseId, Limits, MAX_CLUSTER_NAME, MAX_MEMBERS,
     MAX_OPERATIONS, Member, MemberChange, MemberStatus, Metrics, NodeId, Obstacle, Op, OpId, OpResult,
-    Outcome, Part, Peer, Persistence, Position, Redis, Refusal, RoleName, Settings, Standing, Status,
-    StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Update, Versioned,
+    Outcome, Part, Peer, Persistence, Position, Redis, RedisTls, Refusal, RoleName, Settings, Standing,
+    Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Update, Versioned,
 };

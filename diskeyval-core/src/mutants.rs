@@ -283,6 +283,8 @@ mutants! {
     QueueIsIgnored, "queue-is-ignored", "90b", "A process takes a lock though others are before it in the queue.";
     UpdateOverwrites, "update-overwrites", "90c", "An update replaces what others have written since it has read the key.";
     GapKeepsCopy, "gap-keeps-copy", "90d", "A watch with the present keys does not report them again after a gap.";
+    ScriptChecksNothing, "script-checks-nothing", "90f", "What a Redis script has read is not checked when it commits.";
+    RedisCommitsApart, "redis-commits-apart", "90g", "Redis requests that have used the changes of others are answered although those are not committed.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";
 }
 

@@ -25,7 +25,7 @@ pub use command::{Command, Expect, Outcome, Versioned};
 pub(crate) use compact::{TOUCHED, compact, make_room, touch};
 pub use config::{
     Address, ClientAccess, ClientConfig, ClientSettings, Config, Limits, MAX_CLUSTER_NAME, MAX_MEMBERS, Peer,
-    Persistence, Redis, Settings, Tls, TlsFiles,
+    Persistence, Redis, RedisTls, Settings, Tls, TlsFiles,
 };
 pub(crate) use config::{MAX_BATCH, MAX_FRAME, StorageKind};
 pub(crate) use entry::{Content, Entry, Genesis, Owner, Payload, SessionId, Write};

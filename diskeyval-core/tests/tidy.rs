@@ -146,6 +146,7 @@ const CONNECTIONS: &str = "diskeyval-core/src/host/connections.rs";
 const MONITOR: &str = "diskeyval-core/src/host/monitor.rs";
 const REDIS: &str = "diskeyval-core/src/host/redis.rs";
 const REDIS_SOCKETS: &str = "diskeyval-core/src/host/redis/listener.rs";
+const REDIS_STREAM: &str = "diskeyval-core/src/host/redis/stream.rs";
 const INBOX: &str = "diskeyval-core/src/host/inbox.rs";
 const HANDLE: &str = "diskeyval-core/src/host/handle.rs";
 /// A simulated clock is set while others read it.
@@ -190,13 +191,23 @@ const ABSENT: &[Absent] = &[
         within: HOST,
         // Both adapters serve the control socket and the monitor on threads of their own. Every thread can add requests to
         // the inbox. Procedures of a handle are async functions, which each adapter waits for in its way.
-        but: &[CONNECTIONS, MONITOR, REDIS, REDIS_SOCKETS, INBOX, HANDLE, HANDLE_PARTS],
+        but: &[
+            CONNECTIONS,
+            MONITOR,
+            REDIS,
+            REDIS_SOCKETS,
+            REDIS_STREAM,
+            INBOX,
+            HANDLE,
+            HANDLE_PARTS,
+            "diskeyval-core/src/host/cluster.rs",
+        ],
         words: &["TcpStream", "Mutex", "Condvar", "async"],
         why: "adapters own sockets and TLS sessions, and decide how to wait",
     },
     Absent {
         within: CORE_AND_SIM,
-        // These use hash tables with a fixed hasher, and never iterate over them.
+        // These use hash tables with a fixed hasher, whose order means nothing.
         but: &["diskeyval-sim/src/linear/search.rs", "diskeyval-core/src/host/turns.rs"],
         words: &["HashMap", "HashSet", "hashbrown", "RandomState", "DefaultHasher"],
         why: "an order that differs from run to run would make replicas, or replays, differ",
@@ -216,6 +227,7 @@ const ABSENT: &[Absent] = &[
             CONNECTIONS,
             MONITOR,
             REDIS,
+            REDIS_SOCKETS,
             INBOX,
             CLOCK,
             HANDLE,

@@ -121,6 +121,7 @@ impl<K> Store<K> {
         let handle = Handle::new(inner.shared.link.clone(), budget);
         let store = Store { handle, inner: Arc::new(inner), kind: PhantomData };
         let (inner, handle) = (&store.inner, store.handle.clone());
+        inner.redis.iter().for_each(|redis| redis.reload_with(&handle));
         let node = move || Some(handle.clone());
         inner.control.as_ref().map_or(Ok(()), |control| control.serve(node.clone()))?;
         inner.redis.as_ref().map_or(Ok(()), |redis| redis.serve(node.clone()))?;

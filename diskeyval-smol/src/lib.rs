@@ -38,8 +38,9 @@ pub use diskeyval_core::{
     Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command, Config, ConfigError, Damage,
     DialError, Doubt, Error, Event, Expect, Expiry, Explanation, Fault, FileName, Finding, Hindrance,
     IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberStatus, Metrics, NodeId, Obstacle, Op,
-    OpResult, Outcome, Page, Part, Peer, Persistence, Position, Read, Recovery, Redis, Refusal, RoleName,
-    Scan, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update, Versioned, View, explain, storage,
+    OpResult, Outcome, Page, Part, Peer, Persistence, Position, Read, Recovery, Redis, RedisTls, Refusal,
+    RoleName, Scan, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update, Versioned, View, explain,
+    storage,
 };
 pub use driver::Driver;
 pub use events::Events;

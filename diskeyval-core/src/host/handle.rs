@@ -39,6 +39,7 @@ pub use subscription::{Subscribers, Subscription};
 pub use wait::{Blocking, wait};
 pub use watcher::Watcher;
 
+use super::redis::RedisFiles;
 use super::{Ask, End, Inbox, News, Renewal, TimeSource};
 use crate::explain::explain;
 use crate::io::{Answer, Request};
@@ -96,6 +97,8 @@ pub struct Link {
     runtime: Box<dyn Runtime>,
     /// The certificates in use, and their files.
     renewal: Option<Mutex<Renewal>>,
+    /// The files of the port for Redis clients.
+    pub(super) redis: Mutex<Option<RedisFiles>>,
     /// The locks that commands have taken.
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
 }
@@ -150,6 +153,7 @@ impl Link {
             runtime: Box::new(runtime),
             renewal: renewal.map(Mutex::new),
             locks: Mutex::default(),
+            redis: Mutex::default(),
         }
     }
 
@@ -191,7 +195,7 @@ impl fmt::Debug for Link {
 }
 
 /// A panic of another thread while it held the lock does no harm: the content is valid at every step.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

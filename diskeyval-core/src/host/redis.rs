@@ -2,11 +2,16 @@
 //!
 //! `server.rs` carries out the requests, and does no I/O. `listener.rs` has the sockets, and a thread of its own.
 
+mod claims;
 mod client;
 mod command;
 mod common;
+mod credentials;
 mod expiry;
+mod flush;
 mod glob;
+mod groups;
+mod hashes;
 mod keys;
 mod listener;
 #[cfg(feature = "inspect")]
@@ -17,13 +22,19 @@ mod refusal;
 mod reply;
 mod request;
 mod round;
+#[cfg_attr(not(feature = "scripts"), path = "redis/no_scripts.rs")]
+mod scripts;
+mod sentinel;
 mod server;
 mod session;
 #[cfg(feature = "inspect")]
 mod simulated;
+mod space;
+mod stream;
 mod strings;
 mod tools;
 mod transaction;
+mod users;
 
 use core::future::Future;
 use core::sync::atomic::Ordering;
@@ -32,17 +43,18 @@ use std::fmt;
 use std::format;
 use std::net::SocketAddr;
 use std::string::ToString;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, Weak};
 use std::thread::{self, JoinHandle};
 
-use bytes::Bytes;
-
+use super::handle::lock;
 use super::start::listen;
-use super::{Jammed, StartError, resolve};
+use super::{Clock, Handle, Jammed, Renewal, StartError, resolve};
 use crate::io::{Read, Watched};
 use crate::kv::View;
-use crate::types::{Batch, BatchResult, Config, Error, Position, millis};
+use crate::tls::Policy;
+use crate::types::{Batch, BatchResult, Config, ConfigError, Error, Position, Redis, RedisTls, millis};
 use common::Settings;
+use credentials::Credentials;
 use listener::{Alarm, Listener, Socket, register, since_1970};
 #[cfg(feature = "inspect")]
 pub use local::LocalRedis;
@@ -53,6 +65,10 @@ pub use simulated::SimulatedRedis;
 /// The version of Redis whose commands and errors these are.
 const REDIS_VERSION: &str = "7.0.15";
 
+/// The stack of a thread that runs scripts. Lua nests up to 200 calls of its library, some with large buffers.
+const STACK: usize = 8 << 20;
+
+const WRONG_TYPE: &str = "WRONGTYPE Operation against a key holding the wrong kind of value";
 const SYNTAX: &str = "ERR syntax error";
 const NOT_AN_INTEGER: &str = "ERR value is not an integer or out of range";
 
@@ -73,6 +89,43 @@ pub struct RedisPort {
     name: std::string::String,
     alarm: Arc<Alarm>,
     state: Mutex<State>,
+    /// Until a handle takes them.
+    files: Mutex<Option<RedisFiles>>,
+}
+
+/// Where the passwords and certificates of a port come from.
+pub(super) struct RedisFiles {
+    redis: Redis,
+    /// The certificates of the node, if the port has TLS.
+    policy: Option<Policy>,
+    alarm: Weak<Alarm>,
+}
+
+impl RedisFiles {
+    /// Returns `true` if there is anything to read.
+    pub(super) fn exist(&self) -> bool {
+        let Redis { password_file, users_file, tls, .. } = &self.redis;
+        password_file.is_some()
+            || users_file.is_some()
+            || tls.as_ref().is_some_and(|tls| *tls != RedisTls::default())
+    }
+
+    /// Reads the files again. This may block. Whatever arrives afterwards is checked by their content.
+    pub(super) fn reload(&self) -> Result<(), ConfigError> {
+        let credentials = Credentials::read(&self.redis, self.policy.as_ref())?;
+        if let Some(alarm) = self.alarm.upgrade() {
+            *lock(&alarm.credentials) = Some(credentials);
+            alarm.ring();
+        }
+        Ok(())
+    }
+
+    /// Follows the node to new certificates.
+    pub(super) fn renew(&mut self, policy: &Policy) -> Result<(), ConfigError> {
+        let Some(own) = &mut self.policy else { return Ok(()) };
+        own.clone_from(policy);
+        self.reload()
+    }
 }
 
 enum State {
@@ -85,20 +138,27 @@ impl RedisPort {
     /// Listens at the configured address, if there is one. May block while a host name is resolved.
     ///
     /// # Errors
-    /// [`StartError::Bind`], and [`ConfigError::OpenRedis`](crate::ConfigError::OpenRedis) if other machines could connect without a password.
+    /// [`StartError::Bind`], and [`ConfigError::OpenRedis`] if other machines could connect without a password.
     pub fn bind(config: &Config) -> Result<Option<RedisPort>, StartError> {
         let Some(redis) = &config.redis else { return Ok(None) };
         let address = &redis.listen;
         let failed = |source| StartError::Bind { address: address.clone(), source };
         let addresses = resolve(address).map_err(failed)?;
         addresses.iter().try_for_each(|address| redis.check_password(address.ip()))?;
+        let policy =
+            redis.tls.as_ref().map(|_| Renewal::begin(config)).transpose()?.map(|(_, policy)| policy);
+        let credentials = Credentials::read(redis, policy.as_ref())?;
         let bound = listen(&addresses).map_err(failed)?;
         let local_addr = bound.local_addr().map_err(failed)?;
         let socket = register(bound).map_err(|source| StartError::io("serve Redis clients", source))?;
         let settings = Settings {
             node: config.node_id.to_string(),
             port: local_addr.port(),
-            password: redis.password.as_ref().map(|password| Bytes::copy_from_slice(password.as_bytes())),
+            cluster: config.cluster.clone(),
+            advertise: redis.advertise.clone(),
+            sentinels: redis.sentinels.clone(),
+            users: credentials.users.clone(),
+            clock: Some(Clock::new()),
             read: if redis.lease_reads { Read::Lease } else { Read::Linearizable },
             max_key: config.limits.max_key,
             max_value: config.limits.max_value,
@@ -106,7 +166,10 @@ impl RedisPort {
         let now = since_1970();
         // Cursors are no secrets: any start will do.
         let server = Server::new(settings, millis(config.proposal_timeout), now, now);
+        *lock(&socket.2.credentials) = Some(credentials);
+        let files = RedisFiles { redis: redis.clone(), policy, alarm: Arc::downgrade(&socket.2) };
         Ok(Some(RedisPort {
+            files: Mutex::new(Some(files)),
             local_addr,
             name: format!("dkv-{}-redis", config.node_id),
             alarm: socket.2.clone(),
@@ -123,6 +186,11 @@ impl RedisPort {
         self.local_addr
     }
 
+    /// Lets the port read its passwords and certificates again whenever this node reads its own.
+    pub fn reload_with(&self, node: &Handle) {
+        *lock(&node.link().redis) = lock(&self.files).take();
+    }
+
     /// Starts to serve clients. `node` returns `None` once the node has ended.
     ///
     /// # Errors
@@ -131,10 +199,13 @@ impl RedisPort {
         &self,
         node: impl Fn() -> Option<N> + Send + 'static,
     ) -> Result<(), StartError> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         if let State::Bound { socket, server, jammed } = core::mem::replace(&mut *state, State::Closed) {
             let listener = Listener::new(socket, *server, jammed, node);
-            let thread = thread::Builder::new().name(self.name.clone()).spawn(move || listener.run());
+            let thread = thread::Builder::new()
+                .name(self.name.clone())
+                .stack_size(STACK)
+                .spawn(move || listener.run());
             *state = State::Serving(thread.map_err(|source| StartError::io("serve Redis clients", source))?);
         }
         Ok(())
@@ -150,7 +221,7 @@ impl RedisPort {
 
     /// Returns the thread, which is about to end.
     fn stop(&self) -> Option<JoinHandle<()>> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         let State::Serving(thread) = core::mem::replace(&mut *state, State::Closed) else { return None };
         self.alarm.is_closed.store(true, Ordering::Release);
         self.alarm.ring();

@@ -225,6 +225,7 @@ impl From<Error> for RenewalError {
 impl fmt::Display for RenewalError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+RenewalError::Bad(error @ ConfigError::BadRedisFile { .. }) => write!(f, "{error}; their former passwords and certificates stay in force"),
             RenewalError::Bad(error) => write!(f, "{error}; the former certificates stay in force"),
             RenewalError::NoFiles => f.write_str(
                 "this node was given its certificates as text, and has no files to look at: give it others by \

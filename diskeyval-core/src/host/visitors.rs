@@ -146,6 +146,7 @@ pub struct Jammed {
     callers: &'static str,
     clock: Clock,
     failures: Paced,
+    tls_failures: Paced,
 }
 
 impl Jammed {
@@ -156,7 +157,13 @@ impl Jammed {
 
     /// Creates this for another port.
     pub(super) fn of(callers: &'static str, node: NodeId) -> Jammed {
-        Jammed { node, callers, clock: Clock::new(), failures: Paced::default() }
+        Jammed {
+            node,
+            callers,
+            clock: Clock::new(),
+            failures: Paced::default(),
+            tls_failures: Paced::default(),
+        }
     }
 
     /// Reports that a connection was not accepted. The next ones will mostly end in the same way.
@@ -164,6 +171,13 @@ impl Jammed {
         if let Some(others) = self.failures.count(self.clock.now()) {
             let (error, callers) = (in_words(error), self.callers);
             warn!(node = %self.node, error, others, "cannot accept connections of {callers} for now");
+        }
+    }
+
+    /// Reports that a caller and the port do not agree on TLS.
+    pub(super) fn tell_of_tls(&mut self, error: &io::Error) {
+        if let Some(others) = self.tls_failures.count(self.clock.now()) {
+            warn!(node = %self.node, %error, others, "TLS fails with one of the {}", self.callers);
         }
     }
 }

@@ -74,6 +74,12 @@ impl View {
         self.map.touch(keys);
     }
 
+    /// Returns `true` if a key ends with a lease.
+    #[cfg(feature = "host")]
+    pub(crate) fn has_lease(&self, key: &[u8]) -> bool {
+        matches!(self.expiries.get(key), Some(super::expiries::End::With(_)))
+    }
+
     /// Returns the number of keys that expire.
     #[cfg(feature = "host")]
     pub(crate) fn expiring(&self) -> usize {
@@ -92,7 +98,7 @@ impl View {
     /// # }
     /// ```
     #[doc(alias = "scan")]
-    pub fn range(&self, range: &KeyRange) -> impl DoubleEndedIterator<Item = (&Bytes, &Versioned)> {
+    pub fn range(&self, range: &KeyRange) -> impl DoubleEndedIterator<Item = (&Bytes, &Versioned)> + use<'_> {
         self.map.range(range.start(), range.end().map(|end| &end[..]))
     }
 

@@ -115,7 +115,8 @@ impl Condition {
 }
 
 impl Op {
-    fn new(key: impl IntoBytes, action: Action) -> Op {
+    /// Creates an operation without checking it. The store takes any time to live.
+    pub(crate) fn new(key: impl IntoBytes, action: Action) -> Op {
         Op { key: key.into_bytes(), action, condition: None, mistake: None }
     }
 

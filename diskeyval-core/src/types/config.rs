@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::types::{ConfigError, NodeId};
 pub use address::Address;
 pub use clients::{ClientAccess, ClientConfig, ClientSettings};
-pub use redis::Redis;
+pub use redis::{Redis, RedisTls};
 pub use tls::{Tls, TlsFiles};
 
 /// Largest number of voters in a cluster. There can be as many learners.

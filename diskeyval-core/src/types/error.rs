@@ -495,6 +495,13 @@ pub enum ConfigError {
         /// The invalid name, cut to 80 characters.
         given: String,
     },
+    /// A file with passwords or certificates for Redis clients is missing or unusable.
+    BadRedisFile {
+        /// The file.
+        path: String,
+        /// What is wrong with it, and what to do.
+        why: String,
+    },
 }
 
 impl fmt::Display for ConfigError {
@@ -521,6 +528,9 @@ impl fmt::Display for ConfigError {
                 f,
                 "everybody who reaches {address} could read and change all keys: set a password for Redis clients, or listen on 127.0.0.1"
             ),
+            ConfigError::BadRedisFile { path, why } => {
+                write!(f, "cannot use {path} for Redis clients: {why}")
+            }
             ConfigError::NobodyToJoin => f.write_str(
                 "a node that joins a cluster needs to know a member of it: list one among the peers",
             ),

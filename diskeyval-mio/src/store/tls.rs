@@ -28,7 +28,8 @@ impl<K> Store<K> {
     }
 
     /// Reads the configured certificate files ([`Config::tls_files`](crate::Config::tls_files)) now, and uses their
-    /// content as [`reload_tls`](crate::Node::reload_tls) does. If it is in use already, nothing happens.
+    /// content as [`reload_tls`](crate::Node::reload_tls) does. If it is in use already, nothing happens. The passwords and certificates
+    /// of the [port for Redis clients](crate::Redis) are read again, too.
     ///
     /// # Errors
     /// As [`reload_tls`](crate::Node::reload_tls), and [`RenewalError::NoFiles`] if the node has no certificate files.

@@ -17,7 +17,7 @@ use crate::choice::Choices;
 type Shared = Rc<RefCell<Book>>;
 
 /// What has to go on once a majority is undisturbed.
-pub(super) const ALL: &[&str] = &["lock", "update", "copy", "transaction"];
+pub(super) const ALL: &[&str] = &["lock", "update", "copy", "transaction", "script"];
 
 /// The pause of a program after an error.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -139,8 +139,9 @@ async fn keep_copy(handle: Handle, place: Place, book: Shared) {
 /// Counts by Redis transactions that read first, and reads both keys that they change.
 async fn transact(handle: Handle, mut choices: Choices<'static>, book: Shared) {
     let redis = &RefCell::new(SimulatedRedis::new(handle.clone(), Duration::from_secs(1)));
-    redis.borrow_mut().connect(1);
+    (1..=MOVERS).for_each(|client| redis.borrow_mut().connect(client));
     loop {
+        move_by_scripts(&handle, redis, &book).await;
         let found = ask(&handle, redis, "WATCH a b\r\nMGET a b\r\n", 2).await;
         if !found.iter().any(|line| line.starts_with('-')) {
             // A text has its length before it, and there is none for a key that does not exist.
@@ -165,16 +166,47 @@ async fn transact(handle: Handle, mut choices: Choices<'static>, book: Shared) {
     }
 }
 
+/// The number of clients of a node that run [`MOVE`] at once.
+const MOVERS: u64 = 3;
+
+/// Moves a value to the other of two keys, and returns how often it has moved. If it were lost, a number would come again.
+const MOVE: &str = "local from, to = KEYS[1], KEYS[2] \
+    if redis.call('exists', to) == 1 then from, to = to, from end \
+    local moves = (redis.call('getdel', from) or '0'):match('%d+') + 1 \
+    return redis.call('set', to, moves .. '-' .. ARGV[1], 'nx') and moves";
+
+async fn move_by_scripts(handle: &Handle, redis: &RefCell<SimulatedRedis>, book: &Shared) {
+    for client in 1..=MOVERS {
+        let request = format!("EVAL \"{MOVE}\" 2 left right {}\r\n", book.borrow_mut().unique());
+        redis.borrow_mut().receive(client, request.as_bytes());
+    }
+    for client in 1..=MOVERS {
+        let reply = answers(handle, redis, client, 1).await.concat();
+        let mut book = book.borrow_mut();
+        match reply.split_at(1) {
+            (":", moves) => book.counted("script", number(moves.as_bytes())),
+            ("-", why) if why.contains("takes no batches") => book.complete("script"),
+            ("-", _) => {}
+            _ => book.blame("H6", "a value that scripts move between two keys is in both".into()),
+        }
+    }
+}
+
 /// Sends requests, and returns the answers to so many of them.
 async fn ask(handle: &Handle, redis: &RefCell<SimulatedRedis>, sent: &str, count: usize) -> Vec<String> {
     redis.borrow_mut().receive(1, sent.as_bytes());
+    answers(handle, redis, 1, count).await
+}
+
+/// Waits for so many answers to a client.
+async fn answers(handle: &Handle, redis: &RefCell<SimulatedRedis>, client: u64, count: usize) -> Vec<String> {
     let mut read = String::new();
     poll_fn(|context: &mut Context<'_>| {
         let mut redis = redis.borrow_mut();
         let clock = handle.now().since(diskeyval_core::Instant::ZERO);
         loop {
             redis.poll(clock, clock, context);
-            let more = redis.take(1);
+            let more = redis.take(client);
             if more.is_empty() {
                 break;
             }

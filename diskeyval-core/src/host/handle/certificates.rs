@@ -19,12 +19,16 @@ impl Handle {
         renewed.ok_or(RenewalError::NoFiles)
     }
 
-    /// Reads the certificate files again. This may block. Returns `None` if they are unchanged.
+    /// Reads the certificate files again, and those of the Redis port. This may block. Returns `None` if the former are unchanged.
     ///
     /// # Errors
     /// There are no files, or they cannot be used.
     pub fn reload(&self) -> Result<Option<Pending<()>>, RenewalError> {
-        self.link.renew(self.budget, Renewal::reload)
+        let renewed = self.link.renew(self.budget, Renewal::reload);
+        let redis = lock(&self.link.redis);
+        let Some(files) = redis.as_ref().filter(|files| files.exist()) else { return renewed };
+        files.reload().map_err(RenewalError::from).inspect_err(|error| tracing::warn!("{error}"))?;
+        if matches!(renewed, Err(RenewalError::NoFiles)) { Ok(None) } else { renewed }
     }
 }
 
@@ -51,6 +55,9 @@ impl Link {
         match take(&mut renewal) {
             Ok(None) => Ok(None),
             Ok(Some(policy)) => {
+                if let Some(Err(error)) = lock(&self.redis).as_mut().map(|files| files.renew(&policy)) {
+                    tracing::warn!("{}", RenewalError::from(error));
+                }
                 self.inbox.push(Ask::Certificates { policy: Box::new(policy) });
                 let (promise, pending) =
                     Promise::new(|answer| matches!(answer, Answer::LinksRenewed).then_some(Ok(())));

@@ -33,6 +33,10 @@ pub(super) struct Client {
     pub(super) busy: Busy,
     /// The connection ends once all is read.
     pub(super) is_closing: bool,
+    /// It ends even if the client has not read all.
+    pub(super) was_given_up: bool,
+    /// The connection ends once its request is answered.
+    pub(super) has_to_leave: bool,
     /// How many requests may change keys together.
     pub(super) portion: usize,
     /// Other clients have changed what the next request has read. After this time, it is not tried again.
@@ -71,6 +75,8 @@ impl Client {
             unread: BytesMut::new(),
             busy: Busy::No,
             is_closing: false,
+            has_to_leave: false,
+            was_given_up: false,
             portion: MAX_OPERATIONS,
             tries_until: None,
             memory: 0,

@@ -12,7 +12,7 @@ use super::reply::Reply;
 use super::round::Shape;
 use super::session::{self, Session};
 use super::transaction::{Failure, Transaction};
-use super::{expiry, keys, strings, tools};
+use super::{expiry, hashes, keys, messages, scripts, strings, tools};
 use crate::types::Op;
 
 /// Carries out a command on the keys as they are.
@@ -20,7 +20,7 @@ pub(super) type OnKeys = fn(&mut Transaction<'_>, &[Bytes]) -> Result<Reply, Fai
 
 /// Adds the operations of a command to a batch that several clients may share. They are carried out independently of each
 /// other.
-pub(super) type Write = fn(&[Bytes], &Common, &mut Vec<Op>) -> Result<Way, Failure>;
+pub(super) type Write = fn(&[Bytes], &mut Common, &mut Vec<Op>) -> Result<Way, Failure>;
 
 /// How a command writes.
 pub(super) enum Way {
@@ -46,6 +46,12 @@ pub(super) enum Run {
     Watch,
     /// Gets messages from now on.
     Subscribe,
+    /// Runs a script.
+    Script,
+    /// Deletes all keys.
+    Flush,
+    /// Names this node, if it reaches a majority.
+    Sentinel,
     Exec,
     Quit,
 }
@@ -61,6 +67,17 @@ pub(super) struct Command {
 }
 
 impl Command {
+    /// Returns which words of a request with so many are keys.
+    pub(super) fn keys(&self, words: usize) -> impl Iterator<Item = usize> + use<> {
+        let [first, last, step] = self.keys.map(|place| usize::try_from(place).unwrap_or(words - 1));
+        (first.max(1)..last + 1).step_by(step.max(1))
+    }
+
+    /// Returns whether it changes keys, or publishes.
+    pub(super) fn writes(&self) -> bool {
+        matches!(self.run, Run::Write(_) | Run::Update(_) | Run::Flush)
+    }
+
     /// Returns whether it concerns only the keys that its words name.
     pub(super) fn names_keys(&self) -> bool {
         self.keys != NONE
@@ -76,7 +93,7 @@ const ALL: [i64; 3] = [1, -1, 1];
 const NONE: [i64; 3] = [0, 0, 0];
 
 /// In the order of their names.
-static COMMANDS: &[Command] = &[
+pub(super) static COMMANDS: &[Command] = &[
     command("append", 3, ONE, Run::Update(strings::append)),
     command("auth", -2, NONE, Run::Session(session::auth)),
     command("client", -2, NONE, Run::Session(session::client)),
@@ -88,17 +105,36 @@ static COMMANDS: &[Command] = &[
     command("del", -2, ALL, Run::Write(keys::del)),
     command("discard", 1, NONE, Run::Session(session::discard)),
     command("echo", 2, NONE, Run::Session(session::echo)),
+    command("eval", -3, NONE, Run::Script),
+    command("eval_ro", -3, NONE, Run::Script),
+    command("evalsha", -3, NONE, Run::Script),
+    command("evalsha_ro", -3, NONE, Run::Script),
     command("exec", 1, NONE, Run::Exec),
     command("exists", -2, ALL, Run::Read(keys::exists)),
     command("expire", -3, ONE, Run::Write(expiry::expire)),
     command("expireat", -3, ONE, Run::Write(expiry::expire)),
     command("expiretime", 2, ONE, Run::Read(expiry::expiretime)),
+    command("flushall", -1, NONE, Run::Flush),
+    command("flushdb", -1, NONE, Run::Flush),
     command("get", 2, ONE, Run::Read(strings::get)),
     command("getdel", 2, ONE, Run::Update(strings::getdel)),
     command("getex", -2, ONE, Run::Update(strings::getex)),
     command("getrange", 4, ONE, Run::Read(strings::getrange)),
     command("getset", 3, ONE, Run::Update(strings::getset)),
+    command("hdel", -3, ONE, Run::Update(hashes::del)),
     command("hello", -1, NONE, Run::Session(session::hello)),
+    command("hexists", 3, ONE, Run::Read(hashes::exists)),
+    command("hget", 3, ONE, Run::Read(hashes::get)),
+    command("hgetall", 2, ONE, Run::Read(hashes::getall)),
+    command("hincrby", 4, ONE, Run::Update(hashes::incrby)),
+    command("hkeys", 2, ONE, Run::Read(hashes::fields)),
+    command("hlen", 2, ONE, Run::Read(hashes::len)),
+    command("hmget", -3, ONE, Run::Read(hashes::mget)),
+    command("hmset", -4, ONE, Run::Update(hashes::mset)),
+    command("hscan", -3, ONE, Run::Read(hashes::scan)),
+    command("hset", -4, ONE, Run::Update(hashes::set)),
+    command("hsetnx", 4, ONE, Run::Update(hashes::setnx)),
+    command("hvals", 2, ONE, Run::Read(hashes::values)),
     command("incr", 2, ONE, Run::Write(strings::add)),
     command("incrby", 3, ONE, Run::Write(strings::add)),
     command("info", -1, NONE, Run::ReadMajority(tools::info)),
@@ -115,6 +151,8 @@ static COMMANDS: &[Command] = &[
     command("psetex", 4, ONE, Run::Write(expiry::setex)),
     command("psubscribe", -2, NONE, Run::Subscribe),
     command("pttl", 2, ONE, Run::Read(expiry::ttl)),
+    command("publish", 3, NONE, Run::Write(messages::publish)),
+    command("pubsub", -2, NONE, Run::Session(messages::pubsub)),
     command("punsubscribe", -1, NONE, Run::Session(session::unsubscribe)),
     command("quit", -1, NONE, Run::Quit),
     command("randomkey", 1, NONE, Run::Read(keys::randomkey)),
@@ -125,7 +163,9 @@ static COMMANDS: &[Command] = &[
     command("reset", 1, NONE, Run::Session(session::reset)),
     command("role", 1, NONE, Run::Session(tools::role)),
     command("scan", -2, NONE, Run::Read(keys::scan)),
+    command("script", -2, NONE, Run::Session(scripts::script)),
     command("select", 2, NONE, Run::Session(session::select)),
+    command("sentinel", -2, NONE, Run::Sentinel),
     command("set", -3, ONE, Run::Write(strings::set)),
     command("setex", 4, ONE, Run::Write(expiry::setex)),
     command("setnx", 3, ONE, Run::Write(strings::setnx)),
@@ -181,21 +221,11 @@ fn unknown(words: &[Bytes]) -> Failure {
     format!("ERR unknown command '{}', with args beginning with: {start}", cut(&words[0], 128)).into()
 }
 
-/// Returns the number of commands.
-pub(super) fn count() -> usize {
-    COMMANDS.len()
-}
-
-/// Returns all commands as `COMMAND` describes them.
-pub(super) fn describe_all() -> Vec<Reply> {
-    COMMANDS.iter().map(describe).collect()
-}
-
 /// Describes a command: name, number of words, flags, keys, and empty lists that few clients read.
 pub(super) fn describe(command: &Command) -> Reply {
     let flag = match command.run {
         Run::Read(_) | Run::ReadMajority(_) => Some("readonly"),
-        Run::Write(_) | Run::Update(_) => Some("write"),
+        Run::Write(_) | Run::Update(_) | Run::Flush => Some("write"),
         _ => None,
     };
     let mut parts = vec![
@@ -211,6 +241,25 @@ pub(super) fn describe(command: &Command) -> Reply {
         Reply::Array(Vec::new()),
     ]);
     Reply::Array(parts)
+}
+
+/// Describes a command as `COMMAND DOCS` does. The help texts of Redis are not here.
+pub(super) fn document(command: &Command) -> (Reply, Reply) {
+    let (group, summary) = match command.run {
+        Run::Read(_) | Run::Watch => ("generic", "Reads keys"),
+        Run::Write(_) if !command.names_keys() => ("pubsub", "Sends a message to subscribers at all nodes"),
+        Run::Write(_) | Run::Update(_) | Run::Flush => ("generic", "Changes keys on a majority of the nodes"),
+        Run::ReadMajority(_) | Run::Sentinel => ("server", "Describes this node if it reaches a majority"),
+        Run::Session(_) | Run::Quit => ("connection", "Is answered by this node alone"),
+        Run::Subscribe => ("pubsub", "Subscribes to messages"),
+        Run::Script => ("scripting", "Runs a Lua script atomically"),
+        Run::Exec => ("transactions", "Carries out the queued commands atomically"),
+    };
+    let pairs = [("summary", summary), ("since", "1.0.0"), ("group", group)];
+    (
+        Reply::bulk(command.name),
+        Reply::Map(pairs.map(|(key, text)| (Reply::bulk(key), Reply::bulk(text))).into()),
+    )
 }
 
 #[cfg(test)]

@@ -3,12 +3,18 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::format;
 use std::string::String;
+use std::sync::Arc;
+use std::vec::Vec;
 
 use bytes::Bytes;
 
+use super::messages::Subscribers;
+use super::scripts::Scripts;
 use super::transaction::Failure;
+use super::users::Users;
+use crate::host::Clock;
 use crate::io::Read;
-use crate::types::Refusal;
+use crate::types::{Address, Refusal};
 
 /// The most entries of a [`Latest`], and the most bytes that they take.
 const MOST_ENTRIES: usize = 1 << 16;
@@ -31,13 +37,26 @@ pub(super) struct Common {
     pub(super) ends: Latest<Bytes, (u64, u64)>,
     /// The state of the random numbers.
     pub(super) random: u64,
+    pub(super) subscribers: Arc<Subscribers>,
+    /// The messages so far.
+    pub(super) published: u64,
+    /// Whether a client has asked this node for the master.
+    pub(super) is_sentinel: bool,
+    pub(super) scripts: Scripts,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Settings {
     pub(super) node: String,
     pub(super) port: u16,
-    pub(super) password: Option<Bytes>,
+    pub(super) cluster: String,
+    /// The address of this port for clients, and those of other nodes.
+    pub(super) advertise: Option<Address>,
+    pub(super) sentinels: Vec<Address>,
+    pub(super) users: Users,
+    /// Measures the time of scripts. In a simulation, only their steps count.
+    #[cfg_attr(not(feature = "scripts"), expect(dead_code, reason = "only scripts are timed"))]
+    pub(super) clock: Option<Clock>,
     /// How a new connection reads.
     pub(super) read: Read,
     pub(super) max_key: usize,
@@ -62,6 +81,14 @@ impl Settings {
 }
 
 impl Common {
+    /// Returns what a long script needs on another thread.
+    pub(super) fn for_job(&mut self) -> Common {
+        let (settings, subscribers, scripts) =
+            (self.settings.clone(), self.subscribers.clone(), self.scripts.for_job());
+        let (cursors, ends) = Default::default();
+        Common { settings, subscribers, scripts, cursors, ends, random: self.draw(), ..*self }
+    }
+
     /// Returns the next random number (splitmix64).
     pub(super) fn draw(&mut self) -> u64 {
         self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -72,7 +99,7 @@ impl Common {
 }
 
 /// The latest entries of a map. If there are too many, the oldest are dropped, even if they were put again.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Latest<K, V> {
     entries: BTreeMap<K, V>,
     /// Their keys with their sizes, the oldest first.

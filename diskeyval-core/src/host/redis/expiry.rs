@@ -13,7 +13,7 @@ use super::request::integer;
 use super::round::Shape;
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, SYNTAX};
-use crate::types::{Expiry, Op, millis};
+use crate::types::{Action, Expiry, Op, millis};
 
 /// A shorter time is rounded up: a key never expires early.
 const LEAST: Duration = Duration::from_millis(10);
@@ -65,7 +65,8 @@ pub(super) fn end(text: &[u8], unit: Unit, common: &Common, command: &[u8]) -> R
     if left == 0 {
         return Ok(None);
     }
-    after(Duration::from_millis(left)).checked().map(Some).map_err(|_| invalid())
+    i64::try_from(left.saturating_add(common.now)).map_err(|_| invalid())?;
+    Ok(Some(after(Duration::from_millis(left))))
 }
 
 /// Reads a time that must be greater than zero.
@@ -76,14 +77,14 @@ pub(super) fn positive_end(text: &[u8], unit: Unit, common: &Common, command: &[
     }
 }
 
-pub(super) fn setex(words: &[Bytes], common: &Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
+pub(super) fn setex(words: &[Bytes], common: &mut Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
     let name = &words[0];
     let expiry = positive_end(&words[2], Unit::of(name), common, name)?.ok_or(SYNTAX)?;
-    ops.push(Op::set(words[1].clone(), words[3].clone()).expires(expiry));
+    ops.push(Op::new(words[1].clone(), Action::Set(words[3].clone(), expiry)));
     Ok(Way::Directly(Shape::Ok))
 }
 
-pub(super) fn expire(words: &[Bytes], common: &Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
+pub(super) fn expire(words: &[Bytes], common: &mut Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
     let unit = Unit::of(&words[0]);
     let [name, key, time] = words else { return Ok(Way::AfterReading(expire_if)) };
     // A time since 1970 is remembered, and only the other way does that.
@@ -91,7 +92,7 @@ pub(super) fn expire(words: &[Bytes], common: &Common, ops: &mut Vec<Op>) -> Res
         return Ok(Way::AfterReading(expire_if));
     }
     ops.push(match end(time, unit, common, name)? {
-        Some(expiry) => Op::expire(key.clone(), expiry),
+        Some(expiry) => Op::new(key.clone(), Action::Expire(expiry)),
         None => Op::delete(key.clone()),
     });
     Ok(Way::Directly(Shape::Found))
@@ -194,5 +195,5 @@ pub(super) fn expiretime(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<
 
 fn in_unit(millis: i64, words: &[Bytes]) -> Reply {
     let unit = Unit::of(&words[0]).millis;
-    Reply::Integer(if millis < 0 { millis } else { (millis + unit / 2) / unit })
+    Reply::Integer(if millis < 0 { millis } else { millis.saturating_add(unit / 2) / unit })
 }

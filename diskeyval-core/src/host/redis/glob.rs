@@ -2,8 +2,6 @@
 
 use bytes::Bytes;
 
-use crate::types::KeyRange;
-
 /// Returns whether a text fits a pattern. Takes no more steps than the lengths of both multiplied.
 pub(super) fn matches(pattern: &[u8], text: &[u8]) -> bool {
     let (mut pattern, mut text) = (pattern, text);
@@ -75,10 +73,10 @@ fn class(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     }
 }
 
-/// Returns the keys that can fit a pattern: those that begin as it does.
-pub(super) fn range(pattern: &[u8]) -> KeyRange {
+/// Returns what all texts begin with that fit a pattern.
+pub(super) fn prefix(pattern: &[u8]) -> Bytes {
     let len = pattern.iter().position(|byte| b"*?[\\".contains(byte)).unwrap_or(pattern.len());
-    KeyRange::prefix(Bytes::copy_from_slice(&pattern[..len]))
+    Bytes::copy_from_slice(&pattern[..len])
 }
 
 #[cfg(test)]
@@ -116,8 +114,8 @@ mod tests {
 
     #[test]
     fn only_keys_that_begin_alike_are_looked_at() {
-        assert_eq!(range(b"user/*"), KeyRange::prefix("user/"));
-        assert_eq!(range(b"k"), KeyRange::prefix("k"));
-        assert_eq!(range(b"?"), KeyRange::all());
+        assert_eq!(prefix(b"user/*"), "user/");
+        assert_eq!(prefix(b"k"), "k");
+        assert_eq!(prefix(b"?"), "");
     }
 }

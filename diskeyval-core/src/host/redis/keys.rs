@@ -1,6 +1,5 @@
 //! Commands for keys, whatever their values are.
 
-use std::format;
 use std::string::ToString;
 use std::vec;
 use std::vec::Vec;
@@ -10,17 +9,18 @@ use bytes::Bytes;
 use super::command::Way;
 use super::common::Common;
 use super::expiry::after;
+use super::hashes::is_hash;
 use super::reply::Reply;
 use super::request::integer;
 use super::round::Shape;
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, SYNTAX, glob};
-use crate::types::{Expiry, KeyRange, Op, compact};
+use crate::types::{Expiry, Op, compact};
 
 /// A cursor is less than this, so that clients which know only floating-point numbers can pass it on.
 const CURSORS: u64 = 1 << 53;
 
-pub(super) fn del(words: &[Bytes], _: &Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
+pub(super) fn del(words: &[Bytes], _: &mut Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
     ops.extend(words[1..].iter().map(|key| Op::delete(key.clone())));
     Ok(Way::Directly(Shape::Found))
 }
@@ -30,7 +30,11 @@ pub(super) fn exists(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Repl
 }
 
 pub(super) fn kind(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    Ok(Reply::Simple(if keys.get(&words[1]).is_some() { "string" } else { "none" }))
+    Ok(Reply::Simple(keys.get(&words[1]).map_or("none", |value| kind_of(&value))))
+}
+
+fn kind_of(value: &[u8]) -> &'static str {
+    if is_hash(value) { "hash" } else { "string" }
 }
 
 pub(super) fn dbsize(keys: &mut Transaction<'_>, _: &[Bytes]) -> Result<Reply, Failure> {
@@ -39,9 +43,8 @@ pub(super) fn dbsize(keys: &mut Transaction<'_>, _: &[Bytes]) -> Result<Reply, F
 
 pub(super) fn all(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
     let pattern = &words[1];
-    let range = glob::range(pattern);
-    let fitting = keys.range(&range).filter(|key| glob::matches(pattern, key));
-    Ok(Reply::Array(fitting.map(|key| Reply::Bulk(key.clone())).collect()))
+    let names = keys.list(&glob::prefix(pattern), None).map(|(name, _)| name);
+    Ok(Reply::Array(names.filter(|name| glob::matches(pattern, name)).map(Reply::Bulk).collect()))
 }
 
 pub(super) fn randomkey(keys: &mut Transaction<'_>, _: &[Bytes]) -> Result<Reply, Failure> {
@@ -49,7 +52,7 @@ pub(super) fn randomkey(keys: &mut Transaction<'_>, _: &[Bytes]) -> Result<Reply
         return Ok(Reply::Null);
     };
     let place = usize::try_from(keys.common.draw() % len).unwrap_or(0);
-    Ok(keys.range(&KeyRange::all()).nth(place).map_or(Reply::Null, |key| Reply::Bulk(key.clone())))
+    Ok(keys.list(&Bytes::new(), None).nth(place).map_or(Reply::Null, |(name, _)| Reply::Bulk(name)))
 }
 
 pub(super) fn rename(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
@@ -72,47 +75,54 @@ pub(super) fn renamenx(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Re
     Ok(Reply::flag(is_free))
 }
 
-pub(super) fn scan(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    let unknown = "ERR invalid cursor";
-    let cursor: u64 =
-        core::str::from_utf8(&words[1]).ok().and_then(|text| text.parse().ok()).ok_or(unknown)?;
-    let (options, rest) = words[2..].as_chunks::<2>();
-    if !rest.is_empty() {
-        return Err(SYNTAX.into());
-    }
-    let (mut pattern, mut count, mut is_string) = (Bytes::from_static(b"*"), 10, true);
-    for [option, value] in options {
-        match &option.to_ascii_uppercase()[..] {
-            b"MATCH" => pattern = value.clone(),
-            b"TYPE" => is_string = value.eq_ignore_ascii_case(b"string"),
-            b"COUNT" => {
-                let given = integer(value).ok_or(NOT_AN_INTEGER)?;
-                count = usize::try_from(given).ok().filter(|count| *count > 0).ok_or(SYNTAX)?;
+const NO_CURSOR: &str = "ERR invalid cursor";
+
+/// The cursor of `SCAN` or `HSCAN`, and what follows it.
+pub(super) struct ScanOptions {
+    cursor: u64,
+    pub(super) pattern: Bytes,
+    count: usize,
+    kind: Option<Bytes>,
+}
+
+impl ScanOptions {
+    pub(super) fn parse(words: &[Bytes]) -> Result<ScanOptions, Failure> {
+        let cursor =
+            core::str::from_utf8(&words[0]).ok().and_then(|text| text.parse().ok()).ok_or(NO_CURSOR)?;
+        let (pairs, []) = words[1..].as_chunks::<2>() else { return Err(SYNTAX.into()) };
+        let mut options = ScanOptions { cursor, pattern: Bytes::from_static(b"*"), count: 10, kind: None };
+        for [option, value] in pairs {
+            match &option.to_ascii_uppercase()[..] {
+                b"MATCH" => options.pattern = value.clone(),
+                b"TYPE" => options.kind = Some(value.clone()),
+                b"COUNT" => {
+                    let given = integer(value).ok_or(NOT_AN_INTEGER)?;
+                    options.count = usize::try_from(given).ok().filter(|count| *count > 0).ok_or(SYNTAX)?;
+                }
+                _ => return Err(SYNTAX.into()),
             }
-            _ => return Err(SYNTAX.into()),
         }
+        Ok(options)
     }
-    let mut range = glob::range(&pattern);
-    if cursor != 0 {
-        let last = keys.common.cursors.get(&cursor).ok_or(unknown)?;
-        range = range.rest(last, false);
-    }
-    let found: Vec<Bytes> = keys.range(&range).take(count).cloned().collect();
+}
+
+pub(super) fn scan(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
+    let ScanOptions { cursor, pattern, count, kind } = ScanOptions::parse(&words[1..])?;
+    let after =
+        (cursor != 0).then(|| keys.common.cursors.get(&cursor).cloned().ok_or(NO_CURSOR)).transpose()?;
+    let found = keys.list(&glob::prefix(&pattern), after).take(count);
+    let found: Vec<(Bytes, &str)> = found.map(|(name, value)| (name, kind_of(value))).collect();
     let next = match found.last().filter(|_| found.len() == count) {
-        Some(last) => {
+        Some((last, _)) => {
             let next = 1 + keys.common.draw() % (CURSORS - 1);
             keys.common.cursors.put(next, compact(&[last]), last.len());
             next
         }
         None => 0,
     };
-    let fitting = found.into_iter().filter(|key| is_string && glob::matches(&pattern, key));
-    let fitting = fitting.map(Reply::Bulk).collect();
+    let is_wanted =
+        |found: &str| kind.as_ref().is_none_or(|kind| kind.eq_ignore_ascii_case(found.as_bytes()));
+    let fitting = found.into_iter().filter(|(name, kind)| is_wanted(kind) && glob::matches(&pattern, name));
+    let fitting = fitting.map(|(name, _)| Reply::Bulk(name)).collect();
     Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(fitting)]))
-}
-
-/// Returns what `INFO` says of the keys.
-pub(super) fn keyspace(keys: &Transaction<'_>) -> std::string::String {
-    let (len, expiring) = (keys.len(), keys.view.expiring());
-    if len == 0 { "".into() } else { format!("db0:keys={len},expires={expiring},avg_ttl=0\r\n") }
 }

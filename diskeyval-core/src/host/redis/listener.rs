@@ -9,18 +9,26 @@ use std::boxed::Box;
 use std::format;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::Shutdown;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::string::ToString;
-use std::sync::Arc;
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex};
 use std::task::Wake;
+use std::thread;
 use std::vec;
 use std::vec::Vec;
 
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Token};
+use rustls::{ServerConfig, ServerConnection};
 use tracing::warn;
 
-use super::ServeRedis;
+use super::credentials::Credentials;
+use super::portion::{Done, Job};
 use super::server::{Answer, Ask, Server};
+use super::stream::Stream;
+use super::{STACK, ServeRedis};
+use crate::host::handle::lock;
 use crate::host::turns::ByNumber;
 use crate::host::{Clock, Jammed, Visitor, in_words, leaves_enough};
 use crate::types::Instant;
@@ -48,6 +56,8 @@ pub(super) struct Alarm {
     waker: mio::Waker,
     has_rung: AtomicBool,
     pub(super) is_closed: AtomicBool,
+    /// What the thread uses before it reads anything else.
+    pub(super) credentials: Mutex<Option<Credentials>>,
 }
 
 impl Alarm {
@@ -69,7 +79,7 @@ impl Wake for Alarm {
 pub(super) type Pending = Pin<Box<dyn Future<Output = Answer> + Send>>;
 
 struct Client {
-    stream: TcpStream,
+    stream: Stream,
     /// Whether it is in the list of clients to read.
     is_readable: bool,
     /// Whether it sends nothing more. There is no event for that later.
@@ -89,6 +99,9 @@ pub(super) struct Listener<F> {
     readable: Vec<u64>,
     next: u64,
     pending: Vec<(u64, Pending)>,
+    tls: Option<Arc<ServerConfig>>,
+    /// The thread of the long script that runs, which sends its result before it rings.
+    job: Option<(u64, Receiver<Option<Box<Done>>>)>,
     clock: Clock,
     jammed: Jammed,
     /// When to accept again after an error.
@@ -105,7 +118,12 @@ pub(super) fn register(listener: std::net::TcpListener) -> io::Result<Socket> {
     let poll = mio::Poll::new()?;
     poll.registry().register(&mut listener, LISTENER, Interest::READABLE)?;
     let waker = mio::Waker::new(poll.registry(), WAKER)?;
-    let alarm = Alarm { waker, has_rung: AtomicBool::new(false), is_closed: AtomicBool::new(false) };
+    let alarm = Alarm {
+        waker,
+        has_rung: AtomicBool::new(false),
+        is_closed: AtomicBool::new(false),
+        credentials: Mutex::default(),
+    };
     Ok((poll, listener, Arc::new(alarm)))
 }
 
@@ -133,6 +151,8 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             readable: Vec::new(),
             next: FIRST,
             pending: Vec::new(),
+            tls: None,
+            job: None,
             clock: Clock::new(),
             jammed,
             accepts_at: None,
@@ -161,6 +181,10 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             if self.alarm.is_closed.load(Ordering::Acquire) {
                 return;
             }
+            if let Some(Credentials { users, tls }) = lock(&self.alarm.credentials).take() {
+                self.server.set_users(users);
+                self.tls = tls;
+            }
             let now = self.clock.now();
             self.server.set_time(
                 u64::try_from(now.since(Instant::ZERO).as_millis()).unwrap_or(u64::MAX),
@@ -175,7 +199,9 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                         let id = id as u64;
                         if let Some(client) = self.clients.get_mut(&id) {
                             client.is_finished |= event.is_read_closed() || event.is_error();
-                            if (event.is_readable() || client.is_finished) && !client.is_readable {
+                            // A handshake reads on only when it has written its part.
+                            let may_go_on = event.is_readable() || !client.stream.reads_all();
+                            if (may_go_on || client.is_finished) && !client.is_readable {
                                 client.is_readable = true;
                                 self.readable.push(id);
                             }
@@ -241,8 +267,12 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                 // It has left.
                 continue;
             }
+            let Ok(tls) = self.tls.clone().map(ServerConnection::new).transpose() else { continue };
+            let Ok(mut local) = stream.local_addr() else { continue };
+            local.set_ip(local.ip().to_canonical());
+            let stream = Stream::new(stream, tls);
             self.next += 1;
-            self.server.connect(id, address.to_string());
+            self.server.connect(id, address.to_string(), local.to_string());
             self.clients.insert(id, Client { stream, is_readable: true, is_finished: false });
             self.readable.push(id);
         }
@@ -250,7 +280,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
 
     /// Reads one piece from each client that has sent something.
     fn read(&mut self, buffer: &mut [u8]) {
-        let Self { readable, clients, server, .. } = self;
+        let Self { readable, clients, server, jammed, .. } = self;
         readable.retain(|id| {
             let Some(client) = clients.get_mut(id) else { return false };
             if !server.wants_input(*id) {
@@ -259,12 +289,16 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             match client.stream.read(buffer) {
                 Ok(len @ 1..) => {
                     server.receive(*id, &buffer[..len]);
-                    // Unix reports the next byte if there was less than fits.
-                    client.is_readable = len == buffer.len() || client.is_finished || cfg!(not(unix));
+                    client.is_readable =
+                        len == buffer.len() || client.is_finished || !client.stream.reads_all();
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => client.is_readable = false,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Ok(0) | Err(_) => {
+                ended => {
+                    ended
+                        .err()
+                        .filter(|error| error.kind() == ErrorKind::InvalidData)
+                        .inspect(|error| jammed.tell_of_tls(error));
                     server.disconnect(*id);
                     clients.remove(id);
                     return false;
@@ -279,10 +313,15 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         let Some(client) = self.clients.get_mut(&id) else { return };
         loop {
             let unread = self.server.unread(id);
-            if unread.is_empty() {
-                break;
-            }
-            match client.stream.write(unread) {
+            let written = if unread.is_empty() {
+                client.stream.flush().map(|()| 0)
+            } else {
+                client.stream.write(unread)
+            };
+            match written {
+                Ok(0) => break,
+                // What a client that was given up has not taken is dropped.
+                Err(_) if self.server.was_given_up(id) => break,
                 Ok(len) => self.server.sent(id, len),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
@@ -293,8 +332,9 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             }
         }
         if self.server.has_ended(id) {
+            client.stream.close();
             let mut left = MOST_LEFT;
-            while let Ok(len @ 1..) = client.stream.read(buffer)
+            while let Ok(len @ 1..) = client.stream.socket.read(buffer)
                 && left > len
             {
                 left -= len;
@@ -313,6 +353,9 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         let waker = Waker::from(self.alarm.clone());
         let mut context = Context::from_waker(&waker);
         let server = &mut self.server;
+        self.job.take_if(|(number, done)| {
+            done.try_recv().map(|done| server.answered(*number, Answer::Done(done))).is_ok()
+        });
         self.pending.retain_mut(|(number, pending)| match pending.as_mut().poll(&mut context) {
             Poll::Ready(answer) => {
                 server.answered(*number, answer);
@@ -320,6 +363,20 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             }
             Poll::Pending => true,
         });
+    }
+
+    /// Runs a long script on a thread of its own. That ends within the time of a script, and holds nothing of the node.
+    fn run_job(&mut self, number: u64, job: Job) {
+        let ((sender, done), alarm) = (channel(), self.alarm.clone());
+        let run = move || {
+            // The port may be closed by now.
+            let _ = sender.send(catch_unwind(AssertUnwindSafe(|| Box::new(job.run()))).ok());
+            alarm.ring();
+        };
+        match thread::Builder::new().name("dkv-script".into()).stack_size(STACK).spawn(run) {
+            Ok(_) => self.job = Some((number, done)),
+            Err(_) => self.server.answered(number, Answer::Done(None)),
+        }
     }
 
     /// Sends the next requests to the node.
@@ -337,6 +394,10 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             return;
         };
         for (number, ask) in asks {
+            if let Ask::Run(job) = ask {
+                self.run_job(number, *job);
+                continue;
+            }
             let mut pending = send(&node, ask);
             match pending.as_mut().poll(&mut context) {
                 Poll::Ready(answer) => self.server.answered(number, answer),
@@ -366,6 +427,7 @@ pub(super) fn send(node: &impl ServeRedis, ask: Ask) -> Pending {
             let result = node.submit_batch(batch);
             Box::pin(async { Answer::Batched(result.await) })
         }
+        Ask::Run(job) => Box::pin(async { Answer::Done(Some(Box::new(job.run()))) }),
         Ask::Watch(after) => {
             let watched = node.submit_watch(after);
             Box::pin(async { Answer::Watched(watched.await) })

@@ -38,7 +38,7 @@ impl LocalRedis {
         let settings = Settings { max_key, max_value, ..Settings::default() };
         let mut server = Server::new(settings, 1000, NOW, 1);
         server.set_time(0, NOW);
-        server.connect(CLIENT, "127.0.0.1:1".to_string());
+        server.connect(CLIENT, "127.0.0.1:1".to_string(), "127.0.0.1:6379".to_string());
         LocalRedis { server, store, session, writes: 0, asked: 0 }
     }
 
@@ -81,6 +81,7 @@ impl LocalRedis {
                 let result = self.write(batch);
                 self.server.answered(number, Answer::Batched(Ok(result)));
             }
+            Ask::Run(job) => self.server.answered(number, Answer::Done(Some(job.run().into()))),
             // Nothing changes meanwhile.
             Ask::Watch(_) => {}
         }

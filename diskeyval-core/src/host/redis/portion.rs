@@ -6,16 +6,19 @@
 use std::format;
 use std::vec::Vec;
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 
 use super::client::{Client, MOST_UNREAD, Next};
 use super::command::{self, Run};
 use super::common::Common;
+use super::groups::Groups;
 use super::reply::Reply;
+use super::sentinel;
 use super::server::MOST_OF_ALL;
-use super::transaction::{Failure, Transaction};
+use super::transaction::{Failure, Keys, Transaction};
 use crate::kv::View;
-use crate::types::{MAX_OPERATIONS, Op};
+use crate::mutants::{Mutant, is};
+use crate::types::MAX_OPERATIONS;
 
 /// What is under way for a client on one view.
 #[derive(Debug)]
@@ -32,15 +35,27 @@ pub(super) struct Portion {
     /// The first request that changes keys and all after it, with their answers once the changes are committed.
     pub(super) requests: Vec<Next>,
     pub(super) replies: BytesMut,
-    /// When the keys expire that it sets.
-    pub(super) ends: Vec<(Bytes, u64)>,
+    /// The database of the client before them. A transaction can select another one.
+    pub(super) database: u8,
+    /// Whether the first request was left for a [`Job`].
+    pub(super) is_long: bool,
 }
 
 impl Portion {
     pub(super) fn new(client: &Client, is_local: bool) -> Portion {
         let arrived_later = client.parser.len().saturating_sub(client.had_arrived);
-        let (requests, replies, ends) = (Vec::new(), BytesMut::new(), Vec::new());
-        Portion { is_local, arrived_later, goes_on: true, answered: 0, bytes: 0, requests, replies, ends }
+        let (requests, replies, database) = (Vec::new(), BytesMut::new(), client.session.space.database);
+        Portion {
+            is_local,
+            arrived_later,
+            goes_on: true,
+            answered: 0,
+            bytes: 0,
+            requests,
+            replies,
+            database,
+            is_long: false,
+        }
     }
 
     /// Takes the next request if it belongs to the portion. There is always a first one.
@@ -66,11 +81,11 @@ impl Portion {
         let Next::Request(words) = next else { return false };
         let Ok(command) = command::of(words) else { return false };
         let fits = match command.run {
-            Run::Read(_) => true,
-            Run::Write(_) | Run::Update(_) => !self.is_local,
+            Run::Read(_) => command.names_keys(),
+            Run::Write(_) | Run::Update(_) | Run::Script => !self.is_local,
             _ => false,
         };
-        fits && command.names_keys() && client.session.check(command, words).is_ok()
+        fits && client.session.check(command, words).is_ok()
     }
 
     fn answer(&mut self, client: &mut Client, reply: &Reply) {
@@ -82,46 +97,62 @@ impl Portion {
 
     /// Refuses all requests that would have shared the view.
     pub(super) fn refuse(&mut self, client: &mut Client, max_batch: usize, why: &Failure) {
-        while self.take(client, max_batch).is_some() {
-            self.answer(client, &Reply::Error(why.clone()));
+        while let Some(next) = self.take(client, max_batch) {
+            let reply = if let Next::Request(words) = next { sentinel::not_serving(&words) } else { None };
+            self.answer(client, &reply.unwrap_or_else(|| Reply::Error(why.clone())));
         }
     }
 
-    /// Carries out requests. Returns the operations that commit their changes. `room`: the bytes that there is room for.
-    pub(super) fn carry_out(
-        &mut self,
-        client: &mut Client,
-        common: &mut Common,
-        view: &View,
-        room: usize,
-    ) -> Vec<Op> {
-        let max_batch = common.settings.max_batch();
-        let mut keys = Transaction::new(view, common);
+    /// Carries out requests. Returns what has to be committed. `room`: the bytes that there is room for.
+    pub(super) fn carry_out(&mut self, client: &mut Client, mut keys: Transaction<'_>, room: usize) -> Keys {
+        let max_batch = keys.common.settings.max_batch();
         while let Some(next) = self.take(client, max_batch) {
-            let others = keys.has_changes();
+            let follows = keys.has_changes();
             let reply = carry_out(client, &next, &mut keys, room);
-            let reply = match keys.check(others).and(reply) {
-                Ok(reply) => reply,
-                Err(why) => {
-                    keys.undo();
-                    if others {
-                        // It may be possible without those before it.
-                        client.next.push_front(next);
-                        break;
-                    }
-                    Reply::Error(why)
-                }
-            };
+            let others = follows || keys.depends;
+            let reply = keys.check(others).and(reply);
+            // It may be possible without those before it. And a list of keys lacks what other clients have changed.
+            let has_to_wait = keys.is_long || others && (reply.is_err() || keys.listings > 0);
+            if has_to_wait || reply.is_err() {
+                keys.undo();
+                client.session.space.database = self.database;
+            }
+            if has_to_wait {
+                self.is_long = keys.is_long && !follows;
+                client.next.push_front(next);
+                break;
+            }
+            let reply = reply.unwrap_or_else(Reply::Error);
             keys.keep();
-            if keys.has_changes() {
+            if keys.has_changes() && !(keys.depends && is(Mutant::RedisCommitsApart)) {
                 reply.write(client.session.version, &mut self.replies);
                 self.requests.push(next);
             } else {
                 self.answer(client, &reply);
             }
         }
-        self.ends = keys.ends();
-        keys.into_operations()
+        keys.into_keys()
+    }
+}
+
+/// A request with a long script, and a copy of all that it needs. Another thread carries it out, so that no other client waits.
+#[derive(Debug)]
+pub(super) struct Job {
+    pub(super) client: Client,
+    pub(super) common: Common,
+    pub(super) view: View,
+    pub(super) room: usize,
+}
+
+/// The copy of the client after a [`Job`], and what has to be committed.
+pub(super) type Done = (Client, Portion, Keys);
+
+impl Job {
+    pub(super) fn run(self) -> Done {
+        let Job { mut client, mut common, view, room } = self;
+        let (mut portion, none) = (Portion::new(&client, false), Groups::default());
+        let keys = portion.carry_out(&mut client, Transaction::new(&view, &none, &mut common), room);
+        (client, portion, keys)
     }
 }
 
@@ -143,6 +174,9 @@ fn carry_out(
             let (mut replies, mut size) = (Vec::with_capacity(requests.len()), 0_usize);
             for words in requests {
                 let reply = client.session.carry_out(words, keys);
+                if keys.is_long {
+                    break;
+                }
                 size = size.saturating_add(reply.size());
                 check_size(size, room)?;
                 replies.push(reply);

@@ -19,6 +19,16 @@ pub(super) fn in_words(error: &Error) -> Failure {
     format!("{first} {error}").into()
 }
 
+/// Returns whether an error shows that this node reaches no majority.
+pub(super) fn is_cut_off(error: &Error) -> bool {
+    use Refusal::{Damaged, Halted, NoQuorum, NotAdmitted, Stopped};
+    matches!(
+        error,
+        Error::Unknown(_)
+            | Error::Refused(NoQuorum { .. } | NotAdmitted { .. } | Damaged(_) | Halted(_) | Stopped)
+    )
+}
+
 /// Returns whether the request itself is wrong.
 fn is_mistake(why: &Refusal) -> bool {
     match why {

@@ -19,6 +19,9 @@ pub(super) enum Version {
 pub(super) enum Reply {
     /// A word such as `OK`.
     Simple(&'static str),
+    /// The same of a script.
+    #[cfg_attr(not(feature = "scripts"), expect(dead_code, reason = "only scripts choose the word"))]
+    Status(Bytes),
     /// The whole text, with the word that it begins with: `ERR`, for example.
     Error(Cow<'static, str>),
     Integer(i64),
@@ -58,7 +61,7 @@ impl Reply {
     pub(super) fn size(&self) -> usize {
         let size = match self {
             Reply::Error(text) => text.len(),
-            Reply::Bulk(bytes) => bytes.len(),
+            Reply::Bulk(bytes) | Reply::Status(bytes) => bytes.len(),
             Reply::Text(text) => text.len(),
             Reply::Array(items) | Reply::Set(items) | Reply::Push(items) | Reply::Several(items) => {
                 items.iter().fold(0_usize, |sum, item| sum.saturating_add(item.size()))
@@ -74,6 +77,7 @@ impl Reply {
         let is_three = version == Version::Three;
         match self {
             Reply::Simple(word) => line(to, b'+', word.as_bytes()),
+            Reply::Status(word) => line(to, b'+', word),
             Reply::Error(text) => line(to, b'-', text.as_bytes()),
             Reply::Integer(number) => head(to, b':', *number),
             Reply::Bulk(bytes) => {

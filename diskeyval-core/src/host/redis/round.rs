@@ -2,8 +2,10 @@
 
 use std::vec::Vec;
 
+use bytes::Bytes;
+
 use super::reply::Reply;
-use super::strings;
+use super::{WRONG_TYPE, strings};
 use crate::types::{Op, OpResult};
 
 /// The bytes of an operation besides its key and value, at most.
@@ -27,24 +29,30 @@ pub(super) enum Shape {
     OkOrNull,
     /// The number of operations that have found their key, or that have changed it.
     Found,
-    /// The value of a counter.
-    Sum,
+    /// The value of this counter.
+    Sum(Bytes),
+    /// This number, once it is committed.
+    Count(usize),
     /// This, whatever happens.
     Is(Reply),
 }
 
 impl Shape {
-    /// Returns the reply to a request whose operations have these results.
-    pub(super) fn reply(self, results: &[OpResult]) -> Reply {
+    /// Returns the reply to a request whose operations have these results. `is_hash` looks at a key that is no number.
+    pub(super) fn reply(self, results: &[OpResult], mut is_hash: impl FnMut(&Bytes) -> bool) -> Reply {
         match (self, results) {
             (Shape::Is(reply), _) => reply,
-            (Shape::Sum, [OpResult::Value(sum), ..]) => Reply::Integer(*sum),
-            (Shape::Sum, [refused, ..]) => strings::not_added(matches!(refused, OpResult::OutOfRange { .. })),
+            (Shape::Count(count), _) => Reply::count(count),
+            (Shape::Sum(key), [OpResult::NotANumber]) if is_hash(&key) => Reply::Error(WRONG_TYPE.into()),
+            (Shape::Sum(_), [OpResult::Value(sum), ..]) => Reply::Integer(*sum),
+            (Shape::Sum(_), [refused, ..]) => {
+                strings::not_added(matches!(refused, OpResult::OutOfRange { .. }))
+            }
             (Shape::OkOrNull, [OpResult::Mismatch { .. }, ..]) => Reply::Null,
             (Shape::Found, results) => {
                 Reply::count(results.iter().filter(|result| has_found(result)).count())
             }
-            (Shape::Ok | Shape::OkOrNull | Shape::Sum, _) => Reply::OK,
+            (Shape::Ok | Shape::OkOrNull | Shape::Sum(_), _) => Reply::OK,
         }
     }
 }

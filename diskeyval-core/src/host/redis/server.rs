@@ -9,9 +9,12 @@
 //!    clients share. While one of these is under way, the next is gathered: the more clients there are, the less each request
 //!    costs.
 //! 3. With a view, a client's next requests are carried out together (`portion.rs`). They commit what they change on condition
-//!    that what they have read is still the same.
+//!    that what they have read is still the same (`server/views.rs`).
 //! 4. Each client gets one turn, and then the others get theirs.
 
+mod views;
+
+use std::boxed::Box;
 use std::collections::{BTreeMap, VecDeque};
 use std::format;
 use std::string::String;
@@ -19,21 +22,26 @@ use std::vec::Vec;
 
 use bytes::{Buf, Bytes, BytesMut};
 
+use super::claims::Claims;
 use super::client::{Busy, Client, MOST_KEPT, MOST_UNREAD, Next, is_http};
-use super::command::{self, Run, Way};
+use super::command::{self, Command, Run, Way};
 use super::common::{Common, Settings};
-use super::messages::Messages;
-use super::portion::Portion;
-use super::refusal::in_words;
+use super::flush::Flush;
+use super::hashes::is_hash;
+use super::messages::Message;
+use super::portion::{Done, Job};
+use super::refusal::{in_words, is_cut_off};
 use super::reply::Reply;
 use super::request::Words;
 use super::round::{OPERATION, Shape, Writes};
-use super::session::Session;
+use super::session::{self, Session};
 use super::transaction::Failure;
+use super::users::Users;
 use crate::host::turns::ByNumber;
 use crate::io::{Read, Watched};
 use crate::kv::View;
-use crate::types::{Action, Batch, BatchResult, Error, MAX_OPERATIONS, Position, TOUCHED};
+use crate::types::{Action, Batch, BatchResult, Error, MAX_OPERATIONS, OpResult, Position};
+use views::{Commit, Lane};
 
 /// The most bytes that all clients together may have sent or not read yet, for those that take more than their share.
 pub(super) const MOST_OF_ALL: usize = 256 << 20;
@@ -41,15 +49,14 @@ pub(super) const MOST_OF_ALL: usize = 256 << 20;
 /// For how many milliseconds a client that sends and does not read may hold as much as is kept for it.
 const PATIENCE: u64 = 30_000;
 
-const READS: [Read; 3] = [Read::Linearizable, Read::Lease, Read::Local];
-
-/// A request to the node.
+/// A request to the node, or to another thread.
 #[derive(Debug)]
 pub(super) enum Ask {
     View(Read),
     Batch(Batch),
     /// Waits for updates after a position.
     Watch(Position),
+    Run(Box<Job>),
 }
 
 /// The answer of the node.
@@ -58,6 +65,8 @@ pub(super) enum Answer {
     Viewed(Result<View, Error>),
     Batched(Result<BatchResult, Error>),
     Watched(Result<Watched, Error>),
+    /// `None`: no thread could run it.
+    Done(Option<Box<Done>>),
 }
 
 #[derive(Debug)]
@@ -75,7 +84,9 @@ pub(super) struct Server {
     gathered: Gathered,
     under_way: BTreeMap<u64, UnderWay>,
     asks: Vec<(u64, Ask)>,
-    messages: Messages,
+    /// Whether the node is asked for updates. It is while there is a subscriber.
+    is_watching: bool,
+    claims: Claims,
     /// How many bytes are here of all clients.
     held: usize,
     /// The clients for which nothing can be done until they read, and since when.
@@ -86,8 +97,8 @@ pub(super) struct Server {
 #[derive(Debug, Default)]
 struct Gathered {
     writes: Writes,
-    /// The clients that wait for a view: with each consistency of [`READS`].
-    readers: [Vec<u64>; 3],
+    /// The clients that wait for a view, by [`Lane`].
+    lanes: [Vec<u64>; 5],
     last_number: u64,
 }
 
@@ -101,10 +112,14 @@ impl Gathered {
 #[derive(Debug)]
 enum UnderWay {
     Writes(Writes),
-    /// The consistency of the view, and who waits for it.
-    View(Read, Vec<u64>),
-    /// What a client has changed on a view.
-    Commit(u64, Portion),
+    /// They are committed, and a counter has refused its value. The error depends on whether that is a hash.
+    Types(Writes, BatchResult),
+    /// A view, and who waits for it.
+    View(Lane, Vec<u64>),
+    Commit(Commit),
+    Flush(u64, Flush),
+    /// A long script of this client.
+    Job(u64),
     Messages,
 }
 
@@ -114,6 +129,7 @@ impl Server {
         let mut gathered = Gathered::default();
         gathered.writes.number = gathered.number();
         Server {
+            claims: Claims::new(&settings.node, budget),
             common: Common { settings, now, started: now, random, ..Common::default() },
             clock: 0,
             budget,
@@ -123,7 +139,7 @@ impl Server {
             gathered,
             under_way: BTreeMap::new(),
             asks: Vec::new(),
-            messages: Messages::default(),
+            is_watching: false,
             held: 0,
             blocked: BTreeMap::new(),
         }
@@ -140,7 +156,8 @@ impl Server {
 
     /// Returns when [`set_time`](Server::set_time) has to be called at the latest, by the clock that never jumps.
     pub(super) fn wakes_at(&self) -> Option<u64> {
-        self.blocked.values().min().map(|since| since.saturating_add(PATIENCE))
+        let blocked = self.blocked.values().min().map(|since| since.saturating_add(PATIENCE));
+        blocked.into_iter().chain(Some(self.claims.again_at).filter(|at| *at > self.clock)).min()
     }
 
     /// Ends the connection of a client, and drops what it has not read.
@@ -150,7 +167,7 @@ impl Server {
         tracing::warn!(
             "the Redis client at {address} is disconnected: it {why} ({waiting} bytes of requests wait, and {unread} of answers)"
         );
-        (client.unread, client.is_closing) = (BytesMut::new(), true);
+        (client.unread, client.is_closing, client.was_given_up) = (BytesMut::new(), true, true);
         self.answered.push(id);
         self.measure(id);
     }
@@ -168,16 +185,8 @@ impl Server {
         }
     }
 
-    pub(super) fn connect(&mut self, id: u64, address: String) {
-        let is_authenticated = self.common.settings.password.is_none();
-        let session = Session {
-            id,
-            address,
-            since: self.common.now,
-            is_authenticated,
-            read: self.common.settings.read,
-            ..Session::default()
-        };
+    pub(super) fn connect(&mut self, id: u64, address: String, local: String) {
+        let session = Session::new(id, address, local, &self.common);
         self.clients.insert(id, Client::new(session));
         self.common.clients = self.clients.len();
     }
@@ -185,6 +194,7 @@ impl Server {
     /// A client has left. What it has asked for is carried out.
     pub(super) fn disconnect(&mut self, id: u64) {
         let client = self.clients.remove(&id);
+        client.iter().for_each(|client| client.session.leave(&mut self.common));
         self.held -= client.map_or(0, |client| client.memory);
         self.blocked.remove(&id);
         self.common.clients = self.clients.len();
@@ -231,6 +241,10 @@ impl Server {
         self.clients.get(&id).is_none_or(|client| client.is_closing && client.unread.is_empty())
     }
 
+    pub(super) fn was_given_up(&self, id: u64) -> bool {
+        self.clients.get(&id).is_some_and(|client| client.was_given_up)
+    }
+
     /// Returns whether [`work`](Server::work) has something to do.
     pub(super) fn has_work(&self) -> bool {
         !self.ready.is_empty() || !self.asks.is_empty()
@@ -246,24 +260,12 @@ impl Server {
         if !is_writing {
             self.send_writes();
         }
-        for read in READS {
-            let is_asked = |under_way: &UnderWay| matches!(under_way, UnderWay::View(of, _) if *of == read);
-            let readers = &mut self.gathered.readers[read as usize];
-            if !readers.is_empty() && !self.under_way.values().any(is_asked) {
-                let readers = core::mem::take(readers);
-                for id in &readers {
-                    if let Some(client) = self.clients.get_mut(id) {
-                        client.had_arrived = client.parser.len();
-                    }
-                }
-                let number = self.gathered.number();
-                self.ask(number, Ask::View(read), UnderWay::View(read, readers));
-            }
-        }
+        self.ask_views();
         core::mem::take(&mut self.asks)
     }
 
-    fn ask(&mut self, number: u64, ask: Ask, under_way: UnderWay) {
+    fn ask(&mut self, ask: Ask, under_way: UnderWay) {
+        let number = self.gathered.number();
         self.asks.push((number, ask));
         self.under_way.insert(number, under_way);
     }
@@ -275,13 +277,20 @@ impl Server {
         let next = Writes { number: self.gathered.number(), ..Writes::default() };
         let mut writes = core::mem::replace(&mut self.gathered.writes, next);
         let batch = Batch::from(core::mem::take(&mut writes.ops)).independent();
-        self.ask(writes.number, Ask::Batch(batch), UnderWay::Writes(writes));
+        self.ask(Ask::Batch(batch), UnderWay::Writes(writes));
+        if self.claims.is_look_due(self.clock) {
+            self.ask(Ask::View(Read::Local), UnderWay::View(Lane::Local, Vec::new()));
+        }
     }
 
     /// Begins with the next request of a client. Returns whether there may be another one.
     fn serve(&mut self, id: u64) -> bool {
         let Some(client) = self.clients.get_mut(&id) else { return false };
-        if client.is_closing || client.busy == Busy::Alone || client.is_full() {
+        if client.has_to_leave && client.is_free() && !client.is_closing {
+            client.is_closing = true;
+            self.answered.push(id);
+        }
+        if client.has_to_leave || client.is_closing || client.busy == Busy::Alone || client.is_full() {
             return false;
         }
         let Some(next) = client.take(self.common.settings.max_batch()) else { return false };
@@ -289,7 +298,7 @@ impl Server {
             Next::Request(words) if !is_http(&words[0]) => self.begin(id, words),
             next if !client.is_free() => Some(next),
             Next::Transaction(..) => {
-                self.wait_for_view(id, Read::Linearizable);
+                self.wait_for_view(id, Lane::Update);
                 Some(next)
             }
             Next::Refused(why) => {
@@ -316,11 +325,15 @@ impl Server {
     /// Begins with a request. Returns what has to wait for a view, or until the request before is done.
     fn begin(&mut self, id: u64, words: Words) -> Option<Next> {
         let client = self.clients.get_mut(&id)?;
-        let command = command::of(&words)
-            .and_then(|command| client.session.check(command, &words).map(|()| command.run));
+        let command =
+            command::of(&words).and_then(|command| client.session.check(command, &words).map(|()| command));
+        client.session.last = (command.as_ref().map_or("NULL", |command| command.name), self.common.now);
         // What can go with the last request of this client.
-        if let (Ok(Run::Write(write)), None) = (&command, &client.session.queue) {
-            match self.write(id, &words, *write) {
+        if let (Ok(command @ Command { run: Run::Write(write), .. }), None) =
+            (&command, &client.session.queue)
+        {
+            let resolved = client.session.space.resolve(command, &words);
+            match self.write(id, &resolved, *write) {
                 Written::Yes => return None,
                 Written::Later => return Some(Next::Request(words)),
                 Written::No => {}
@@ -330,9 +343,9 @@ impl Server {
         if !client.is_free() {
             return Some(Next::Request(words));
         }
-        let read = if let Ok(Run::Read(_)) = command { client.session.read } else { Read::Linearizable };
+        let read = client.session.read;
         let run = match command {
-            Ok(run) => run,
+            Ok(command) => command.run,
             Err(why) => {
                 client.refuse_request(why);
                 self.has_answered(id);
@@ -341,7 +354,7 @@ impl Server {
         };
         match self.begin_alone(id, run, words) {
             Ok(Some(next)) => {
-                self.wait_for_view(id, read);
+                self.wait_for_view(id, Lane::of(run, read));
                 return Some(next);
             }
             Ok(None) => {}
@@ -349,13 +362,6 @@ impl Server {
         }
         self.has_answered(id);
         None
-    }
-
-    fn wait_for_view(&mut self, id: u64, read: Read) {
-        if let Some(client) = self.clients.get_mut(&id) {
-            client.busy = Busy::Alone;
-            self.gathered.readers[read as usize].push(id);
-        }
     }
 
     /// A request is done.
@@ -366,13 +372,9 @@ impl Server {
 
     /// Answers a request that goes with no other one, or returns what needs a view.
     fn begin_alone(&mut self, id: u64, run: Run, words: Words) -> Result<Option<Next>, Failure> {
-        let is_list = words[0].eq_ignore_ascii_case(b"client")
-            && words[1..].iter().all(|word| word.eq_ignore_ascii_case(b"list"));
-        let list = is_list.then(|| {
-            let clients: BTreeMap<&u64, &Client> = self.clients.iter().collect();
-            let lines = clients.values().map(|client| client.session.describe(self.common.now));
-            Reply::Text(lines.collect())
-        });
+        let is_list = words[0].eq_ignore_ascii_case(b"client") && words[1].eq_ignore_ascii_case(b"list");
+        let all = self.clients.values().map(|client| &client.session);
+        let list = is_list.then(|| session::list(all, &words[2..], self.common.now));
         let Some(client) = self.clients.get_mut(&id) else { return Ok(None) };
         let session = &mut client.session;
         let reply = match run {
@@ -389,7 +391,7 @@ impl Server {
                 Reply::OK
             }
             Run::Session(run) if session.queue.is_none() || session.ends_queue(&words) => {
-                list.map_or_else(|| run(session, &mut self.common, &words), Ok)?
+                list.unwrap_or_else(|| run(session, &mut self.common, &words))?
             }
             _ if session.queue.is_some() => session.enqueue(words, self.common.settings.max_batch())?,
             _ => return Ok(Some(Next::Request(words))),
@@ -411,7 +413,7 @@ impl Server {
             return Written::No;
         }
         let mut ops = Vec::new();
-        let checked = write(words, &self.common, &mut ops).and_then(|way| {
+        let checked = write(words, &mut self.common, &mut ops).and_then(|way| {
             for op in &ops {
                 let value = if let Action::Set(value, _) = &op.action { value.len() } else { 0 };
                 self.common.settings.check(op.key.len(), value)?;
@@ -419,6 +421,9 @@ impl Server {
             Ok(way)
         });
         let shape = match checked {
+            Ok(_) if self.claims.are_contested(ops.iter().map(|op| &op.key), self.clock) => {
+                return Written::No;
+            }
             Ok(Way::Directly(shape)) if ops.len() <= MAX_OPERATIONS => shape,
             Ok(_) => return Written::No,
             Err(why) => {
@@ -453,26 +458,43 @@ impl Server {
 
     /// Takes an answer of the node.
     pub(super) fn answered(&mut self, number: u64, answer: Answer) {
+        if let Answer::Viewed(Err(error)) | Answer::Batched(Err(error)) = &answer
+            && self.common.is_sentinel
+            && is_cut_off(error)
+        {
+            // Libraries ask their sentinels again only when a connection ends.
+            self.common.is_sentinel = false;
+            self.send_away(|_| true);
+        }
         match (self.under_way.remove(&number), answer) {
-            (Some(UnderWay::Writes(writes)), Answer::Batched(result)) => self.written(writes, result),
-            (Some(UnderWay::View(read, readers)), Answer::Viewed(view)) => {
-                let view = view.map_err(|error| in_words(&error));
-                for readers in readers.chunks(TOUCHED) {
-                    if let Ok(view) = &view {
-                        view.touch(readers.iter().filter_map(|id| self.clients.get(id)?.next_key()));
-                    }
-                    readers.iter().for_each(|id| self.carry_out(*id, view.as_ref(), read));
-                }
+            (Some(UnderWay::Writes(writes)), Answer::Batched(Ok(result)))
+                if result.results.contains(&OpResult::NotANumber) =>
+            {
+                self.ask(Ask::View(Read::Local), UnderWay::Types(writes, result));
             }
-            (Some(UnderWay::Commit(id, portion)), Answer::Batched(result)) => {
-                self.committed(id, portion, result);
+            (Some(UnderWay::Writes(writes)), Answer::Batched(result)) => self.written(writes, result, None),
+            (Some(UnderWay::Types(writes, result)), Answer::Viewed(view)) => {
+                self.written(writes, Ok(result), view.ok())
             }
+            (Some(UnderWay::View(lane, clients)), Answer::Viewed(view)) => self.viewed(lane, clients, view),
+            (Some(UnderWay::Commit(commit)), Answer::Batched(result)) => self.committed(commit, &result),
+            (Some(UnderWay::Flush(id, flush)), Answer::Batched(Ok(_))) => self.flush(id, flush),
+            (Some(UnderWay::Flush(id, _)), Answer::Batched(Err(error))) => {
+                self.finish(
+                    id,
+                    &Reply::Error(format!("UNKNOWN only some keys may be deleted: {error}").into()),
+                );
+            }
+            (Some(UnderWay::Job(id)), Answer::Done(done)) => self.job_done(id, done),
             (Some(UnderWay::Messages), Answer::Watched(watched)) => self.deliver(watched),
             (under_way, answer) => tracing::error!(?under_way, ?answer, "an answer does not fit its request"),
         }
     }
 
-    fn written(&mut self, writes: Writes, result: Result<BatchResult, Error>) {
+    fn written(&mut self, writes: Writes, result: Result<BatchResult, Error>, view: Option<View>) {
+        let holds_hash = |key: &Bytes| {
+            view.as_ref().and_then(|view| view.get(key)).is_some_and(|found| is_hash(&found.value))
+        };
         let results = result.map(|result| result.results);
         let mut rest = results.as_ref().map_or(&[][..], |results| &results[..]);
         for (id, shape, ops) in writes.parts {
@@ -480,7 +502,7 @@ impl Server {
             rest = others;
             let reply = match (shape, &results) {
                 (Shape::Is(reply), _) => reply,
-                (shape, Ok(_)) => shape.reply(own),
+                (shape, Ok(_)) => shape.reply(own, holds_hash),
                 (_, Err(error)) => Reply::Error(in_words(error)),
             };
             self.finish(id, &reply);
@@ -497,105 +519,57 @@ impl Server {
         }
     }
 
-    /// Carries out the next requests of a client on a view, and commits their changes.
-    fn carry_out(&mut self, id: u64, view: Result<&View, &Failure>, read: Read) {
-        let Some(client) = self.clients.get_mut(&id) else { return };
-        let mut portion = Portion::new(client, read == Read::Local);
-        let ops = match view {
-            Ok(view) => {
-                let room = MOST_OF_ALL.saturating_sub(self.held);
-                portion.carry_out(client, &mut self.common, view, room)
-            }
-            Err(why) => {
-                portion.refuse(client, self.common.settings.max_batch(), why);
-                Vec::new()
-            }
-        };
-        let is_subscribed = client.session.is_subscribed();
-        self.common.requests += portion.answered;
-        if ops.is_empty() {
-            client.busy = Busy::No;
-            self.ready.push_back(id);
-        } else {
-            let number = self.gathered.number();
-            self.ask(number, Ask::Batch(ops.into()), UnderWay::Commit(id, portion));
-        }
-        self.answered.push(id);
-        self.measure(id);
-        if let Ok(view) = view
-            && is_subscribed
-            && self.messages.begin()
-        {
-            let number = self.gathered.number();
-            self.ask(number, Ask::Watch(view.position()), UnderWay::Messages);
-        }
-    }
-
-    /// Answers the requests whose changes were committed, or lets them begin again if another client was faster.
-    fn committed(&mut self, id: u64, portion: Portion, result: Result<BatchResult, Error>) {
-        let Some(client) = self.clients.get_mut(&id) else { return };
-        client.busy = Busy::No;
-        self.ready.push_back(id);
-        let count = portion.requests.len();
-        let until = client.tries_until.take();
-        let why = match result {
-            Ok(result) if result.applied => {
-                client.unread.extend_from_slice(&portion.replies);
-                client.portion = (2 * client.portion).min(MAX_OPERATIONS);
-                for (key, at) in portion.ends {
-                    let bytes = key.len();
-                    self.common.ends.put(key, (result.revision, at), bytes);
-                }
-                None
-            }
-            Ok(_) if count > 1 || until.is_none_or(|until| self.clock < until) => {
-                client.tries_until = until.or(Some(self.clock + self.budget));
-                client.portion = (count / 2).max(1);
-                portion.requests.into_iter().rev().for_each(|next| client.next.push_front(next));
-                return;
-            }
-            Ok(_) => Some("TRYAGAIN other clients change the same keys".into()),
-            Err(error) => Some(in_words(&error)),
-        };
-        why.into_iter().for_each(|why| (0..count).for_each(|_| client.refuse(why.clone())));
-        self.common.requests += count;
-        self.answered.push(id);
-    }
-
     /// Passes updates on to the clients that have subscribed to them.
     fn deliver(&mut self, watched: Result<Watched, Error>) {
-        let subscribers = self.clients.iter().filter(|(_, client)| client.session.is_subscribed());
-        let subscribers: Vec<u64> = subscribers.map(|(id, _)| *id).collect();
-        let Ok(Watched::Updates { updates, position }) = watched else {
+        let subscribers = self.common.subscribers.clone();
+        let (Ok(Watched::Updates { updates, position }), false) = (watched, subscribers.is_empty()) else {
             // They have missed something, and find out by this.
-            for id in subscribers {
-                self.clients.get_mut(&id).into_iter().for_each(|client| client.is_closing = true);
-                self.answered.push(id);
-            }
-            self.messages.end();
+            self.send_away(|session| session.is_subscribed());
+            self.is_watching = false;
             return;
         };
-        if subscribers.is_empty() {
-            self.messages.end();
+        for message in updates.iter().flat_map(Message::of) {
+            for (pattern, ids) in subscribers.of(&message.channel) {
+                let reply = message.reply(pattern);
+                ids.iter().for_each(|id| self.push(*id, &message, &reply));
+            }
+        }
+        self.ask(Ask::Watch(position), UnderWay::Messages);
+    }
+
+    fn push(&mut self, id: u64, message: &Message, reply: &Reply) {
+        let Some(client) = self.clients.get_mut(&id) else { return };
+        if client.is_closing || !client.session.space.may_read(&message.subject) {
             return;
         }
-        for id in subscribers {
-            let Some(client) = self.clients.get_mut(&id) else { continue };
-            let before = client.unread.len();
-            for message in updates.iter().flat_map(|update| Messages::of(update, &client.session)) {
-                message.write(client.session.version, &mut client.unread);
-            }
-            let unread = client.unread.len();
-            if unread > before {
-                self.answered.push(id);
-            }
-            self.measure(id);
-            if unread > MOST_KEPT || unread > MOST_UNREAD && self.held > MOST_OF_ALL {
-                self.give_up(id, "does not read its messages");
+        if client.unread.is_empty() {
+            self.answered.push(id);
+        }
+        client.answer(reply);
+        let unread = client.unread.len();
+        self.measure(id);
+        if unread > MOST_KEPT || unread > MOST_UNREAD && self.held > MOST_OF_ALL {
+            self.give_up(id, "does not read its messages");
+        }
+    }
+
+    /// Ends some connections, each after the answer to what it has under way.
+    fn send_away(&mut self, mut has_to_leave: impl FnMut(&mut Session) -> bool) {
+        for (id, client) in &mut self.clients {
+            if has_to_leave(&mut client.session) {
+                client.has_to_leave = true;
+                self.ready.push_back(*id);
             }
         }
-        let number = self.gathered.number();
-        self.ask(number, Ask::Watch(position), UnderWay::Messages);
+    }
+
+    /// Uses other users from now on. Connected clients get their new rights, or are disconnected if their user is gone.
+    pub(super) fn set_users(&mut self, users: Users) {
+        self.send_away(|session| {
+            let Some(user) = &mut session.space.user else { return false };
+            users.get(&user.name).map(|found| user.clone_from(found)).is_none()
+        });
+        self.common.settings.users = users;
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::format;
 use std::string::String;
+use std::sync::Arc;
 use std::vec;
 use std::vec::Vec;
 
@@ -13,18 +14,25 @@ use super::common::Common;
 use super::reply::{Reply, Version};
 use super::request::{Words, integer};
 use super::round::OPERATION;
+use super::space::{DATABASES, NO_CHANNEL, Space};
 use super::transaction::{Failure, Transaction};
-use super::{NOT_AN_INTEGER, REDIS_VERSION, SYNTAX};
+use super::users::DEFAULT;
+use super::{NOT_AN_INTEGER, REDIS_VERSION, SYNTAX, flush, scripts, sentinel};
 use crate::io::Read;
 use crate::types::{MAX_OPERATIONS, compact};
 
 /// The most channels and patterns of a client.
 const MOST_CHANNELS: usize = 1024;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Session {
     pub(super) id: u64,
+    /// The address of the client, and that to which it has connected.
     pub(super) address: String,
+    pub(super) local: String,
+    pub(super) space: Space,
+    /// Its last command, and when that arrived.
+    pub(super) last: (&'static str, u64),
     pub(super) since: u64,
     pub(super) version: Version,
     /// Whether it has given the password, or there is none.
@@ -40,7 +48,7 @@ pub(super) struct Session {
     pub(super) name: Bytes,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Queue {
     pub(super) requests: Vec<Words>,
     pub(super) bytes: usize,
@@ -51,6 +59,30 @@ pub(super) struct Queue {
 type Outcome = Result<Reply, Failure>;
 
 impl Session {
+    pub(super) fn new(id: u64, address: String, local: String, common: &Common) -> Session {
+        let (since, read, is_authenticated) =
+            (common.now, common.settings.read, common.settings.users.is_empty());
+        Session {
+            id,
+            address,
+            local,
+            since,
+            read,
+            is_authenticated,
+            last: ("NULL", since),
+            ..Session::default()
+        }
+    }
+
+    /// Removes it from the subscribers.
+    pub(super) fn leave(&self, common: &mut Common) {
+        for (is_pattern, channels) in [(false, &self.channels), (true, &self.patterns)] {
+            channels.iter().for_each(|channel| {
+                Arc::make_mut(&mut common.subscribers).remove(is_pattern, channel, self.id)
+            });
+        }
+    }
+
     /// Returns whether it gets messages.
     pub(super) fn is_subscribed(&self) -> bool {
         !self.channels.is_empty() || !self.patterns.is_empty()
@@ -58,14 +90,24 @@ impl Session {
 
     /// Returns the line of `CLIENT LIST`.
     pub(super) fn describe(&self, now: u64) -> String {
-        let Session { id, address, name, since, channels, patterns, .. } = self;
+        let Session { id, address, local, last: (last, at), name, since, channels, patterns, .. } = self;
         let (name, age) = (String::from_utf8_lossy(name), now.saturating_sub(*since) / 1000);
         let (subs, patterns) = (channels.len(), patterns.len());
         let multi =
             self.queue.as_ref().map_or(-1, |queue| i64::try_from(queue.requests.len()).unwrap_or(i64::MAX));
         let version = if self.version == Version::Two { 2 } else { 3 };
+        let (idle, database) = (now.saturating_sub(*at) / 1000, self.space.database);
+        let flags = if self.is_subscribed() {
+            'P'
+        } else if self.queue.is_some() {
+            'x'
+        } else {
+            'N'
+        };
+        let user = self.space.user.as_ref().map_or(DEFAULT, |user| &user.name);
         format!(
-            "id={id} addr={address} name={name} age={age} db=0 sub={subs} psub={patterns} multi={multi} resp={version}\n"
+            "id={id} addr={address} laddr={local} fd={id} name={name} age={age} idle={idle} flags={flags} db={database} sub={subs} psub={patterns} ssub=0 multi={multi} \
+             qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={last} user={user} redir=-1 resp={version}\n"
         )
     }
 
@@ -78,19 +120,28 @@ impl Session {
     }
 
     fn log_in(&mut self, common: &Common, user: &[u8], password: &[u8]) -> Result<(), Failure> {
-        let is_right = common.settings.password.as_ref().is_none_or(|right| same(right, password));
-        if user != b"default" || !is_right {
+        let users = &common.settings.users;
+        let found = users.find(user, password);
+        if found.is_none() && !(users.is_empty() && user == DEFAULT.as_bytes()) {
             return Err("WRONGPASS invalid username-password pair or user is disabled.".into());
         }
+        self.space.user = found.cloned();
         self.is_authenticated = true;
         Ok(())
     }
 
     /// Adds channels or patterns. Returns a reply for each.
-    pub(super) fn subscribe(&mut self, words: &[Bytes]) -> Outcome {
+    pub(super) fn subscribe(&mut self, common: &mut Common, words: &[Bytes]) -> Outcome {
         let is_pattern = words[0].eq_ignore_ascii_case(b"psubscribe");
         if self.channels.len() + self.patterns.len() + words.len() > MOST_CHANNELS {
             return Err(format!("ERR a client can have {MOST_CHANNELS} channels and patterns").into());
+        }
+        // What arrives by a pattern, or about keys, is filtered. Libraries ask sentinels for channels that begin with a sign.
+        let is_open = |channel: &Bytes| {
+            is_pattern || [&b"__key"[..], b"+", b"-"].iter().any(|start| channel.starts_with(start))
+        };
+        if !words[1..].iter().all(|channel| is_open(channel) || self.space.may_read(channel)) {
+            return Err(NO_CHANNEL.into());
         }
         let name = if is_pattern { "psubscribe" } else { "subscribe" };
         let mut replies = Vec::new();
@@ -98,6 +149,7 @@ impl Session {
             let channel = compact(&[channel]);
             let channels = if is_pattern { &mut self.patterns } else { &mut self.channels };
             channels.insert(channel.clone());
+            Arc::make_mut(&mut common.subscribers).add(is_pattern, channel.clone(), self.id);
             replies.push(self.subscription(name, Reply::Bulk(channel)));
         }
         Ok(Reply::Several(replies))
@@ -109,16 +161,10 @@ impl Session {
     }
 }
 
-/// Compares two secrets in a time that does not depend on where they differ.
-fn same(right: &[u8], given: &[u8]) -> bool {
-    let differences = right.iter().zip(given).fold(0, |sum, (right, given)| sum | (right ^ given));
-    right.len() == given.len() && core::hint::black_box(differences) == 0
-}
-
 pub(super) fn auth(session: &mut Session, common: &mut Common, words: &[Bytes]) -> Outcome {
     match words {
-        [_, _] if common.settings.password.is_none() => Err("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?".into()),
-        [_, password] => session.log_in(common, b"default", password).map(|()| Reply::OK),
+        [_, _] if common.settings.users.is_empty() => Err("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?".into()),
+        [_, password] => session.log_in(common, DEFAULT.as_bytes(), password).map(|()| Reply::OK),
         [_, user, password] => session.log_in(common, user, password).map(|()| Reply::OK),
         _ => Err(SYNTAX.into()),
     }
@@ -183,11 +229,11 @@ pub(super) fn echo(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Outcome 
     Ok(Reply::Bulk(words[1].clone()))
 }
 
-pub(super) fn select(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Outcome {
-    match integer(&words[1]).ok_or(NOT_AN_INTEGER)? {
-        0 => Ok(Reply::OK),
-        _ => Err("ERR DB index is out of range".into()),
-    }
+pub(super) fn select(session: &mut Session, _: &mut Common, words: &[Bytes]) -> Outcome {
+    let database = u8::try_from(integer(&words[1]).ok_or(NOT_AN_INTEGER)?).ok();
+    session.space.database =
+        database.filter(|database| *database < DATABASES).ok_or("ERR DB index is out of range")?;
+    Ok(Reply::OK)
 }
 
 pub(super) fn readonly(session: &mut Session, _: &mut Common, _: &[Bytes]) -> Outcome {
@@ -201,11 +247,9 @@ pub(super) fn readwrite(session: &mut Session, common: &mut Common, _: &[Bytes])
 }
 
 pub(super) fn reset(session: &mut Session, common: &mut Common, _: &[Bytes]) -> Outcome {
-    let Session { id, since, .. } = *session;
-    let address = core::mem::take(&mut session.address);
-    let is_authenticated = common.settings.password.is_none();
-    *session =
-        Session { id, since, address, is_authenticated, read: common.settings.read, ..Session::default() };
+    session.leave(common);
+    let fresh = Session::new(session.id, session.address.clone(), session.local.clone(), common);
+    *session = Session { since: session.since, ..fresh };
     Ok(Reply::Simple("RESET"))
 }
 
@@ -242,7 +286,7 @@ impl Session {
     }
 }
 
-pub(super) fn unsubscribe(session: &mut Session, _: &mut Common, words: &[Bytes]) -> Outcome {
+pub(super) fn unsubscribe(session: &mut Session, common: &mut Common, words: &[Bytes]) -> Outcome {
     let is_pattern = words[0].eq_ignore_ascii_case(b"punsubscribe");
     let name = if is_pattern { "punsubscribe" } else { "unsubscribe" };
     let of = |session: &Session| if is_pattern { session.patterns.clone() } else { session.channels.clone() };
@@ -253,9 +297,33 @@ pub(super) fn unsubscribe(session: &mut Session, _: &mut Common, words: &[Bytes]
     let mut replies = Vec::new();
     for channel in given {
         if is_pattern { &mut session.patterns } else { &mut session.channels }.remove(&channel);
+        Arc::make_mut(&mut common.subscribers).remove(is_pattern, &channel, session.id);
         replies.push(session.subscription(name, Reply::Bulk(channel)));
     }
     Ok(Reply::Several(replies))
+}
+
+/// Carries out `CLIENT LIST` with its options.
+pub(super) fn list<'s>(all: impl Iterator<Item = &'s Session>, options: &[Bytes], now: u64) -> Outcome {
+    let mut all: Vec<&Session> = all.collect();
+    match options {
+        [] => {}
+        [option, kind] if option.eq_ignore_ascii_case(b"type") => match &kind.to_ascii_lowercase()[..] {
+            kind @ (b"normal" | b"pubsub") => {
+                all.retain(|session| session.is_subscribed() == (kind == b"pubsub"))
+            }
+            b"master" | b"replica" | b"slave" => all.clear(),
+            _ => return Err(format!("ERR Unknown client type '{}'", kind.escape_ascii()).into()),
+        },
+        [option, ids @ ..] if option.eq_ignore_ascii_case(b"id") && !ids.is_empty() => {
+            let ids: BTreeSet<i64> =
+                ids.iter().map(|id| integer(id)).collect::<Option<_>>().ok_or("ERR Invalid client ID")?;
+            all.retain(|session| ids.contains(&session.id.cast_signed()));
+        }
+        _ => return Err(SYNTAX.into()),
+    }
+    all.sort_unstable_by_key(|session| session.id);
+    Ok(Reply::Text(all.into_iter().map(|session| session.describe(now)).collect()))
 }
 
 /// `CLIENT LIST` is answered by the server, which knows the others.
@@ -286,21 +354,29 @@ pub(super) fn client(session: &mut Session, common: &mut Common, words: &[Bytes]
 }
 
 impl Session {
-    /// Carries out one command on the keys.
+    /// Carries out one request on the keys.
     pub(super) fn carry_out(&mut self, words: &[Bytes], keys: &mut Transaction<'_>) -> Reply {
-        let result = match command::of(words).map(|command| command.run) {
-            Ok(Run::Read(run) | Run::ReadMajority(run) | Run::Update(run)) => run(keys, words),
-            Ok(Run::Write(write)) => keys.write(write, words),
-            Ok(Run::Session(run)) => run(self, keys.common, words),
-            Ok(Run::Watch) => words[1..]
+        command::of(words).and_then(|command| self.run(command, words, keys)).unwrap_or_else(Reply::Error)
+    }
+
+    pub(super) fn run(&mut self, command: &Command, words: &[Bytes], keys: &mut Transaction<'_>) -> Outcome {
+        self.space.check(command, words)?;
+        keys.space.clone_from(&self.space);
+        let words = &self.space.resolve(command, words)[..];
+        match command.run {
+            Run::Read(run) | Run::ReadMajority(run) | Run::Update(run) => run(keys, words),
+            Run::Write(write) => keys.write(write, words),
+            Run::Session(run) => run(self, keys.common, words),
+            Run::Watch => words[1..]
                 .iter()
                 .try_for_each(|key| self.watch(key, keys.view.get(key).map(|found| found.revision)))
                 .map(|()| Reply::OK),
-            Ok(Run::Subscribe) => self.subscribe(words),
-            Ok(Run::Exec | Run::Quit) => Ok(Reply::OK),
-            Err(why) => Err(why),
-        };
-        result.unwrap_or_else(Reply::Error)
+            Run::Subscribe => self.subscribe(keys.common, words),
+            Run::Script => scripts::eval(self, keys, command.name, words),
+            Run::Flush => flush::at_once(keys, words),
+            Run::Sentinel => sentinel::serving(self, keys.common, words),
+            Run::Exec | Run::Quit => Ok(Reply::OK),
+        }
     }
 
     /// Checks that a client may use a command now.
@@ -316,7 +392,7 @@ impl Session {
             let name = String::from_utf8_lossy(&words[0]).to_ascii_lowercase();
             return Err(format!("ERR Can't execute '{name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context").into());
         }
-        Ok(())
+        self.space.check(command, words)
     }
 
     /// Whether a command is carried out at once although there was a `MULTI`.

@@ -8,7 +8,7 @@ use std::vec::Vec;
 use super::common::Settings;
 use super::listener::{Pending, send};
 use super::server::Server;
-use crate::host::Handle;
+use crate::host::{Handle, Sleep};
 
 /// The time for a request in milliseconds.
 const BUDGET: u64 = 2_000;
@@ -18,18 +18,26 @@ pub struct SimulatedRedis {
     server: Server,
     node: Handle,
     pending: Vec<(u64, Pending)>,
+    /// Wakes the task when the server has to go on.
+    pause: Option<Sleep>,
 }
 
 impl SimulatedRedis {
     /// Creates a server without clients. `now` is the time since 1970.
     pub fn new(node: Handle, now: Duration) -> SimulatedRedis {
-        let settings = Settings { max_key: 64, max_value: 1024, ..Settings::default() };
-        SimulatedRedis { server: Server::new(settings, BUDGET, millis(now), 1), node, pending: Vec::new() }
+        let settings =
+            Settings { node: node.id().to_string(), max_key: 64, max_value: 1024, ..Settings::default() };
+        SimulatedRedis {
+            server: Server::new(settings, BUDGET, millis(now), 1),
+            node,
+            pending: Vec::new(),
+            pause: None,
+        }
     }
 
     /// A client connects. Each has a number of its own.
     pub fn connect(&mut self, client: u64) {
-        self.server.connect(client, "simulated".to_string());
+        self.server.connect(client, "simulated".to_string(), "simulated:1".to_string());
     }
 
     /// A client sends something.
@@ -52,6 +60,9 @@ impl SimulatedRedis {
             });
             let asks = self.server.work();
             if asks.is_empty() && self.pending.len() == before {
+                let left = self.server.wakes_at().map(|at| Duration::from_millis(at).saturating_sub(clock));
+                self.pause = left.map(|left| self.node.sleep(left));
+                self.pause.take_if(|pause| pause.as_mut().poll(context).is_ready());
                 return;
             }
             self.pending.extend(asks.into_iter().map(|(number, ask)| (number, send(&self.node, ask))));

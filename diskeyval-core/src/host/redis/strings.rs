@@ -7,25 +7,31 @@ use bytes::Bytes;
 use super::command::Way;
 use super::common::Common;
 use super::expiry::{End, Unit, positive_end};
+use super::hashes::{check_string, is_hash};
 use super::reply::Reply;
 use super::request::integer;
 use super::round::Shape;
 use super::transaction::{Failure, Transaction};
-use super::{NOT_AN_INTEGER, SYNTAX};
-use crate::types::{Expect, Expiry, Op};
+use super::{NOT_AN_INTEGER, SYNTAX, WRONG_TYPE};
+use crate::types::{Action, Expect, Expiry, Op};
 
-const OVERFLOW: &str = "ERR increment or decrement would overflow";
+pub(super) const OVERFLOW: &str = "ERR increment or decrement would overflow";
 
-fn bulk(value: Option<Bytes>) -> Reply {
+/// Returns the value of a key that has to be a string.
+fn string(keys: &mut Transaction<'_>, key: &Bytes) -> Result<Option<Bytes>, Failure> {
+    keys.get(key).map(|value| if is_hash(&value) { Err(WRONG_TYPE.into()) } else { Ok(value) }).transpose()
+}
+
+pub(super) fn bulk(value: Option<Bytes>) -> Reply {
     value.map_or(Reply::Null, Reply::Bulk)
 }
 
 pub(super) fn get(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    Ok(bulk(keys.get(&words[1])))
+    Ok(bulk(string(keys, &words[1])?))
 }
 
 pub(super) fn mget(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    Ok(Reply::Array(words[1..].iter().map(|key| bulk(keys.get(key))).collect()))
+    Ok(Reply::Array(words[1..].iter().map(|key| bulk(string(keys, key).unwrap_or_default())).collect()))
 }
 
 /// The options of `SET`.
@@ -72,8 +78,8 @@ impl Options {
 fn set_after_reading(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
     let options = Options::parse(&words[3..], keys.common)?;
     let key = &words[1];
-    let needs_former = options.returns || options.exists.is_some();
-    let former = if needs_former { keys.get(key) } else { None };
+    let former =
+        if options.returns { string(keys, key)? } else { options.exists.and_then(|_| keys.get(key)) };
     let is_done = options.exists.is_none_or(|exists| exists == former.is_some());
     if is_done {
         match options.expiry() {
@@ -88,7 +94,7 @@ fn set_after_reading(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Repl
     })
 }
 
-pub(super) fn set(words: &[Bytes], common: &Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
+pub(super) fn set(words: &[Bytes], common: &mut Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
     let (key, value) = (&words[1], &words[2]);
     if words.len() == 3 {
         ops.push(Op::set(key.clone(), value.clone()));
@@ -100,7 +106,7 @@ pub(super) fn set(words: &[Bytes], common: &Common, ops: &mut Vec<Op>) -> Result
     let Some(expiry) = options.expiry().filter(|_| goes_directly) else {
         return Ok(Way::AfterReading(set_after_reading));
     };
-    let set = Op::set(key.clone(), value.clone()).expires(expiry);
+    let set = Op::new(key.clone(), Action::Set(value.clone(), expiry));
     ops.push(match options.exists {
         None => set,
         Some(true) => set.only_if_exists(),
@@ -109,19 +115,19 @@ pub(super) fn set(words: &[Bytes], common: &Common, ops: &mut Vec<Op>) -> Result
     Ok(Way::Directly(Shape::OkOrNull))
 }
 
-pub(super) fn setnx(words: &[Bytes], _: &Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
+pub(super) fn setnx(words: &[Bytes], _: &mut Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
     ops.push(Op::set(words[1].clone(), words[2].clone()).only_if(Expect::Absent));
     Ok(Way::Directly(Shape::Found))
 }
 
 pub(super) fn getset(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    let former = keys.get(&words[1]);
+    let former = string(keys, &words[1])?;
     keys.set(&words[1], words[2].clone(), Expiry::Never);
     Ok(bulk(former))
 }
 
 pub(super) fn getdel(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    let former = keys.get(&words[1]);
+    let former = string(keys, &words[1])?;
     keys.delete(&words[1]);
     Ok(bulk(former))
 }
@@ -134,7 +140,7 @@ pub(super) fn getex(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply
         _ => return Err(SYNTAX.into()),
     };
     let key = &words[1];
-    let Some(value) = keys.get(key) else { return Ok(Reply::Null) };
+    let Some(value) = string(keys, key)? else { return Ok(Reply::Null) };
     let end = match unit {
         Some(unit) => positive_end(&words[3], unit, keys.common, b"getex")?,
         None if keys.expires_in(key).is_none() => return Ok(Reply::Bulk(value)),
@@ -159,7 +165,7 @@ fn pairs<'w>(
     }
 }
 
-pub(super) fn mset(words: &[Bytes], _: &Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
+pub(super) fn mset(words: &[Bytes], _: &mut Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
     ops.extend(pairs(words, "mset")?.map(|(key, value)| Op::set(key.clone(), value.clone())));
     Ok(Way::Directly(Shape::Ok))
 }
@@ -176,17 +182,18 @@ pub(super) fn msetnx(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Repl
 }
 
 pub(super) fn append(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    let value = [&keys.get(&words[1]).unwrap_or_default()[..], &words[2]].concat();
+    let value = [&string(keys, &words[1])?.unwrap_or_default()[..], &words[2]].concat();
     replace(keys, &words[1], value)
 }
 
 pub(super) fn strlen(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    Ok(Reply::count(keys.get(&words[1]).map_or(0, |value| value.len())))
+    Ok(Reply::count(string(keys, &words[1])?.map_or(0, |value| value.len())))
 }
 
 /// Gives a key another value that expires as before. Returns its length.
 fn replace(keys: &mut Transaction<'_>, key: &Bytes, value: Vec<u8>) -> Result<Reply, Failure> {
     check_length(keys, value.len())?;
+    check_string(&value)?;
     let len = value.len();
     keys.set(key, value.into(), Expiry::Keep);
     Ok(Reply::count(len))
@@ -205,16 +212,19 @@ fn place(number: i64, len: usize) -> i64 {
 pub(super) fn getrange(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
     let from = integer(&words[2]).ok_or(NOT_AN_INTEGER)?;
     let to = integer(&words[3]).ok_or(NOT_AN_INTEGER)?;
-    let value = keys.get(&words[1]).unwrap_or_default();
+    let value = string(keys, &words[1])?.unwrap_or_default();
+    if to < from && from < 0 {
+        return Ok(Reply::bulk(""));
+    }
     let from = usize::try_from(place(from, value.len())).unwrap_or(0);
-    let end = usize::try_from(place(to, value.len()).saturating_add(1)).unwrap_or(0).min(value.len());
+    let end = usize::try_from(place(to, value.len()).max(0).saturating_add(1)).unwrap_or(0).min(value.len());
     Ok(Reply::Bulk(if from < end { value.slice(from..end) } else { Bytes::new() }))
 }
 
 pub(super) fn setrange(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
     let offset = integer(&words[2]).ok_or(NOT_AN_INTEGER)?;
     let offset = usize::try_from(offset).map_err(|_| "ERR offset is out of range")?;
-    let (former, part) = (keys.get(&words[1]).unwrap_or_default(), &words[3]);
+    let (former, part) = (string(keys, &words[1])?.unwrap_or_default(), &words[3]);
     if part.is_empty() {
         return Ok(Reply::count(former.len()));
     }
@@ -227,13 +237,13 @@ pub(super) fn setrange(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Re
 }
 
 /// Carries out `INCR`, `INCRBY`, `DECR` and `DECRBY`.
-pub(super) fn add(words: &[Bytes], _: &Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
+pub(super) fn add(words: &[Bytes], _: &mut Common, ops: &mut Vec<Op>) -> Result<Way, Failure> {
     let mut by = words.get(2).map_or(Some(1), |text| integer(text)).ok_or(NOT_AN_INTEGER)?;
     if matches!(words[0][0], b'd' | b'D') {
         by = by.checked_neg().ok_or("ERR decrement would overflow")?;
     }
     ops.push(Op::add(words[1].clone(), by));
-    Ok(Way::Directly(Shape::Sum))
+    Ok(Way::Directly(Shape::Sum(words[1].clone())))
 }
 
 /// Returns the reply to a counter that has refused an addition.

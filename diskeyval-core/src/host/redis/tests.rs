@@ -1,7 +1,12 @@
-//! Replies are compared with those of a real Redis, which are recorded in `tests/redis/replies.txt`.
+//! Replies are compared with those of a real Redis, which are recorded in `tests/redis/`.
 //!
-//! With `DISKEYVAL_REDIS=HOST:PORT`, the recorded ones are compared with those of that server. **It loses all its keys.** With
-//! `UPDATE=1` as well, the file is written anew.
+//! With `DISKEYVAL_REDIS=HOST:PORT`, the recorded ones are compared with those of that server (add `--test-threads 1`).
+//! **It loses all its keys.** With `UPDATE=1` as well, the files are written anew.
+
+mod contention;
+#[cfg(feature = "scripts")]
+mod scripts;
+mod spaces;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
@@ -11,7 +16,7 @@ use std::vec;
 use std::vec::Vec;
 use std::{env, fs};
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 
 use super::local::CLIENT;
 use super::reply::{Reply, Version};
@@ -23,6 +28,15 @@ use crate::types::{Op, Refusal};
 /// Sends requests, and returns the replies.
 fn ask(local: &mut LocalRedis, sent: &[u8]) -> String {
     String::from_utf8(local.ask(sent)).expect("text")
+}
+
+/// Sends each request, and checks how its reply begins.
+#[track_caller]
+fn expect(local: &mut LocalRedis, dialogue: &[(&str, &str)]) {
+    for (line, expected) in dialogue {
+        let reply = ask(local, &request(line));
+        assert!(reply.starts_with(expected), "{line}: {reply}");
+    }
 }
 
 fn typed(line: &str) -> Words {
@@ -109,6 +123,7 @@ fn ask_redis(address: &str, version: usize, all: &mut [Recorded]) {
         String::from_utf8(reply).expect("text").escape_default().to_string()
     };
     ask("FLUSHALL", 1);
+    ask("SCRIPT FLUSH", 1);
     ask(&format!("HELLO {}", version + 2), 1);
     for recorded in all {
         recorded.replies[version] = ask(&recorded.request, replies(&recorded.request));
@@ -130,7 +145,11 @@ fn as_text(all: &[Recorded]) -> String {
 
 #[test]
 fn replies_are_those_of_redis() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/redis/replies.txt");
+    compare_with_redis("replies.txt");
+}
+
+fn compare_with_redis(file: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/redis").join(file);
     let mut all = recorded(&fs::read_to_string(&path).expect("it is there"));
     if let Ok(address) = env::var("DISKEYVAL_REDIS") {
         (0..2).for_each(|version| ask_redis(&address, version, &mut all));
@@ -247,7 +266,7 @@ fn reads_and_writes_in_turn_share_their_rounds() {
 fn a_long_pipeline_lets_others_have_their_turn() {
     let mut local = spacious();
     let other = CLIENT + 1;
-    local.server.connect(other, "127.0.0.1:2".to_string());
+    local.server.connect(other, "127.0.0.1:2".to_string(), String::new());
     local.server.receive(CLIENT, &request("GET k").repeat(20_000));
     local.server.receive(other, &request("STRLEN k"));
     let [(number, _)] = &local.server.work()[..] else { panic!("one view for both") };
@@ -370,7 +389,7 @@ fn a_key_expires_at_the_time_that_was_set() {
 
 /// So that it can serve as a check of the node's health, unlike `PING`.
 #[test]
-fn info_replication_needs_a_majority() {
+fn info_replication_and_sentinel_need_a_majority() {
     let mut local = LocalRedis::default();
     let without_majority = |local: &mut LocalRedis, line: &str| {
         local.server.receive(CLIENT, &request(line));
@@ -393,6 +412,27 @@ fn info_replication_needs_a_majority() {
     }
     assert!(ask(&mut local, &request("INFO replication")).contains("role:master"));
     assert_eq!(without_majority(&mut local, "DBSIZE"), ":0\r\n", "a local read");
+    let master = "SENTINEL get-master-addr-by-name any";
+    assert_eq!(without_majority(&mut local, master), "*-1\r\n");
+    expect(&mut local, &[(master, "*2\r\n$9\r\n127.0.0.1\r\n$4\r\n6379\r\n")]);
+    without_majority(&mut local, "INFO replication");
+    assert!(local.server.has_ended(CLIENT), "so that it asks its sentinels again");
+}
+
+#[test]
+fn a_connection_chooses_how_it_reads() {
+    let mut local = LocalRedis::default();
+    for (word, read) in [("LEASE", Read::Lease), ("LOCAL", Read::Local), ("LINEARIZABLE", Read::Linearizable)]
+    {
+        expect(&mut local, &[(&format!("CLIENT READS {word}"), "+OK")]);
+        for (line, expected) in [("GET k", read), ("GETDEL k", Read::Linearizable)] {
+            local.server.receive(CLIENT, &request(line));
+            let (number, ask) = local.server.work().remove(0);
+            assert!(matches!(ask, server::Ask::View(read) if read == expected), "{line}: {ask:?}");
+            local.answer(number, ask);
+            assert_eq!(local.read(), b"$-1\r\n");
+        }
+    }
 }
 
 /// A transaction of a few bytes can ask for the same value again and again.

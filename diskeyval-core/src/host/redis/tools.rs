@@ -1,5 +1,6 @@
 //! Commands with which tools and libraries get to know a server.
 
+use std::collections::BTreeMap;
 use std::format;
 use std::string::{String, ToString};
 use std::vec;
@@ -8,30 +9,53 @@ use std::vec::Vec;
 use bytes::Bytes;
 
 use super::REDIS_VERSION;
-use super::command::{self, unknown_subcommand, wrong_number};
+use super::command::{self, COMMANDS, Command, unknown_subcommand, wrong_number};
 use super::common::Common;
 use super::glob;
-use super::keys::keyspace;
 use super::reply::Reply;
 use super::session::Session;
+use super::space::{RESERVED, locate};
 use super::transaction::{Failure, Transaction};
+use crate::kv::View;
+use crate::types::{KeyRange, MAX_OPERATIONS};
 
 pub(super) fn command(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Result<Reply, Failure> {
-    let Some(subcommand) = words.get(1) else { return Ok(Reply::Array(command::describe_all())) };
-    match &subcommand.to_ascii_uppercase()[..] {
-        b"COUNT" => Ok(Reply::count(command::count())),
-        b"INFO" if words.len() == 2 => Ok(Reply::Array(command::describe_all())),
-        b"INFO" => {
-            let describe = |name: &Bytes| command::find(name).map_or(Reply::Null, command::describe);
-            Ok(Reply::Array(words[2..].iter().map(describe).collect()))
-        }
-        // The texts of the help are those of Redis, and not here.
-        b"DOCS" => Ok(Reply::Map(Vec::new())),
+    let named: Vec<Option<&Command>> = match words {
+        [_] | [_, _] => COMMANDS.iter().map(Some).collect(),
+        _ => words[2..].iter().take(MAX_OPERATIONS).map(|name| command::find(name)).collect(),
+    };
+    match &words.get(1).map_or(b"INFO".to_vec(), |subcommand| subcommand.to_ascii_uppercase())[..] {
+        b"COUNT" => Ok(Reply::count(COMMANDS.len())),
+        b"LIST" => Ok(Reply::Array(COMMANDS.iter().map(|command| Reply::bulk(command.name)).collect())),
+        b"INFO" => Ok(Reply::Array(
+            named.into_iter().map(|found| found.map_or(Reply::Null, command::describe)).collect(),
+        )),
+        b"DOCS" => Ok(Reply::Map(named.into_iter().flatten().map(command::document).collect())),
         _ => Err(unknown_subcommand(words, "COMMAND")),
     }
 }
 
+/// Events are always on, so a client may ask for them. Nothing else can be set.
+fn set_config(words: &[Bytes]) -> Result<Reply, Failure> {
+    let (pairs @ [_, ..], []) = words.as_chunks() else { return Err(wrong_number("config|set")) };
+    for [name, value] in pairs {
+        if !name.eq_ignore_ascii_case(b"notify-keyspace-events") {
+            return Err(
+                "ERR CONFIG SET takes only notify-keyspace-events: other options are those of the node"
+                    .into(),
+            );
+        }
+        if !value.iter().all(|class| b"Ag$lshzxeKEtmdn".contains(class)) {
+            return Err("ERR CONFIG SET failed: an event class is none of Ag$lshzxeKEtmdn".into());
+        }
+    }
+    Ok(Reply::OK)
+}
+
 pub(super) fn config(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Result<Reply, Failure> {
+    if words[1].eq_ignore_ascii_case(b"SET") {
+        return set_config(&words[2..]);
+    }
     if !words[1].eq_ignore_ascii_case(b"GET") {
         return Err(unknown_subcommand(words, "CONFIG"));
     }
@@ -40,9 +64,10 @@ pub(super) fn config(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Result
     }
     let settings = [
         ("appendonly", "yes"),
-        ("databases", "1"),
+        ("databases", "16"),
         ("maxmemory", "0"),
-        ("notify-keyspace-events", "KEg$x"),
+        ("maxmemory-policy", "noeviction"),
+        ("notify-keyspace-events", "KEg$hx"),
         ("save", ""),
     ];
     let fits = |name: &str| {
@@ -65,19 +90,6 @@ pub(super) fn info(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply,
     let Common { settings, now, started, clients, requests, .. } = &*keys.common;
     let (node, port) = (&settings.node, settings.port);
     let uptime = now.saturating_sub(*started) / 1000;
-    let sections: [(&str, String); 5] = [
-        (
-            "Server",
-            format!(
-                "redis_version:{REDIS_VERSION}\r\nredis_mode:standalone\r\ndiskeyval_version:{}\r\ndiskeyval_node:{node}\r\ntcp_port:{port}\r\nuptime_in_seconds:{uptime}\r\n",
-                env!("CARGO_PKG_VERSION")
-            ),
-        ),
-        ("Clients", format!("connected_clients:{clients}\r\n")),
-        ("Stats", format!("total_commands_processed:{requests}\r\n")),
-        ("Replication", "role:master\r\nconnected_slaves:0\r\n".into()),
-        ("Keyspace", keyspace(keys)),
-    ];
     let is_wanted = |name: &str| {
         let names = |word: &Bytes| {
             word.eq_ignore_ascii_case(name.as_bytes())
@@ -85,7 +97,43 @@ pub(super) fn info(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply,
         };
         words.len() == 1 || words[1..].iter().any(names)
     };
+    let sections: [(&str, String); 8] = [
+        (
+            "Server",
+            format!(
+                "redis_version:{REDIS_VERSION}\r\nredis_mode:standalone\r\ndiskeyval_version:{}\r\ndiskeyval_node:{node}\r\ntcp_port:{port}\r\nuptime_in_seconds:{uptime}\r\n",
+                env!("CARGO_PKG_VERSION")
+            ),
+        ),
+        ("Clients", format!("connected_clients:{clients}\r\nblocked_clients:0\r\n")),
+        ("Memory", "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n".into()),
+        ("Persistence", "loading:0\r\n".into()),
+        ("Stats", format!("total_commands_processed:{requests}\r\nevicted_keys:0\r\n")),
+        ("Replication", "role:master\r\nconnected_slaves:0\r\n".into()),
+        ("Cluster", "cluster_enabled:0\r\n".into()),
+        // Counting takes time, and health checks do not ask for it.
+        ("Keyspace", if is_wanted("Keyspace") { keyspace(keys.view) } else { String::new() }),
+    ];
     let wanted = sections.into_iter().filter(|(name, _)| is_wanted(name));
     let texts: Vec<String> = wanted.map(|(name, text)| format!("# {name}\r\n{text}")).collect();
     Ok(Reply::Text(texts.join("\r\n")))
+}
+
+/// Returns how many keys each database has, and how many of them expire.
+fn keyspace(view: &View) -> String {
+    let (mut first, mut counts) = ((view.len(), view.expiring()), BTreeMap::<u8, (usize, usize)>::new());
+    for (key, _) in view.range(&KeyRange::prefix(RESERVED)) {
+        let expires = usize::from(view.expires_in(key).is_some());
+        first = (first.0 - 1, first.1 - expires);
+        if let Some((database, _)) = locate(key) {
+            let count = counts.entry(database).or_default();
+            *count = (count.0 + 1, count.1 + expires);
+        }
+    }
+    counts.insert(0, first);
+    let used = counts.into_iter().filter(|(_, (keys, _))| *keys > 0);
+    used.map(|(database, (keys, expiring))| {
+        format!("db{database}:keys={keys},expires={expiring},avg_ttl=0\r\n")
+    })
+    .collect()
 }

@@ -14,32 +14,49 @@ use bytes::Bytes;
 
 use super::command::{Way, Write};
 use super::common::Common;
+use super::groups::Groups;
+use super::hashes::is_hash;
 use super::reply::Reply;
 use super::request::integer;
 use super::round::OPERATION;
+use super::space::{RESERVED, Space};
 use crate::kv::View;
 use crate::mutants::{Mutant, is};
-use crate::types::{
-    Action, Condition, Expect, Expiry, KeyRange, MAX_OPERATIONS, Op, OpResult, compact, millis,
-};
+use crate::types::{Action, Condition, Expect, Expiry, KeyRange, MAX_OPERATIONS, Op, OpResult};
 
 pub(super) struct Transaction<'t> {
     pub(super) view: &'t View,
     pub(super) common: &'t mut Common,
-    keys: BTreeMap<Bytes, Key>,
-    /// What the keys of this request were before it.
+    /// What other clients have changed on the same view. A key from there counts as an own change: it is not committed yet.
+    earlier: &'t Groups,
+    /// What the present command sees.
+    pub(super) space: Space,
+    keys: Keys,
+    /// What the keys of this request were before it, and before each of its scripts.
     former: Vec<(Bytes, Option<Key>)>,
+    /// Counts requests and scripts.
+    step: u64,
     /// The number of keys that have changed, and how many bytes all operations take.
     changes: usize,
     bytes: usize,
+    /// Whether it has used changes of other clients.
+    pub(super) depends: bool,
+    /// How often this request has looked at all keys.
+    pub(super) listings: usize,
+    /// Whether this request has a script that takes too long to be carried out between other clients.
+    pub(super) is_long: bool,
 }
+
+pub(super) type Keys = BTreeMap<Bytes, Key>;
 
 /// A key that was read or changed. It takes one operation.
 #[derive(Clone, Debug, Default)]
-struct Key {
+pub(super) struct Key {
     /// Its revision in the view, if it was read there.
     read: Option<Option<u64>>,
     change: Option<Change>,
+    /// The step that has used it last.
+    step: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -49,20 +66,68 @@ enum Change {
 }
 
 impl Key {
-    fn bytes(&self, key: &[u8]) -> usize {
+    pub(super) fn bytes(&self, key: &[u8]) -> usize {
         let value = if let Some(Change::Set(value, _)) = &self.change { value.len() } else { 0 };
         key.len() + value + OPERATION
+    }
+
+    pub(super) fn has_changed(&self) -> bool {
+        self.change.is_some()
+    }
+
+    /// Adds what a later request on the same view has done with the key.
+    pub(super) fn merge(&mut self, later: Key) {
+        self.read = self.read.or(later.read);
+        self.change = later.change.or(self.change.take());
+    }
+
+    /// Returns for how long it lives, if that was set.
+    pub(super) fn ttl(&self) -> Option<Duration> {
+        if let Some(Change::Set(_, Expiry::After(ttl))) = self.change { Some(ttl) } else { None }
+    }
+
+    /// Returns the operation that checks and changes it.
+    pub(super) fn into_operation(self, key: Bytes) -> Op {
+        let expect = self.read.map(|revision| revision.map_or(Expect::Absent, Expect::Revision));
+        let change = match self.change {
+            Some(Change::Set(value, expiry)) => Op::new(key, Action::Set(value, expiry)),
+            Some(Change::Deleted) => Op::delete(key),
+            None => return Op::check(key, expect.unwrap_or(Expect::Absent)),
+        };
+        match expect {
+            Some(expect) if !is(Mutant::RedisChecksNothing) => change.only_if(expect),
+            _ => change,
+        }
     }
 }
 
 impl<'t> Transaction<'t> {
-    pub(super) fn new(view: &'t View, common: &'t mut Common) -> Transaction<'t> {
-        let (keys, former) = (BTreeMap::new(), Vec::new());
-        Transaction { view, common, keys, former, changes: 0, bytes: 0 }
+    pub(super) fn new(view: &'t View, earlier: &'t Groups, common: &'t mut Common) -> Transaction<'t> {
+        let (space, keys, former) = Default::default();
+        Transaction {
+            view,
+            common,
+            earlier,
+            space,
+            keys,
+            former,
+            step: 0,
+            changes: 0,
+            bytes: 0,
+            depends: false,
+            listings: 0,
+            is_long: false,
+        }
     }
 
     fn change_of(&self, key: &[u8]) -> Option<&Change> {
         self.keys.get(key).and_then(|key| key.change.as_ref())
+    }
+
+    /// Returns what is known of a key so far.
+    fn known(&mut self, key: &[u8]) -> Key {
+        let earlier = || self.earlier.changed(key).inspect(|_| self.depends = true);
+        self.keys.get(key).or_else(earlier).cloned().unwrap_or_default()
     }
 
     /// Replaces what is known of a key.
@@ -82,27 +147,31 @@ impl<'t> Transaction<'t> {
     }
 
     fn note(&mut self, key: &Bytes, next: Key) {
-        let former = self.put(key, Some(next));
-        self.former.push((key.clone(), former));
+        let former = self.put(key, Some(Key { step: self.step, ..next }));
+        if former.as_ref().is_none_or(|former| former.step != self.step) {
+            self.former.push((key.clone(), former));
+        }
     }
 
     /// Expects that a key has this revision. Returns `false` if it has another one.
     pub(super) fn expect(&mut self, key: &Bytes, revision: Option<u64>) -> bool {
-        self.note(key, Key { read: Some(revision), change: None });
-        self.view.get(key).map(|found| found.revision) == revision
+        self.get(key);
+        self.keys.get(key).is_some_and(|known| !known.has_changed() && known.read == Some(revision))
     }
 
     pub(super) fn get(&mut self, key: &Bytes) -> Option<Bytes> {
-        match self.keys.get(key) {
-            Some(Key { change: Some(Change::Set(value, _)), .. }) => return Some(value.clone()),
-            Some(Key { change: Some(Change::Deleted), .. }) => return None,
-            Some(Key { read: Some(_), .. }) => {}
-            _ => {
-                let revision = self.view.get(key).map(|found| found.revision);
-                self.note(key, Key { read: Some(revision), change: None });
+        let mut known = self.known(key);
+        let value = match &known.change {
+            Some(Change::Set(value, _)) => Some(value.clone()),
+            Some(Change::Deleted) => None,
+            None => {
+                let found = self.view.get(key);
+                known.read = Some(found.map(|found| found.revision));
+                found.map(|found| found.value.clone())
             }
-        }
-        self.view.get(key).map(|found| found.value.clone())
+        };
+        self.note(key, known);
+        value
     }
 
     /// Returns for how long a key still lives, as a client asks for it. `None`: it does not expire, or does not exist.
@@ -125,7 +194,11 @@ impl<'t> Transaction<'t> {
     }
 
     pub(super) fn set(&mut self, key: &Bytes, value: Bytes, expiry: Expiry) {
-        let found = self.keys.get(key).cloned().unwrap_or_default();
+        let mut found = self.known(key);
+        if expiry == Expiry::Keep && !found.has_changed() {
+            // Later commands take its time from the view.
+            found.read = Some(self.view.get(key).map(|found| found.revision));
+        }
         // What was set before in this transaction is not committed yet, and so cannot be kept.
         let kept = match &found.change {
             Some(Change::Set(_, before)) if expiry == Expiry::Keep => *before,
@@ -139,7 +212,7 @@ impl<'t> Transaction<'t> {
     pub(super) fn delete(&mut self, key: &Bytes) -> bool {
         let exists = self.get(key).is_some();
         if exists {
-            let found = self.keys.get(key).cloned().unwrap_or_default();
+            let found = self.known(key);
             self.note(key, Key { change: Some(Change::Deleted), ..found });
         }
         exists
@@ -151,7 +224,7 @@ impl<'t> Transaction<'t> {
         match write(words, self.common, &mut ops)? {
             Way::Directly(shape) => {
                 let results: Vec<OpResult> = ops.into_iter().map(|op| self.apply(op)).collect();
-                Ok(shape.reply(&results))
+                Ok(shape.reply(&results, |key| self.get(key).is_some_and(|value| is_hash(&value))))
             }
             Way::AfterReading(run) => run(self, words),
         }
@@ -186,35 +259,50 @@ impl<'t> Transaction<'t> {
         }
     }
 
-    /// Returns the number of keys.
-    pub(super) fn len(&self) -> usize {
-        let deleted = |(key, found): &(&Bytes, &Key)| {
-            matches!(found.change, Some(Change::Deleted)) && self.view.get(key).is_some()
-        };
-        self.view.len() + self.added().count() - self.keys.iter().filter(deleted).count()
-    }
-
-    /// Returns whether a key of the view still exists.
-    fn remains(&self, key: &Bytes) -> bool {
-        !matches!(self.change_of(key), Some(Change::Deleted))
-    }
-
-    /// Returns the keys that this transaction has added, of which the view knows nothing.
-    fn added(&self) -> impl Iterator<Item = &Bytes> {
+    /// Returns the number of keys that the connection sees.
+    pub(super) fn len(&mut self) -> usize {
+        if self.space.database > 0 || !self.space.may_read(b"") {
+            return self.list(&Bytes::new(), None).count();
+        }
+        self.listings += 1;
+        let changed =
+            self.keys.iter().filter(|(key, found)| found.has_changed() && self.space.name(key).is_some());
         let is_set = |found: &Key| matches!(found.change, Some(Change::Set(..)));
-        let is_new = move |(key, found): &(&Bytes, &Key)| is_set(found) && self.view.get(key).is_none();
-        self.keys.iter().filter(is_new).map(|(key, _)| key)
+        let stored = self.view.len() - self.view.range(&KeyRange::prefix(RESERVED)).count();
+        changed.fold(stored, |len, (key, found)| {
+            len + usize::from(is_set(found)) - usize::from(self.view.get(key).is_some())
+        })
     }
 
-    /// Returns the keys of a range, sorted.
-    pub(super) fn range<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = &'k Bytes> {
-        let mut added = self.added().filter(|key| range.contains(key)).peekable();
-        let present = self.view.range(range).map(|(key, _)| key);
-        let mut present = present.filter(|key| self.remains(key)).peekable();
-        core::iter::from_fn(move || match (added.peek(), present.peek()) {
-            (Some(new), Some(old)) if new > old => present.next(),
-            (Some(_), _) => added.next(),
-            (None, _) => present.next(),
+    /// Returns the names with a prefix that the connection sees after a name, sorted, with their values.
+    pub(super) fn list<'k>(
+        &'k mut self,
+        prefix: &Bytes,
+        after: Option<Bytes>,
+    ) -> impl Iterator<Item = (Bytes, &'k Bytes)> + use<'k, 't> {
+        self.listings += 1;
+        let (this, after) = (&*self, after.map(|after| self.space.stored(&after)));
+        let ranges = this.space.ranges(prefix).filter_map(move |range| match &after {
+            Some(after) if after >= range.start() => range.contains(after).then(|| range.rest(after, false)),
+            _ => Some(range),
+        });
+        let found = ranges.flat_map(|range| this.range(range));
+        found.filter_map(|(key, value)| Some((key.slice_ref(this.space.name(key)?), value)))
+    }
+
+    /// Returns the keys of a range of the store, sorted, with their values.
+    fn range(&self, range: KeyRange) -> impl Iterator<Item = (&Bytes, &Bytes)> {
+        let stored = self.view.range(&range).map(|(key, found)| (key, &found.value));
+        let mut stored = stored.filter(|(key, _)| self.change_of(key).is_none()).peekable();
+        let set = self.keys.iter().filter_map(move |(key, found)| match &found.change {
+            Some(Change::Set(value, _)) if range.contains(key) => Some((key, value)),
+            _ => None,
+        });
+        let mut set = set.peekable();
+        core::iter::from_fn(move || match (set.peek(), stored.peek()) {
+            (Some(new), Some(old)) if new > old => stored.next(),
+            (Some(_), _) => set.next(),
+            (None, _) => stored.next(),
         })
     }
 
@@ -243,6 +331,7 @@ impl<'t> Transaction<'t> {
     /// Ends a request. What it has read is of no interest if nothing has changed so far.
     pub(super) fn keep(&mut self) {
         self.former.clear();
+        (self.step, self.listings) = (self.step + 1, 0);
         if !self.has_changes() {
             self.keys.clear();
             self.bytes = 0;
@@ -256,32 +345,39 @@ impl<'t> Transaction<'t> {
         }
     }
 
-    /// Returns when the changed keys expire that have a time of their own, since 1970.
-    pub(super) fn ends(&self) -> Vec<(Bytes, u64)> {
-        let end = |(key, found): (&Bytes, &Key)| match found.change {
-            Some(Change::Set(_, Expiry::After(ttl))) => {
-                Some((compact(&[key]), self.common.now.saturating_add(millis(ttl))))
-            }
-            _ => None,
-        };
-        self.keys.iter().filter_map(end).collect()
+    /// Returns all keys that were read or changed, if any has changed.
+    pub(super) fn into_keys(self) -> Keys {
+        if self.has_changes() { self.keys } else { Keys::new() }
+    }
+}
+
+#[cfg(feature = "scripts")]
+impl Transaction<'_> {
+    /// Returns how many bytes its keys and changes take.
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
     }
 
-    /// Returns the operations that commit all changes.
-    pub(super) fn into_operations(self) -> Vec<Op> {
-        let operation = |(key, found): (Bytes, Key)| {
-            let expect = found.read.map(|revision| revision.map_or(Expect::Absent, Expect::Revision));
-            let change = match found.change {
-                Some(Change::Set(value, expiry)) => Op::set(key, value).expires(expiry),
-                Some(Change::Deleted) => Op::delete(key),
-                None => return Op::check(key, expect.unwrap_or(Expect::Absent)),
-            };
-            match expect {
-                Some(expect) if !is(Mutant::RedisChecksNothing) => change.only_if(expect),
-                _ => change,
+    /// Runs a script. If it fails, its changes are taken back. What it has read is still checked: the error depends on that.
+    pub(super) fn all_or_nothing(
+        &mut self,
+        script: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
+    ) -> Result<Reply, Failure> {
+        self.step += 1;
+        let start = self.former.len();
+        let result = script(self);
+        if result.is_err() {
+            for place in start..self.former.len() {
+                let (key, former) = self.former[place].clone();
+                let change =
+                    former.as_ref().or(self.earlier.changed(&key)).and_then(|former| former.change.clone());
+                let known = Key { change, ..self.known(&key) };
+                self.put(&key, Some(known).filter(|known| known.read.is_some() || known.has_changed()));
             }
-        };
-        self.keys.into_iter().map(operation).collect()
+        } else if is(Mutant::ScriptChecksNothing) {
+            self.keys.values_mut().filter(|key| key.has_changed()).for_each(|key| key.read = None);
+        }
+        result
     }
 }
 

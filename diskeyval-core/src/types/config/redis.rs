@@ -1,6 +1,7 @@
 //! The port for Redis clients.
 
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use core::fmt;
 use core::net::IpAddr;
 
@@ -25,12 +26,42 @@ use crate::types::ConfigError;
 pub struct Redis {
     /// Address to listen on. Port 0 takes a free one.
     pub listen: Address,
-    /// Password that clients must give. Without one, only this machine can connect. It is sent as plain text.
+    /// Password that clients must give. Without passwords or client certificates, only this machine can connect.
     #[serde(default, deserialize_with = "secret", skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
     /// Whether clients [read by lease](crate::Read::Lease) unless they ask for something else.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub lease_reads: bool,
+    /// A file whose only line takes the place of `password`. The node reads it again at `reload`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password_file: Option<String>,
+    /// A file with a line for each user, such as `web write=app/ read=flags/ password=old password=new`. The node reads it again at
+    /// `reload`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub users_file: Option<String>,
+    /// Encrypts all connections. Without it, passwords and data travel as plain text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<RedisTls>,
+    /// The address that the node gives as a sentinel. By default, it is the one to which the client has connected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advertise: Option<Address>,
+    /// The Redis ports of the other nodes, for libraries that ask a sentinel for the others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sentinels: Vec<Address>,
+}
+
+/// TLS 1.3 at the port for Redis clients. By default, it shows the certificate of the node and asks for none. The node reads the
+/// files again at `reload`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct RedisTls {
+    /// PEM file with another certificate, followed by its intermediates.
+    pub cert: Option<String>,
+    /// PEM file with its private key.
+    pub key: Option<String>,
+    /// PEM file with CA certificates. Each client must show a certificate of one of them.
+    pub client_ca: Option<String>,
 }
 
 impl Redis {
@@ -39,7 +70,16 @@ impl Redis {
     /// # Errors
     /// [`ConfigError::BadAddress`](crate::ConfigError::BadAddress).
     pub fn listen(host: &str, port: u16) -> Result<Redis, ConfigError> {
-        Ok(Redis { listen: Address::new(host, port)?, password: None, lease_reads: false })
+        Ok(Redis {
+            listen: Address::new(host, port)?,
+            password: None,
+            lease_reads: false,
+            password_file: None,
+            users_file: None,
+            tls: None,
+            advertise: None,
+            sentinels: Vec::new(),
+        })
     }
 
     /// Serves only clients that give this password.
@@ -50,14 +90,21 @@ impl Redis {
 
     /// Checks what can be known without looking up a name: whether the address can be used, and whether it needs a password.
     pub(super) fn check(&self) -> Result<(), ConfigError> {
-        self.listen.check()?;
+        [&self.listen]
+            .into_iter()
+            .chain(&self.advertise)
+            .chain(&self.sentinels)
+            .try_for_each(Address::check)?;
         let ip = self.listen.host().split('%').next().unwrap_or_default();
         ip.parse().map_or(Ok(()), |ip| self.check_password(ip))
     }
 
     /// Checks that other machines cannot connect to one of the addresses that it listens on without a password.
     pub(crate) fn check_password(&self, ip: IpAddr) -> Result<(), ConfigError> {
-        if self.password.is_none() && !ip.to_canonical().is_loopback() {
+        let client_ca = self.tls.as_ref().and_then(|tls| tls.client_ca.as_ref());
+        let guards =
+            [self.password.as_ref(), self.password_file.as_ref(), self.users_file.as_ref(), client_ca];
+        if guards == [None; 4] && !ip.to_canonical().is_loopback() {
             return Err(ConfigError::OpenRedis { address: self.listen.clone() });
         }
         Ok(())

@@ -192,9 +192,38 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "HOST:PORT")]
     pub(crate) redis: Option<Address>,
 
-    /// A file with the password that Redis clients must give. It is sent as plain text
+    /// A file with the password that Redis clients must give; `reload` reads it again
     #[arg(long, value_name = "FILE")]
     pub(crate) redis_password_file: Option<PathBuf>,
+
+    /// A file with a line for each user of the Redis port, such as `web write=app/ read=flags/ password=TEXT`; `reload` reads it
+    /// again
+    #[arg(long, value_name = "FILE")]
+    pub(crate) redis_users_file: Option<PathBuf>,
+
+    /// Redis clients connect by TLS (rediss://), and see the certificate of the node
+    #[arg(long)]
+    pub(crate) redis_tls: bool,
+
+    /// Another certificate for Redis clients to see; implies --redis-tls
+    #[arg(long, value_name = "FILE", requires = "redis_key")]
+    pub(crate) redis_cert: Option<PathBuf>,
+
+    /// The private key of --redis-cert
+    #[arg(long, value_name = "FILE", requires = "redis_cert")]
+    pub(crate) redis_key: Option<PathBuf>,
+
+    /// Redis clients must show a certificate of this CA; implies --redis-tls
+    #[arg(long, value_name = "FILE")]
+    pub(crate) redis_client_ca: Option<PathBuf>,
+
+    /// The address that the node gives as a Redis sentinel [default: the one to which the client has connected]
+    #[arg(long, value_name = "HOST:PORT")]
+    pub(crate) redis_advertise: Option<Address>,
+
+    /// The Redis ports of the other nodes, for libraries that ask a sentinel for the others
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', num_args = 1..)]
+    pub(crate) redis_sentinels: Vec<Address>,
 
     /// Redis clients read by lease, without a round trip to a majority. Needs --max-clock-drift-permille at all nodes
     #[arg(long)]

@@ -10,7 +10,6 @@ use diskeyval_mio::{Config, NodeId, Persistence, Redis, StartError, StorageFault
 use jsonc_parser::ParseOptions;
 use serde_json::{Map, Value};
 use serde_path_to_error::Segment;
-use tracing::warn;
 
 use crate::args::NodeArgs;
 use crate::exit::Failure;
@@ -57,21 +56,12 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
         config.redis.get_or_insert(given).listen = redis.clone();
     }
     config.max_clock_drift = args.max_clock_drift_permille.or(config.max_clock_drift);
-    if args.redis_lease_reads {
-        let redis = config.redis.as_mut().filter(|_| config.max_clock_drift.is_some());
-        let lacks = || Failure::input("--redis-lease-reads needs --redis and --max-clock-drift-permille");
-        redis.ok_or_else(lacks)?.lease_reads = true;
-    }
+    redis_options(args, &mut config)?;
     config.clients.extend(args.allow_client.iter().cloned());
     config.clients.extend(args.allow_reader.iter().cloned().map(|mut client| {
         client.read_only = true;
         client
     }));
-    if let Some(path) = &args.redis_password_file {
-        let redis = config.redis.as_mut();
-        let redis = redis.ok_or_else(|| Failure::input("--redis-password-file needs --redis HOST:PORT"))?;
-        redis.password = Some(password(path)?);
-    }
     if let Some(compact_every) = args.compact_every {
         let Some(kept) = &mut config.persistence else {
             return Err(Failure::input("--compact-every needs --data: a memory-only node writes no log"));
@@ -119,26 +109,43 @@ pub(crate) fn explain(error: StartError) -> Failure {
     }
 }
 
-/// Reads a password: the only line of a file.
-fn password(path: &Path) -> Result<String, Failure> {
-    let bad = |why: &dyn std::fmt::Display| {
-        Failure::input(format!("--redis-password-file {}: {why}", path.display()))
+/// Applies the options of the port for Redis clients.
+fn redis_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure> {
+    let has_tls = args.redis_tls || args.redis_cert.is_some() || args.redis_client_ca.is_some();
+    let Some(redis) = &mut config.redis else {
+        let given = [
+            ("password-file", args.redis_password_file.is_some()),
+            ("users-file", args.redis_users_file.is_some()),
+            ("tls", has_tls),
+            ("advertise", args.redis_advertise.is_some()),
+            ("sentinels", !args.redis_sentinels.is_empty()),
+            ("lease-reads", args.redis_lease_reads),
+        ];
+        let lacks = |(option, _)| Err(Failure::input(format!("--redis-{option} needs --redis HOST:PORT")));
+        return given.into_iter().find(|(_, is_given)| *is_given).map_or(Ok(()), lacks);
     };
-    let text = read_text(path).map_err(|error| bad(&error))?;
-    let (password, rest) = text.split_once(['\r', '\n']).unwrap_or((&text, ""));
-    if password.is_empty() {
-        return Err(bad(&"the first line is empty: write the password into it"));
+    let mut files = vec![
+        (&args.redis_password_file, &mut redis.password_file),
+        (&args.redis_users_file, &mut redis.users_file),
+    ];
+    if has_tls {
+        let tls = redis.tls.get_or_insert_default();
+        files.extend([
+            (&args.redis_cert, &mut tls.cert),
+            (&args.redis_key, &mut tls.key),
+            (&args.redis_client_ca, &mut tls.client_ca),
+        ]);
     }
-    if !rest.trim().is_empty() {
-        return Err(bad(&"the file has several lines: the password is one"));
+    for (given, option) in files {
+        *option = given.as_deref().map(text_of).transpose()?.or(option.take());
     }
-    if password.ends_with(char::is_whitespace) {
-        warn!(
-            "--redis-password-file {}: the password ends with a space, which clients must send",
-            path.display()
-        );
+    redis.advertise = args.redis_advertise.clone().or(redis.advertise.take());
+    redis.sentinels.extend(args.redis_sentinels.iter().cloned());
+    redis.lease_reads |= args.redis_lease_reads;
+    if redis.lease_reads && config.max_clock_drift.is_none() {
+        return Err(Failure::input("--redis-lease-reads needs --max-clock-drift-permille"));
     }
-    Ok(password.to_owned())
+    Ok(())
 }
 
 /// The certificate files of one node, with their names in the directory.
@@ -251,22 +258,6 @@ fn whole(value: &Value) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_password_is_the_first_line_and_the_only_one() {
-        let path = std::env::temp_dir().join(format!("diskeyval-password-{}", std::process::id()));
-        let read = |text: &str| {
-            std::fs::write(&path, text).expect("a file");
-            password(&path).map_err(|failure| format!("{failure:?}"))
-        };
-        for text in ["secret", "secret\n", "secret\r\n", "secret\r", "secret\n  \n\n"] {
-            assert_eq!(read(text).as_deref(), Ok("secret"), "{text:?}");
-        }
-        assert_eq!(read("two words ").as_deref(), Ok("two words "));
-        assert!(read("").is_err_and(|why| why.contains("is empty")));
-        assert!(read("one\ntwo").is_err_and(|why| why.contains("several lines") && !why.contains("two")));
-        std::fs::remove_file(&path).expect("it is ours");
-    }
 
     #[test]
     fn options_are_read_as_people_write_them() {

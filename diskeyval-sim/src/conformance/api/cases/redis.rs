@@ -98,6 +98,14 @@ pub(super) fn clients(fixture: &Fixture<'_>) {
     nodes[0].set_with("gone", "x", Expiry::After(Duration::from_millis(20))).expect("committed");
     two.expect("*4\r\n$8\r\npmessage\r\n$9\r\n*:expired\r\n$22\r\n__keyevent@0__:expired\r\n$4\r\ngone\r\n");
 
+    // A message reaches the subscribers of other nodes.
+    let mut three = Client::of(&nodes[2]);
+    three.ask("SUBSCRIBE news", "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n");
+    one.ask("PUBLISH news a\r\nPUBLISH news b", ":0\r\n:0\r\n");
+    for text in ["a", "b"] {
+        three.expect(&format!("*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\n{text}\r\n"));
+    }
+
     let address = nodes[0].redis_addr().expect("configured");
     end_all(&nodes);
     assert_eq!(one.rest(), "");

@@ -1,0 +1,156 @@
+//! A Lua interpreter in which scripts reach nothing but their commands, and leave nothing for the next one. `sandbox.lua` has what
+//! they see.
+
+use std::collections::BTreeMap;
+use std::format;
+use std::string::{String, ToString};
+use std::vec::Vec;
+
+use bytes::Bytes;
+use mlua::chunk::ChunkMode;
+use mlua::{
+    Error, Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Table, Value, Variadic, VmState,
+};
+
+use super::super::reply::Reply;
+use super::super::transaction::Failure;
+use super::budget::{self, Limits, charge};
+use super::{json, pattern, sha1, values};
+use crate::host::Clock;
+
+/// After so many instructions, the budget is checked. A single one can copy all the memory that a script has.
+const CHECK_EVERY: u16 = 100;
+
+/// What a line in the log costs.
+const LOG_STEPS: usize = 10_000;
+
+/// With more compiled scripts or more memory, a new interpreter takes over.
+const MOST_COMPILED: usize = 1000;
+const MOST_KEPT: usize = 8 << 20;
+
+#[derive(Debug)]
+pub(super) struct Sandbox {
+    lua: Lua,
+    /// The globals of scripts, and the function that runs one.
+    globals: Table,
+    run: Function,
+    compiled: BTreeMap<String, Function>,
+}
+
+pub(super) enum End {
+    Returned(Reply),
+    Failed(String),
+    /// It has exceeded this limit.
+    Exceeded(String),
+}
+
+/// Returns an error in words. A lack of memory exhausts the budget.
+fn in_words(lua: &Lua, error: &Error) -> String {
+    match error {
+        Error::CallbackError { cause, .. } => in_words(lua, cause),
+        Error::MemoryError(_) => charge(lua, 0, usize::MAX).err().iter().map(Error::to_string).collect(),
+        Error::RuntimeError(text) | Error::SyntaxError { message: text, .. } => {
+            text.lines().take(1).collect()
+        }
+        other => other.to_string(),
+    }
+}
+
+/// Returns the functions that `sandbox.lua` builds on.
+fn natives(lua: &Lua) -> mlua::Result<Table> {
+    let natives = lua.create_table()?;
+    natives.set("charge", lua.create_function(|lua, steps: usize| charge(lua, steps, 0))?)?;
+    let caught = |lua: &Lua, error: Value| {
+        let error = match error {
+            Value::Error(error) => Value::String(lua.create_string(in_words(lua, &error))?),
+            error => error,
+        };
+        let lacks_memory = error.as_string().is_some_and(|text| *text == "not enough memory");
+        charge(lua, 1, if lacks_memory { usize::MAX } else { 0 }).map(|()| error)
+    };
+    natives.set("caught", lua.create_function(caught)?)?;
+    let sha1hex = |lua: &Lua, text: LuaString| {
+        charge(lua, text.as_bytes().len() / 4, 0).map(|()| sha1(&text.as_bytes()))
+    };
+    natives.set("sha1hex", lua.create_function(sha1hex)?)?;
+    let log = |lua: &Lua, (level, text): (i64, LuaString)| {
+        let text = text.as_bytes();
+        let text = text[..text.len().min(1000)].escape_ascii();
+        charge(lua, LOG_STEPS, 0).map(|()| match level {
+            ..=1 => tracing::debug!("a Redis script says: {text}"),
+            2 => tracing::info!("a Redis script says: {text}"),
+            _ => tracing::warn!("a Redis script says: {text}"),
+        })
+    };
+    natives.set("log", lua.create_function(log)?)?;
+    natives.set("find", lua.create_function(pattern::find)?)?;
+    natives.set("encode", lua.create_function(json::encode)?)?;
+    natives.set("decode", lua.create_function(json::decode)?)?;
+    natives.set("null", Value::NULL)?;
+    Ok(natives)
+}
+
+impl Sandbox {
+    pub(super) fn new() -> mlua::Result<Sandbox> {
+        let lua = Lua::new_with(StdLib::TABLE | StdLib::STRING | StdLib::MATH, LuaOptions::default())?;
+        let (globals, run) =
+            lua.load(include_str!("sandbox.lua")).set_name("=library").call(natives(&lua)?)?;
+        let often = HookTriggers::new().every_nth_instruction(CHECK_EVERY.into());
+        lua.set_global_hook(often, |lua, _| charge(lua, CHECK_EVERY.into(), 0).map(|()| VmState::Continue))?;
+        Ok(Sandbox { lua, globals, run, compiled: BTreeMap::new() })
+    }
+
+    pub(super) fn is_large(&self) -> bool {
+        self.compiled.len() > MOST_COMPILED || self.lua.used_memory() > MOST_KEPT
+    }
+
+    pub(super) fn compile(&mut self, sha: &str, source: &[u8]) -> Result<Function, Failure> {
+        if let Some(function) = self.compiled.get(sha) {
+            return Ok(function.clone());
+        }
+        // The space keeps Lua from taking it for bytecode, which it does not verify.
+        let chunk = self.lua.load([b" ", source].concat()).set_name("@user_script").set_mode(ChunkMode::Text);
+        // The parser of Lua 5.1 holds strings that the collector does not know of.
+        self.lua.gc_stop();
+        let compiled = chunk.set_environment(self.globals.clone()).into_function();
+        self.lua.gc_restart();
+        let function = compiled.map_err(|error| {
+            format!("ERR Error compiling script (new function): {}", in_words(&self.lua, &error))
+        })?;
+        self.compiled.insert(sha.into(), function.clone());
+        Ok(function)
+    }
+
+    /// Runs a script with its `KEYS` and `ARGV`. `call` carries out its commands.
+    pub(super) fn run(
+        &self,
+        script: &Function,
+        (keys, arguments): (&[Bytes], &[Bytes]),
+        (limits, clock, seed): (Limits, Option<Clock>, u64),
+        mut call: impl FnMut(&[Bytes]) -> Result<Reply, Failure>,
+    ) -> End {
+        let lua = &self.lua;
+        budget::begin(lua, limits, clock);
+        let command = |lua: &Lua, words: Variadic<Value>| {
+            let words: Option<Vec<Bytes>> =
+                words.iter().map(|word| values::word(lua, word)).collect::<mlua::Result<_>>()?;
+            let words = words.ok_or("ERR Lua redis lib command arguments must be strings or integers".into());
+            values::to_lua(lua, words.and_then(|words| call(&words)).unwrap_or_else(Reply::Error))
+        };
+        let list = |words: &[Bytes]| values::list(lua, words.iter().cloned().map(Reply::Bulk));
+        let end = lua.scope(|scope| {
+            let command = scope.create_function_mut(command)?;
+            lua.set_memory_limit(lua.used_memory() + limits.bytes)?;
+            let ended = list(keys)
+                .and_then(|keys| self.run.call((script, command, keys, list(arguments)?, seed >> 34)));
+            lua.set_memory_limit(0)?;
+            match ended? {
+                (true, value) => values::reply(lua, &value, 0).map(End::Returned),
+                (false, Value::String(why)) => Ok(End::Failed(why.to_string_lossy())),
+                (false, _) => Err(Error::runtime("the script has failed")),
+            }
+        });
+        let end = end.unwrap_or_else(|error| End::Failed(format!("ERR {}", in_words(lua, &error))));
+        budget::end(lua).map_or(end, End::Exceeded)
+    }
+}

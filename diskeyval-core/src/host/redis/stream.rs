@@ -1,0 +1,107 @@
+//! The socket of a client, with TLS or without. It never blocks.
+
+use std::boxed::Box;
+use std::io::{self, ErrorKind, Read, Write};
+
+use mio::net::TcpStream;
+use rustls::ServerConnection;
+
+/// The first byte of a TLS handshake. No request begins with it.
+const HANDSHAKE: u8 = 0x16;
+
+pub(super) struct Stream {
+    pub(super) socket: TcpStream,
+    tls: Option<Box<ServerConnection>>,
+    /// Whether nothing has arrived yet.
+    is_new: bool,
+}
+
+impl Stream {
+    pub(super) fn new(socket: TcpStream, tls: Option<ServerConnection>) -> Stream {
+        Stream { socket, tls: tls.map(Box::new), is_new: true }
+    }
+
+    /// Returns whether a short read shows that the socket is empty. Unix then reports the next byte.
+    pub(super) fn reads_all(&self) -> bool {
+        self.tls.is_none() && cfg!(unix)
+    }
+
+    /// Tells a client that speaks TLS at a plain port, or the reverse.
+    fn check_first_byte(&mut self, buffer: &mut [u8]) -> io::Result<()> {
+        let has_byte = self.socket.peek(&mut buffer[..1])? > 0;
+        self.is_new = false;
+        let why = match (has_byte, buffer[0] == HANDSHAKE, self.tls.is_some()) {
+            (true, true, false) => "this port speaks no TLS: connect with redis://",
+            (true, false, true) => "this port speaks only TLS: connect with rediss:// or --tls",
+            _ => return Ok(()),
+        };
+        // Closing a connection with unread data would discard the answer.
+        let _ = self.socket.read(buffer);
+        self.socket.write_all(std::format!("-ERR {why}\r\n").as_bytes())?;
+        Err(io::Error::new(ErrorKind::InvalidData, why))
+    }
+
+    /// Ends the TLS session in order, if the socket takes that now.
+    pub(super) fn close(&mut self) {
+        self.tls.iter_mut().for_each(|tls| tls.send_close_notify());
+        let _ = self.flush();
+    }
+}
+
+impl Read for Stream {
+    /// Reads from the socket once at most. `Interrupted` means that this has brought no request yet.
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.is_new {
+            self.check_first_byte(buffer)?;
+        }
+        let Some(tls) = &mut self.tls else { return self.socket.read(buffer) };
+        let mut processed = Ok(());
+        if tls.wants_read() {
+            tls.read_tls(&mut self.socket)?;
+            processed = tls
+                .process_new_packets()
+                .map(drop)
+                .map_err(|error| io::Error::new(ErrorKind::InvalidData, error));
+        }
+        let read = processed.and_then(|()| tls.reader().read(buffer));
+        let goes_on = tls.wants_read();
+        // The handshake, or an alert.
+        let flushed = self.flush().or_else(|error| if goes_on { Ok(()) } else { Err(error) });
+        match read {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                flushed.and(Err(ErrorKind::Interrupted.into()))
+            }
+            read => read,
+        }
+    }
+}
+
+impl Write for Stream {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.flush()?;
+        match &mut self.tls {
+            Some(tls) => tls.writer().write(bytes),
+            None => self.socket.write(bytes),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        while let Some(tls) = self.tls.as_mut().filter(|tls| tls.wants_write()) {
+            tls.write_tls(&mut Unvectored(&mut self.socket))?;
+        }
+        Ok(())
+    }
+}
+
+/// A vectored write to a closed socket raises SIGPIPE, which the program may not ignore.
+struct Unvectored<'s>(&'s mut TcpStream);
+
+impl Write for Unvectored<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

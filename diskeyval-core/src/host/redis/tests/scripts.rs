@@ -1,0 +1,94 @@
+//! Where scripts are stricter than those of Redis.
+
+use super::super::server::Ask;
+use super::*;
+
+fn eval(script: &str) -> Vec<u8> {
+    format!("*3\r\n$4\r\nEVAL\r\n${}\r\n{script}\r\n$1\r\n0\r\n", script.len()).into()
+}
+
+#[test]
+fn replies_are_those_of_redis() {
+    compare_with_redis("scripts.txt");
+}
+
+/// This server has no clock, so steps and memory alone have to end each of them.
+#[test]
+fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {
+    let mut local = spacious();
+    for (script, why) in [
+        ("error('no')", "ERR user_script:1: no"),
+        ("redis.call('incr', 'k')", "not an integer"),
+        ("while true do end", "steps"),
+        ("while true do pcall(function() while true do end end) end", "steps"),
+        ("xpcall(error, function() while true do end end)", "steps"),
+        ("local function f() return 1 + f() end f()", "stack overflow"),
+        ("local function f() ('x'):gsub('x', f) end f()", "stack overflow"),
+        ("local function f() table.sort({1, 2}, f) end f()", "stack overflow"),
+        ("local s = 'x' while true do s = s .. s end", "memory"),
+        ("pcall(string.rep, ('x'):rep(1000), 1e6)", "memory"),
+        ("(''):rep(1e9)", "steps"),
+        ("('a'):rep(100):find(('a*'):rep(30) .. 'b')", "steps"),
+        ("table.insert({}, -1e9, 1)", "steps"),
+        ("unpack({}, 0, 2 ^ 31 - 1)", "30 bits"),
+        ("local t = {} t[1] = t return t", "ERR"),
+        ("local t = {} t[1] = t cjson.encode(t)", "ERR"),
+        ("cjson.decode(('['):rep(1e5))", "ERR"),
+        ("local t = {('x'):rep(1e4)} for i = 1, 25 do t = {t, t} end return t", "takes more than"),
+        ("local t = {('x'):rep(1e4)} for i = 1, 25 do t = {t, t} end cjson.encode(t)", "takes more than"),
+        ("for i = 1, 1024 do redis.call('set', i, 1) end", "1024 keys"),
+        ("for i = 1, 1e9 do redis.pcall('setrange', i, 9e4, 1) end", "too many bytes"),
+        ("redis.pcall('keys', '*')", "cannot use KEYS"),
+        ("x = 1", "readonly"),
+        ("string.len = nil", "readonly"),
+        ("rawset(_G, 'x', 1)", "table expected"),
+        ("getmetatable('').__index = nil", "boolean"),
+        ("os.exit()", "nonexistent global"),
+        ("loadstring('')", "nonexistent global"),
+        ("redis.call('get', '__redis__/db/1/k')", "reserved"),
+    ] {
+        let reply = ask(&mut local, &eval(&format!("redis.call('set', 'first', 1); {script}")));
+        assert!(reply.starts_with('-') && reply.contains(why), "{script}: {reply:.200}");
+        assert_eq!(ask(&mut local, &eval("return redis.call('dbsize')")), ":1\r\n", "{script}");
+    }
+    assert!(ask(&mut local, &eval("\x1bLuaQ")).contains("Error compiling"));
+}
+
+#[test]
+fn others_are_served_while_a_long_script_runs_and_it_sees_their_changes() {
+    let (mut local, other) = (LocalRedis::default(), CLIENT + 1);
+    local.server.connect(other, String::new(), String::new());
+    local.server.receive(CLIENT, &eval("local n = redis.call('incr', 'n') for i = 1, 1e6 do end return n"));
+    let (number, job) = loop {
+        match local.server.work().pop().expect("it asks for something") {
+            job @ (_, Ask::Run(_)) => break job,
+            (number, ask) => local.answer(number, ask),
+        }
+    };
+    local.server.receive(other, &eval("return redis.call('incr', 'n')"));
+    local.work();
+    assert_eq!(local.server.unread(other), b":1\r\n");
+    local.answer(number, job);
+    assert_eq!(local.read(), b":2\r\n");
+}
+
+#[test]
+fn a_key_that_was_read_as_absent_is_checked() {
+    let mut local = LocalRedis::default();
+    local.server.receive(CLIENT, &eval("return redis.call('get', 'stop') or redis.call('set', 'k', 1)"));
+    local.server.work().into_iter().for_each(|(number, ask)| local.answer(number, ask));
+    local.write(Op::set("stop", "!").into());
+    assert_eq!(local.read(), b"$1\r\n!\r\n");
+    expect(&mut local, &[("EXISTS k", ":0")]);
+}
+
+#[test]
+fn a_script_has_the_rights_of_its_user() {
+    let mut local = spaces::with_users();
+    expect(&mut local, &[("AUTH web new", "+OK")]);
+    for (call, reply) in
+        [("'set', 'app/a', 1", "+OK"), ("'get', 'secret'", "-NOPERM"), ("'del', 'flags/a'", "-NOPERM")]
+    {
+        assert!(ask(&mut local, &eval(&format!("return redis.call({call})"))).starts_with(reply), "{call}");
+    }
+}
