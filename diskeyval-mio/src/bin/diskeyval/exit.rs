@@ -4,8 +4,8 @@ use std::fmt::Display;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use diskeyval_mio::BackupError;
 use diskeyval_mio::command::text;
+use diskeyval_mio::{BackupError, Fault};
 
 /// The operation has failed.
 const FAILED: u8 = 1;
@@ -20,6 +20,8 @@ const NOT_ACCEPTED: u8 = 4;
 const NOT_SO: u8 = 5;
 /// It is unknown whether the command took effect.
 const UNKNOWN: u8 = 6;
+/// The node has halted, and would do so again after a restart.
+const HALTED: u8 = 7;
 
 // The exit codes of `lock K SECONDS COMMAND…` stay out of the way of the command's own, as those of `timeout` and `env` do.
 
@@ -65,6 +67,13 @@ impl Failure {
     /// The node was removed from its cluster.
     pub(crate) fn removed(why: impl Display) -> Failure {
         Failure { code: REMOVED, why: why.to_string() }
+    }
+
+    /// The node has halted.
+    pub(crate) fn halted(fault: &Fault) -> Failure {
+        // A restart reads the state anew, and tries the disk again.
+        let code = if matches!(fault, Fault::Storage(_) | Fault::Corrupted { .. }) { FAILED } else { HALTED };
+        Failure { code, why: format!("the node has halted: {fault}") }
     }
 
     /// Nothing was done, because data would be lost.

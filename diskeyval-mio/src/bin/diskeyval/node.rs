@@ -79,7 +79,7 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
         ))),
         Ending::Node => Err(match (failure, fault) {
             (Some(failure), _) => failure,
-            (None, Some(fault)) => Failure::failed(format!("the node has halted: {fault}")),
+            (None, Some(fault)) => Failure::halted(&fault),
             // `quit` came from the control socket.
             (None, None) if was_asked => return Ok(()),
             (None, None) => {
