@@ -78,7 +78,7 @@ pub use send::send;
 pub use start::{ClientGround, Ground, bind, client_name, dial_error, prepare, prepare_client, resolve};
 pub use text::{look_alike, read_pem, read_text};
 pub use turns::{Adapter, Answered, Driven, Tickets, Turns};
-pub use typed::{TypedPage, TypedUpdate};
+pub use typed::{Encoding, TypedPage, TypedUpdate};
 pub use visitors::{Jammed, Visitors};
 pub use watch::{Feed, Watch, WatchEvent};
 pub use worker::{DiskReport, Worker, text_of, wake};

@@ -43,6 +43,7 @@ pub use key_range::KeyRange;
 pub(crate) use level::Level;
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};
+pub(crate) use command::counter;
 pub use status::{CertificateStatus, Certificates, MemberStatus, Metrics, Part, RoleName, Standing, Status};
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};

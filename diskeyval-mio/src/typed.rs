@@ -3,18 +3,19 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use diskeyval_core::host::{
-    Commit, Deleted, Swap, TypedPage, TypedUpdate, Watch, decode_found, encode, wait,
-};
-use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Read, Scan, Versioned};
+use diskeyval_core::host::{Commit, Deleted, Encoding, Swap, TypedPage, TypedUpdate, Watch, wait};
+use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::store::Node;
 use crate::watcher::Watcher;
 
-/// A handle to the store for values of type `T`, which are serialized with postcard. Keys stay bytes. [`Node::typed`]
-/// returns it.
+/// A handle to the store for values of type `T`. Keys stay bytes. [`Node::typed_json`] and [`Node::typed`] return it.
+///
+/// **With [`Node::typed`], `T` must never change.** Postcard stores no names or types: after a new field, old and new programs
+/// cannot read each other's values, and a value of another type, such as a [counter](Node::counter), may be read as a wrong one.
+/// With [`Node::typed_json`], add fields with `#[serde(default)]`. An old program ignores them, and drops them if it writes the value.
 ///
 /// It is cheap to clone, and keeps its node running. In the state of an application, use `Typed<'static, T>`: it
 /// borrows nothing.
@@ -23,6 +24,7 @@ use crate::watcher::Watcher;
 /// depth, which can overflow the stack.
 pub struct Typed<'n, T> {
     node: Node,
+    encoding: Encoding,
     values: PhantomData<Marker<'n, T>>,
 }
 
@@ -31,7 +33,7 @@ type Marker<'n, T> = (&'n (), fn(&T) -> T);
 
 impl<T> Clone for Typed<'_, T> {
     fn clone(&self) -> Self {
-        Typed { node: self.node.clone(), values: PhantomData }
+        Typed { node: self.node.clone(), encoding: self.encoding, values: PhantomData }
     }
 }
 
@@ -42,8 +44,8 @@ impl<T> fmt::Debug for Typed<'_, T> {
 }
 
 impl<T> Typed<'_, T> {
-    pub(crate) fn new(node: Node) -> Self {
-        Typed { node, values: PhantomData }
+    pub(crate) fn new(node: Node, encoding: Encoding) -> Self {
+        Typed { node, encoding, values: PhantomData }
     }
 
     /// Removes a key, as [`Node::delete`] does.
@@ -64,12 +66,36 @@ impl<T> Typed<'_, T> {
 }
 
 impl<T: Serialize> Typed<'_, T> {
+    /// Returns the operation of a [batch](Node::batch) that sets a key.
+    ///
+    /// ```no_run
+    /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
+    /// let seats = node.typed_json::<u32>();
+    /// node.batch([seats.set_op("free", &9)?.only_if(seats.expect_value(&10)?), seats.set_op("sold", &1)?])?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`Refusal::Codec`](crate::Refusal::Codec) if the value cannot be serialized.
+    pub fn set_op(&self, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
+        Ok(Op::set(key, self.encoding.encode(value)?))
+    }
+
+    /// Returns the condition that a key has this value, for [`Op::check`] and [`Op::only_if`]. The serialized values are compared.
+    ///
+    /// # Errors
+    /// As [`set_op`](Typed::set_op).
+    pub fn expect_value(&self, value: &T) -> Result<Expect, Error> {
+        self.encoding.encode(value).map(Expect::Value)
+    }
+
     /// Deletes a key if its present value is `expect`, as [`Node::compare_and_delete`] does. The serialized values are compared.
     ///
     /// # Errors
     /// As [`Node::batch`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
     pub fn compare_and_delete(&self, key: impl IntoBytes, expect: &T) -> Result<Swap, Error> {
-        self.node.compare_and_delete(key, Expect::Value(encode(expect)?))
+        self.node.compare_and_delete(key, self.expect_value(expect)?)
     }
 
     /// Sets the value of a key, as [`Node::set`] does.
@@ -77,7 +103,7 @@ impl<T: Serialize> Typed<'_, T> {
     /// # Errors
     /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
     pub fn set(&self, key: impl IntoBytes, value: &T) -> Result<Commit, Error> {
-        self.node.set(key, encode(value)?)
+        self.node.set(key, self.encoding.encode(value)?)
     }
 
     /// Sets the value of a key, and lets the key expire, as [`Node::set_with`] does.
@@ -90,7 +116,7 @@ impl<T: Serialize> Typed<'_, T> {
         value: &T,
         expiry: impl Into<Expiry>,
     ) -> Result<Commit, Error> {
-        self.node.set_with(key, encode(value)?, expiry)
+        self.node.set_with(key, self.encoding.encode(value)?, expiry)
     }
 
     /// Sets the value of a key if its present value is `expect`, or if there is no such key and `expect` is `None`.
@@ -103,10 +129,10 @@ impl<T: Serialize> Typed<'_, T> {
     /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
     pub fn compare_and_set(&self, key: impl IntoBytes, expect: Option<&T>, value: &T) -> Result<Swap, Error> {
         let expect = match expect {
-            Some(expected) => Expect::Value(encode(expected)?),
+            Some(expected) => self.expect_value(expected)?,
             None => Expect::Absent,
         };
-        self.node.compare_and_set(key, expect, encode(value)?)
+        self.node.compare_and_set(key, expect, self.encoding.encode(value)?)
     }
 
     /// Sets the value of a key if the key is as `expect` says, as [`Node::compare_and_set`] does. With
@@ -120,7 +146,7 @@ impl<T: Serialize> Typed<'_, T> {
         expect: Expect,
         value: &T,
     ) -> Result<Swap, Error> {
-        self.node.compare_and_set(key, expect, encode(value)?)
+        self.node.compare_and_set(key, expect, self.encoding.encode(value)?)
     }
 }
 
@@ -131,7 +157,7 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     /// As [`Node::update`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized or the stored bytes are
     /// not a `T`.
     pub fn update(&self, key: impl IntoBytes, change: impl FnMut(Option<T>) -> T) -> Result<Commit, Error> {
-        wait(self.node.handle.update_typed(key, change))
+        wait(self.node.handle.update_typed(key, self.encoding, change))
     }
 }
 
@@ -160,7 +186,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     pub fn get_versioned(&self, key: impl IntoBytes, read: Read) -> Result<Option<Versioned<T>>, Error> {
         let key = key.into_bytes();
         let found = self.node.get_with(key.clone(), read)?;
-        found.map(|found| decode_found(&key, &found)).transpose()
+        found.map(|found| self.encoding.decode(&key, &found)).transpose()
     }
 
     /// Returns the keys of a range, one page at a time, as [`Node::scan`] does. All pages have the same revision.
@@ -171,7 +197,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # #[derive(serde::Deserialize)]
     /// # struct User { name: String }
     /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
-    /// let users = node.typed::<User>();
+    /// let users = node.typed_json::<User>();
     /// let mut next = Some(Scan::from(KeyRange::prefix("user/")));
     /// while let Some(scan) = next {
     ///     let page = users.scan(scan, Read::Linearizable)?;
@@ -193,7 +219,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// As [`Node::scan`]. If a value is not a `T`, its place has a [`Refusal::Codec`](crate::Refusal::Codec), and the others are
     /// returned.
     pub fn scan(&self, scan: impl Into<Scan>, read: Read) -> Result<TypedPage<T>, Error> {
-        Ok(self.node.scan(scan, read)?.into())
+        Ok(self.encoding.page(self.node.scan(scan, read)?))
     }
 
     /// Reports every update of a range of keys, each once and in order, as [`Node::watch`] does.
@@ -204,7 +230,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # #[derive(serde::Deserialize)]
     /// # struct User { name: String }
     /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
-    /// for event in node.typed::<User>().watch(KeyRange::prefix("user/"))? {
+    /// for event in node.typed_json::<User>().watch(KeyRange::prefix("user/"))? {
     ///     let WatchEvent::Update(update) = event else { continue };
     ///     match update.value {
     ///         Ok(Some(user)) => println!("{:?} is {}", update.key, user.name),
@@ -220,7 +246,8 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// As [`Node::watch`]. If a value is not a `T`, its update has a [`Refusal::Codec`](crate::Refusal::Codec), and the watch
     /// continues.
     pub fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher<TypedUpdate<T>>, Error> {
-        wait(self.node.handle.watch(watch)).map(Watcher::new)
+        wait(self.node.handle.watch(watch))
+            .map(|watcher| Watcher::converting(watcher, self.encoding.of_updates()))
     }
 
     /// Reports the present keys with a prefix, then every update of them, as [`Node::watch_prefix`] does.
@@ -231,7 +258,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     ///
     /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
     /// let mut flags = HashMap::<_, bool>::new();
-    /// for event in node.typed().watch_prefix("flags/")? {
+    /// for event in node.typed_json().watch_prefix("flags/")? {
     ///     match event {
     ///         WatchEvent::Update(update) => match update.value? {
     ///             Some(value) => drop(flags.insert(update.key, value)),
@@ -248,6 +275,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # Errors
     /// As [`watch`](Typed::watch).
     pub fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher<TypedUpdate<T>>, Error> {
-        wait(self.node.handle.watch_prefix(prefix)).map(Watcher::new)
+        wait(self.node.handle.watch_prefix(prefix))
+            .map(|watcher| Watcher::converting(watcher, self.encoding.of_updates()))
     }
 }

@@ -1,7 +1,6 @@
 //! Watches of a range of keys.
 
 use std::fmt;
-use std::marker::PhantomData;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -20,24 +19,28 @@ use diskeyval_core::{Error, Position, Update};
 #[must_use = "a watcher reports nothing unless it is asked for the next event"]
 pub struct Watcher<U = Update> {
     watcher: host::Watcher,
-    updates: PhantomData<fn() -> U>,
+    convert: fn(Update) -> U,
 }
 
 impl<U: From<Update>> Watcher<U> {
     pub(crate) fn new(watcher: host::Watcher) -> Watcher<U> {
-        Watcher { watcher, updates: PhantomData }
+        Watcher::converting(watcher, U::from)
+    }
+
+    pub(crate) fn converting(watcher: host::Watcher, convert: fn(Update) -> U) -> Watcher<U> {
+        Watcher { watcher, convert }
     }
 
     /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was none in time, or if the watch
     /// has ended ([`is_over`](Watcher::is_over)).
     pub fn next_timeout(&mut self, span: Duration) -> Option<WatchEvent<U>> {
-        wait(self.watcher.next_timeout(span)).map(WatchEvent::convert)
+        wait(self.watcher.next_timeout(span)).map(|event| event.map(self.convert))
     }
 
     /// Returns the next event if one has arrived. Does not wait.
     pub fn try_next(&mut self) -> Option<WatchEvent<U>> {
         match self.watcher.poll_next(&mut Context::from_waker(Waker::noop())) {
-            Poll::Ready(event) => event.map(WatchEvent::convert),
+            Poll::Ready(event) => event.map(|event| event.map(self.convert)),
             Poll::Pending => None,
         }
     }
@@ -69,7 +72,7 @@ impl<U: From<Update>> Iterator for Watcher<U> {
     type Item = WatchEvent<U>;
 
     fn next(&mut self) -> Option<WatchEvent<U>> {
-        wait(self.watcher.next()).map(WatchEvent::convert)
+        wait(self.watcher.next()).map(|event| event.map(self.convert))
     }
 }
 

@@ -6,7 +6,9 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
-use diskeyval_mio::{Bytes, Cluster, Command, Doubt, Error, Expect, Read, Refusal, Typed};
+use diskeyval_mio::{
+    Bytes, Cluster, Command, Doubt, Error, Expect, KeyRange, Read, Refusal, Typed, WatchEvent,
+};
 
 /// How long anything may take on a busy machine. No test waits for it to pass.
 const AGES: Duration = Duration::from_secs(60);
@@ -160,4 +162,34 @@ fn a_function_may_wait_for_the_end_that_it_is_told_of() {
         end.recv_timeout(AGES).expect("it ends");
         writes.join().expect("every function was called");
     }
+}
+
+/// Takes a node of either adapter, and how to wait for its calls.
+macro_rules! json_and_counters {
+    ($node:expr, $wait:path) => {{
+        let node = $node;
+        let numbers = node.typed_json::<i64>();
+        let mut watcher = $wait(numbers.watch(KeyRange::one("a")))?;
+        assert!(matches!($wait(node.add("a", 5))?, diskeyval_mio::Added::Value { value: 5, .. }));
+        let Some(WatchEvent::Update(update)) = $wait(watcher.next_timeout(AGES)) else { panic!("an update") };
+        assert_eq!((update.value?, $wait(numbers.get("a"))?), (Some(5), Some(5)));
+        for applies in [true, false] {
+            let batch =
+                [numbers.set_op("a", &6)?.only_if(numbers.expect_value(&5)?), numbers.set_op("b", &1)?];
+            assert_eq!($wait(node.batch(batch))?.applied, applies);
+        }
+        $wait(numbers.update("b", |found| found.unwrap_or_default() - 3))?;
+        assert_eq!([$wait(node.counter("b"))?, $wait(node.counter("none"))?], [-2, 0]);
+        assert_eq!($wait(numbers.scan(KeyRange::all(), Read::Local))?.pairs.remove(0).1?.value, 6);
+        $wait(node.set("a", "text"))?;
+        assert!(matches!($wait(node.counter("a")), Err(Error::Refused(Refusal::Codec { .. }))));
+    }};
+}
+
+#[test]
+fn json_values_and_counters_work_in_both_adapters() -> Result<(), Box<dyn std::error::Error>> {
+    let (blocking, other) = (cluster(1), smol::block_on(diskeyval_smol::Cluster::dev(1))?);
+    json_and_counters!(blocking.node(0), std::convert::identity);
+    json_and_counters!(other.node(0).with_timeout(AGES), smol::block_on);
+    Ok(())
 }

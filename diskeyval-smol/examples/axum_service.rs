@@ -31,6 +31,7 @@ struct App {
     sessions: Typed<'static, Session>,
 }
 
+/// Give a new field `#[serde(default)]`: old and new instances then share their sessions during an upgrade.
 #[derive(Serialize, Deserialize)]
 struct Session {
     user: String,
@@ -61,7 +62,7 @@ pub(crate) async fn serve(
     listener: TcpListener,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> Result<(), Failure> {
-    let app = App { sessions: node.typed(), node: node.clone() };
+    let app = App { sessions: node.typed_json(), node: node.clone() };
     let routes = Router::new()
         .route("/login", post(log_in))
         .route("/me", get(who_am_i))

@@ -12,7 +12,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::{Commit, Control, Deleted, Handle, Monitor, RedisPort, StartError, Swap};
+use diskeyval_core::host::{
+    Commit, Control, Deleted, Encoding, Handle, Monitor, RedisPort, StartError, Swap,
+};
 use diskeyval_core::{Command, Error, Expect, IntoBytes, Outcome, Read, Versioned, View};
 
 use crate::blocking::undertake;
@@ -299,12 +301,17 @@ impl<K> Store<K> {
         self.handle.wait_serving(timeout).await
     }
 
-    /// Returns a handle to the same store for values of type `T`, which are serialized with postcard. Keys stay bytes.
+    /// Returns a handle to the same store for values of type `T`, which are serialized with postcard. **`T` must never change
+    /// then**: see [`Typed`].
     pub fn typed<T>(&self) -> Typed<'static, T> {
-        Typed::new(self.as_node())
+        Typed::new(self.as_node(), Encoding::Postcard)
     }
 
-    // ---- Events -----------------------------------------------------------------------------------
+    /// Returns a handle to the same store for values of type `T`, which are stored as JSON. `T` can gain fields, and programs in other
+    /// languages can read it. JSON cannot store floats that are not finite, nor maps whose keys are no strings or numbers.
+    pub fn typed_json<T>(&self) -> Typed<'static, T> {
+        Typed::new(self.as_node(), Encoding::Json)
+    }
 
     // ---- Leadership -------------------------------------------------------------------------------
 

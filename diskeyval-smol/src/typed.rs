@@ -3,16 +3,19 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use diskeyval_core::host::{Commit, Deleted, Swap, TypedPage, TypedUpdate, Watch, decode_found, encode};
-use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Read, Scan, Versioned};
+use diskeyval_core::host::{Commit, Deleted, Encoding, Swap, TypedPage, TypedUpdate, Watch};
+use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::store::Node;
 use crate::watcher::Watcher;
 
-/// A handle to the store for values of type `T`, which are serialized with postcard. Keys stay bytes. [`Node::typed`]
-/// returns it.
+/// A handle to the store for values of type `T`. Keys stay bytes. [`Node::typed_json`] and [`Node::typed`] return it.
+///
+/// **With [`Node::typed`], `T` must never change.** Postcard stores no names or types: after a new field, old and new programs
+/// cannot read each other's values, and a value of another type, such as a [counter](Node::counter), may be read as a wrong one.
+/// With [`Node::typed_json`], add fields with `#[serde(default)]`. An old program ignores them, and drops them if it writes the value.
 ///
 /// Dropping the future of a method has the effect that it has for the method of [`Node`] with that name.
 ///
@@ -23,6 +26,7 @@ use crate::watcher::Watcher;
 /// depth, which can overflow the stack.
 pub struct Typed<'n, T> {
     node: Node,
+    encoding: Encoding,
     values: PhantomData<Marker<'n, T>>,
 }
 
@@ -31,7 +35,7 @@ type Marker<'n, T> = (&'n (), fn(&T) -> T);
 
 impl<T> Clone for Typed<'_, T> {
     fn clone(&self) -> Self {
-        Typed { node: self.node.clone(), values: PhantomData }
+        Typed { node: self.node.clone(), encoding: self.encoding, values: PhantomData }
     }
 }
 
@@ -42,8 +46,8 @@ impl<T> fmt::Debug for Typed<'_, T> {
 }
 
 impl<T> Typed<'_, T> {
-    pub(crate) fn new(node: Node) -> Self {
-        Typed { node, values: PhantomData }
+    pub(crate) fn new(node: Node, encoding: Encoding) -> Self {
+        Typed { node, encoding, values: PhantomData }
     }
 
     /// Removes a key, as [`Node::delete`] does.
@@ -64,12 +68,36 @@ impl<T> Typed<'_, T> {
 }
 
 impl<T: Serialize> Typed<'_, T> {
+    /// Returns the operation of a [batch](Node::batch) that sets a key.
+    ///
+    /// ```no_run
+    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
+    /// let seats = node.typed_json::<u32>();
+    /// node.batch([seats.set_op("free", &9)?.only_if(seats.expect_value(&10)?), seats.set_op("sold", &1)?]).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`Refusal::Codec`](crate::Refusal::Codec) if the value cannot be serialized.
+    pub fn set_op(&self, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
+        Ok(Op::set(key, self.encoding.encode(value)?))
+    }
+
+    /// Returns the condition that a key has this value, for [`Op::check`] and [`Op::only_if`]. The serialized values are compared.
+    ///
+    /// # Errors
+    /// As [`set_op`](Typed::set_op).
+    pub fn expect_value(&self, value: &T) -> Result<Expect, Error> {
+        self.encoding.encode(value).map(Expect::Value)
+    }
+
     /// Deletes a key if its present value is `expect`, as [`Node::compare_and_delete`] does. The serialized values are compared.
     ///
     /// # Errors
     /// As [`Node::batch`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
     pub async fn compare_and_delete(&self, key: impl IntoBytes, expect: &T) -> Result<Swap, Error> {
-        self.node.compare_and_delete(key, Expect::Value(encode(expect)?)).await
+        self.node.compare_and_delete(key, self.expect_value(expect)?).await
     }
 
     /// Sets the value of a key, as [`Node::set`] does.
@@ -77,7 +105,7 @@ impl<T: Serialize> Typed<'_, T> {
     /// # Errors
     /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
     pub async fn set(&self, key: impl IntoBytes, value: &T) -> Result<Commit, Error> {
-        self.node.set(key, encode(value)?).await
+        self.node.set(key, self.encoding.encode(value)?).await
     }
 
     /// Sets the value of a key, and lets the key expire, as [`Node::set_with`] does.
@@ -90,7 +118,7 @@ impl<T: Serialize> Typed<'_, T> {
         value: &T,
         expiry: impl Into<Expiry>,
     ) -> Result<Commit, Error> {
-        self.node.set_with(key, encode(value)?, expiry).await
+        self.node.set_with(key, self.encoding.encode(value)?, expiry).await
     }
 
     /// Sets the value of a key if its present value is `expect`, or if there is no such key and `expect` is `None`.
@@ -108,10 +136,10 @@ impl<T: Serialize> Typed<'_, T> {
         value: &T,
     ) -> Result<Swap, Error> {
         let expect = match expect {
-            Some(expected) => Expect::Value(encode(expected)?),
+            Some(expected) => self.expect_value(expected)?,
             None => Expect::Absent,
         };
-        self.node.compare_and_set(key, expect, encode(value)?).await
+        self.node.compare_and_set(key, expect, self.encoding.encode(value)?).await
     }
 
     /// Sets the value of a key if the key is as `expect` says, as [`Node::compare_and_set`] does. With
@@ -125,7 +153,7 @@ impl<T: Serialize> Typed<'_, T> {
         expect: Expect,
         value: &T,
     ) -> Result<Swap, Error> {
-        self.node.compare_and_set(key, expect, encode(value)?).await
+        self.node.compare_and_set(key, expect, self.encoding.encode(value)?).await
     }
 }
 
@@ -140,7 +168,7 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
         key: impl IntoBytes,
         change: impl FnMut(Option<T>) -> T,
     ) -> Result<Commit, Error> {
-        self.node.handle.update_typed(key, change).await
+        self.node.handle.update_typed(key, self.encoding, change).await
     }
 }
 
@@ -173,7 +201,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     ) -> Result<Option<Versioned<T>>, Error> {
         let key = key.into_bytes();
         let found = self.node.get_with(key.clone(), read).await?;
-        found.map(|found| decode_found(&key, &found)).transpose()
+        found.map(|found| self.encoding.decode(&key, &found)).transpose()
     }
 
     /// Returns the keys of a range, one page at a time, as [`Node::scan`] does. All pages have the same revision.
@@ -184,7 +212,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # #[derive(serde::Deserialize)]
     /// # struct User { name: String }
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
-    /// let users = node.typed::<User>();
+    /// let users = node.typed_json::<User>();
     /// let mut next = Some(Scan::from(KeyRange::prefix("user/")));
     /// while let Some(scan) = next {
     ///     let page = users.scan(scan, Read::Linearizable).await?;
@@ -206,7 +234,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// As [`Node::scan`]. If a value is not a `T`, its place has a [`Refusal::Codec`](crate::Refusal::Codec), and the others are
     /// returned.
     pub async fn scan(&self, scan: impl Into<Scan>, read: Read) -> Result<TypedPage<T>, Error> {
-        Ok(self.node.scan(scan, read).await?.into())
+        Ok(self.encoding.page(self.node.scan(scan, read).await?))
     }
 
     /// Reports every update of a range of keys, each once and in order, as [`Node::watch`] does.
@@ -217,7 +245,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # #[derive(serde::Deserialize)]
     /// # struct User { name: String }
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
-    /// let mut users = node.typed::<User>().watch(KeyRange::prefix("user/")).await?;
+    /// let mut users = node.typed_json::<User>().watch(KeyRange::prefix("user/")).await?;
     /// while let Some(event) = users.next().await {
     ///     let WatchEvent::Update(update) = event else { continue };
     ///     match update.value {
@@ -234,7 +262,11 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// As [`Node::watch`]. If a value is not a `T`, its update has a [`Refusal::Codec`](crate::Refusal::Codec), and the watch
     /// continues.
     pub async fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher<TypedUpdate<T>>, Error> {
-        self.node.handle.watch(watch).await.map(Watcher::new)
+        self.node
+            .handle
+            .watch(watch)
+            .await
+            .map(|watcher| Watcher::converting(watcher, self.encoding.of_updates()))
     }
 
     /// Reports the present keys with a prefix, then every update of them, as [`Node::watch_prefix`] does.
@@ -245,7 +277,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     ///
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
     /// let mut flags = HashMap::<_, bool>::new();
-    /// let mut events = node.typed().watch_prefix("flags/").await?;
+    /// let mut events = node.typed_json().watch_prefix("flags/").await?;
     /// while let Some(event) = events.next().await {
     ///     match event {
     ///         WatchEvent::Update(update) => match update.value? {
@@ -263,6 +295,10 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # Errors
     /// As [`watch`](Typed::watch).
     pub async fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher<TypedUpdate<T>>, Error> {
-        self.node.handle.watch_prefix(prefix).await.map(Watcher::new)
+        self.node
+            .handle
+            .watch_prefix(prefix)
+            .await
+            .map(|watcher| Watcher::converting(watcher, self.encoding.of_updates()))
     }
 }

@@ -1,7 +1,6 @@
 //! Watches of a range of keys.
 
 use std::fmt;
-use std::marker::PhantomData;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -22,12 +21,16 @@ use futures_lite::Stream;
 #[must_use = "a watcher reports nothing unless it is asked for the next event"]
 pub struct Watcher<U = Update> {
     watcher: host::Watcher,
-    updates: PhantomData<fn() -> U>,
+    convert: fn(Update) -> U,
 }
 
 impl<U: From<Update>> Watcher<U> {
     pub(crate) fn new(watcher: host::Watcher) -> Watcher<U> {
-        Watcher { watcher, updates: PhantomData }
+        Watcher::converting(watcher, U::from)
+    }
+
+    pub(crate) fn converting(watcher: host::Watcher, convert: fn(Update) -> U) -> Watcher<U> {
+        Watcher { watcher, convert }
     }
 
     /// Waits for the next event and returns it, or `None` when the watch has ended ([`end`](Watcher::end)).
@@ -35,7 +38,7 @@ impl<U: From<Update>> Watcher<U> {
     /// # Cancellation
     /// Dropping the future loses no event.
     pub async fn next(&mut self) -> Option<WatchEvent<U>> {
-        self.watcher.next().await.map(WatchEvent::convert)
+        self.watcher.next().await.map(|event| event.map(self.convert))
     }
 
     /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was none in time, or if the watch
@@ -44,13 +47,13 @@ impl<U: From<Update>> Watcher<U> {
     /// # Cancellation
     /// As [`next`](Watcher::next).
     pub async fn next_timeout(&mut self, span: Duration) -> Option<WatchEvent<U>> {
-        self.watcher.next_timeout(span).await.map(WatchEvent::convert)
+        self.watcher.next_timeout(span).await.map(|event| event.map(self.convert))
     }
 
     /// Returns the next event if one has arrived. Does not wait.
     pub fn try_next(&mut self) -> Option<WatchEvent<U>> {
         match self.watcher.poll_next(&mut Context::from_waker(Waker::noop())) {
-            Poll::Ready(event) => event.map(WatchEvent::convert),
+            Poll::Ready(event) => event.map(|event| event.map(self.convert)),
             Poll::Pending => None,
         }
     }
@@ -82,7 +85,7 @@ impl<U: From<Update>> Stream for Watcher<U> {
     type Item = WatchEvent<U>;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<WatchEvent<U>>> {
-        self.watcher.poll_next(context).map(|event| event.map(WatchEvent::convert))
+        self.watcher.poll_next(context).map(|event| event.map(|event| event.map(self.convert)))
     }
 }
 

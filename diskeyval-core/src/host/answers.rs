@@ -1,6 +1,5 @@
 //! The results of calls of a node, and the serialization of typed values.
 
-use core::any::type_name;
 use std::format;
 use std::string::ToString;
 
@@ -8,7 +7,6 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::text::escape;
 use crate::types::{BatchResult, Error, OpResult, Outcome, Refusal, Versioned};
 
 /// The result of a committed write.
@@ -161,17 +159,7 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
 /// # Errors
 /// [`Refusal::Codec`] if the value is not a `T`. The error names the key and the type, and never contains the value.
 pub fn decode_found<T: DeserializeOwned>(key: &[u8], found: &Versioned) -> Result<Versioned<T>, Error> {
-    match decode(&found.value) {
-        Ok(value) => Ok(Versioned { value, revision: found.revision }),
-        Err(Error::Refused(Refusal::Codec { why })) => {
-            let (key, wanted) = (escape(key), type_name::<T>());
-            let why = format!(
-                "the key \"{key}\" holds no {wanted} ({why}): read it as the type that it was written as"
-            );
-            Err(Refusal::Codec { why }.into())
-        }
-        Err(error) => Err(error),
-    }
+    super::Encoding::Postcard.decode(key, found)
 }
 
 fn codec(error: postcard::Error) -> Error {

@@ -1,13 +1,102 @@
-//! Pages of scans and updates of watches with values of a Rust type.
+//! Values of a Rust type: their encodings, and pages of scans and updates of watches with them.
 
+use std::any::type_name;
+use std::format;
+use std::string::{String, ToString};
 use std::vec::Vec;
 
 use bytes::Bytes;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::answers::decode_found;
+use super::answers::{decode, encode};
 use crate::kv::{Page, Scan};
-use crate::types::{Cause, Error, Update, Versioned};
+use crate::text::escape;
+use crate::types::{Cause, Error, Refusal, Update, Versioned};
+
+/// How values of a Rust type are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Encoding {
+    /// Compact, without the names of fields.
+    Postcard,
+    /// With the names of fields, so that a type can gain and lose some.
+    Json,
+}
+
+impl Encoding {
+    /// Serializes a value.
+    ///
+    /// # Errors
+    /// [`Refusal::Codec`] if the value cannot be serialized.
+    pub fn encode<T: Serialize>(self, value: &T) -> Result<Bytes, Error> {
+        match self {
+            Encoding::Postcard => encode(value),
+            Encoding::Json => serde_json::to_vec(value)
+                .map(Bytes::from)
+                .map_err(|error| Refusal::Codec { why: error.to_string() }.into()),
+        }
+    }
+
+    /// Deserializes the value of a key, and keeps its revision.
+    ///
+    /// # Errors
+    /// [`Refusal::Codec`] if the value is not a `T`. The error names the key and the type, and never contains the value.
+    pub fn decode<T: DeserializeOwned>(self, key: &[u8], found: &Versioned) -> Result<Versioned<T>, Error> {
+        let value = match self {
+            Encoding::Postcard => decode(&found.value).map_err(|error| match error {
+                Error::Refused(Refusal::Codec { why }) => why,
+                other => other.to_string(),
+            }),
+            Encoding::Json => serde_json::from_slice(&found.value).map_err(|error| without_value(&error)),
+        };
+        let value = value.map_err(|why| holds_no(key, type_name::<T>(), &why))?;
+        Ok(Versioned { value, revision: found.revision })
+    }
+
+    /// Deserializes the values of a page.
+    pub fn page<T: DeserializeOwned>(self, page: Page) -> TypedPage<T> {
+        let decoded = page.pairs.into_iter().map(|(key, found)| {
+            let value = self.decode(&key, &found);
+            (key, value)
+        });
+        TypedPage { revision: page.revision, pairs: decoded.collect(), count: page.count, next: page.next }
+    }
+
+    /// Returns the function that deserializes the values of an update.
+    pub fn of_updates<T: DeserializeOwned>(self) -> fn(Update) -> TypedUpdate<T> {
+        match self {
+            Encoding::Postcard => |update| Encoding::Postcard.update(update),
+            Encoding::Json => |update| Encoding::Json.update(update),
+        }
+    }
+
+    fn update<T: DeserializeOwned>(self, update: Update) -> TypedUpdate<T> {
+        let Update { key, value, revision, previous, cause } = update;
+        let decode = |found: Versioned| self.decode::<T>(&key, &found);
+        let value = value.map(|value| decode(Versioned { value, revision })).transpose();
+        let previous = previous.map(decode).transpose();
+        let value = value.map(|found| found.map(|found| found.value));
+        TypedUpdate { value, previous, key, revision, cause }
+    }
+}
+
+pub(super) fn holds_no(key: &[u8], wanted: &str, why: &str) -> Error {
+    let why = format!(
+        "the key \"{}\" holds no {wanted} ({why}): read it as the type that it was written as",
+        escape(key)
+    );
+    Refusal::Codec { why }.into()
+}
+
+/// Describes a mistake in JSON. The library's own words may quote the value.
+fn without_value(error: &serde_json::Error) -> String {
+    match error.to_string() {
+        why if why.starts_with("missing field") => format!("{why}; give a new field `#[serde(default)]`"),
+        _ if error.is_data() => format!("another type at line {} column {}", error.line(), error.column()),
+        _ => "it is no JSON".into(),
+    }
+}
 
 /// One page of a typed scan. It has the same keys, revision and size as a [`Page`].
 ///
@@ -28,11 +117,7 @@ pub struct TypedPage<T> {
 
 impl<T: DeserializeOwned> From<Page> for TypedPage<T> {
     fn from(page: Page) -> TypedPage<T> {
-        let decoded = page.pairs.into_iter().map(|(key, found)| {
-            let value = decode_found(&key, &found);
-            (key, value)
-        });
-        TypedPage { revision: page.revision, pairs: decoded.collect(), count: page.count, next: page.next }
+        Encoding::Postcard.page(page)
     }
 }
 
@@ -56,21 +141,13 @@ pub struct TypedUpdate<T> {
 
 impl<T: DeserializeOwned> From<Update> for TypedUpdate<T> {
     fn from(update: Update) -> TypedUpdate<T> {
-        let Update { key, value, revision, previous, cause } = update;
-        let decode = |found: Versioned| decode_found::<T>(&key, &found);
-        let value = value.map(|value| decode(Versioned { value, revision })).transpose();
-        let previous = previous.map(decode).transpose();
-        let value = value.map(|found| found.map(|found| found.value));
-        TypedUpdate { value, previous, key, revision, cause }
+        Encoding::Postcard.update(update)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::string::{String, ToString};
-
     use super::*;
-    use crate::host::encode;
     use crate::kv::{Map, View};
     use crate::types::KeyRange;
 
@@ -92,6 +169,31 @@ mod tests {
         assert_eq!(third, &Ok(Versioned { value: "three".to_string(), revision: 3 }));
         let why = second.as_ref().expect_err("a number").to_string();
         assert!(&key[..] == b"b" && why.contains("the key \"b\""), "{why}");
+    }
+
+    #[test]
+    fn json_outlives_a_new_field_and_its_errors_quote_no_value() {
+        #[derive(Debug, Serialize, serde::Deserialize)]
+        struct Old {
+            user: u8,
+        }
+        #[derive(Serialize, serde::Deserialize)]
+        struct New {
+            #[serde(default)]
+            visits: u8,
+            user: u8,
+        }
+
+        let json = Encoding::Json;
+        let stored = |value: Result<Bytes, Error>| Versioned { value: value.expect("JSON"), revision: 1 };
+        let (old, new) =
+            (stored(json.encode(&Old { user: 7 })), stored(json.encode(&New { visits: 1, user: 8 })));
+        assert_eq!(json.decode::<New>(b"k", &old).map(|found| found.value.user), Ok(7));
+        assert_eq!(json.decode::<Old>(b"k", &new).map(|found| found.value.user), Ok(8));
+        for (value, why) in [(r#"{"user":"secret"}"#, "column 16"), ("{}", "`user`"), ("secret", "no JSON")] {
+            let error = json.decode::<Old>(b"k", &stored(Ok(value.into()))).expect_err(value).to_string();
+            assert!(error.contains(why) && !error.contains("secret"), "{error}");
+        }
     }
 
     #[test]

@@ -85,8 +85,13 @@ pub enum WatchEvent<U = Update> {
 impl WatchEvent {
     /// Converts the update, if this is one.
     pub fn convert<U: From<Update>>(self) -> WatchEvent<U> {
+        self.map(U::from)
+    }
+
+    /// Converts the update by a function, if this is one.
+    pub fn map<U>(self, convert: impl FnOnce(Update) -> U) -> WatchEvent<U> {
         match self {
-            WatchEvent::Update(update) => WatchEvent::Update(update.into()),
+            WatchEvent::Update(update) => WatchEvent::Update(convert(update)),
             WatchEvent::Gap { to } => WatchEvent::Gap { to },
         }
     }

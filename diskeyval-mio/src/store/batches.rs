@@ -63,6 +63,14 @@ impl<K> Store<K> {
         wait(self.handle.add(key, by))
     }
 
+    /// Returns the value of a counter, linearizably. A key that does not exist counts as 0.
+    ///
+    /// # Errors
+    /// As [`get`](crate::Node::get), and [`Refusal::Codec`](crate::Refusal::Codec) if the value is no counter.
+    pub fn counter(&self, key: impl IntoBytes) -> Result<i64, Error> {
+        wait(self.handle.counter(key))
+    }
+
     /// Deletes a key if it is as expected. Otherwise it changes nothing and returns [`Swap::Mismatch`], which is not an error.
     ///
     /// # Errors

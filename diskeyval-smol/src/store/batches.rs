@@ -69,6 +69,17 @@ impl<K> Store<K> {
         self.handle.add(key, by).await
     }
 
+    /// Returns the value of a counter, linearizably. A key that does not exist counts as 0.
+    ///
+    /// # Errors
+    /// As [`get`](crate::Node::get), and [`Refusal::Codec`](crate::Refusal::Codec) if the value is no counter.
+    ///
+    /// # Cancellation
+    /// As [`get`](crate::Node::get).
+    pub async fn counter(&self, key: impl IntoBytes) -> Result<i64, Error> {
+        self.handle.counter(key).await
+    }
+
     /// Deletes a key if it is as expected. Otherwise it changes nothing and returns [`Swap::Mismatch`], which is not an error.
     ///
     /// # Errors

@@ -3,7 +3,8 @@
 use bytes::Bytes;
 
 use super::{Handle, Pending, answered};
-use crate::host::{Added, Commit, Deleted, Swap, decode_found, encode};
+use crate::host::typed::holds_no;
+use crate::host::{Added, Commit, Deleted, Encoding, Swap};
 use crate::io::{Read, Request};
 use crate::mutants::{Mutant, is};
 use crate::types::{
@@ -44,6 +45,15 @@ impl Handle {
     pub fn add(&self, key: impl IntoBytes, by: i64) -> Pending<Added> {
         let batch = Op::add(key, by).into();
         self.ask(Request::Batch(batch), answered!(Batched, |result: Batched| result.map(Added::from)))
+    }
+
+    /// Returns the value of a counter.
+    pub async fn counter(&self, key: impl IntoBytes) -> Result<i64, Error> {
+        let key = key.into_bytes();
+        let found = self.get_with(key.clone(), Read::Linearizable).await?;
+        found
+            .map_or(Some(0), |found| crate::types::counter(&found.value))
+            .ok_or_else(|| holds_no(&key, "counter", "it is no decimal number"))
     }
 
     /// Sets the value of a key, and lets the key expire.
@@ -104,13 +114,14 @@ impl Handle {
     pub async fn update_typed<T: serde::Serialize + serde::de::DeserializeOwned>(
         &self,
         key: impl IntoBytes,
+        encoding: Encoding,
         mut change: impl FnMut(Option<T>) -> T,
     ) -> Result<Commit, Error> {
         let key = key.into_bytes();
         let name = key.clone();
         let value = |found: Option<Versioned>| {
-            let found = found.map(|found| decode_found(&name, &found)).transpose()?;
-            encode(&change(found.map(|found| found.value)))
+            let found = found.map(|found| encoding.decode(&name, &found)).transpose()?;
+            encoding.encode(&change(found.map(|found| found.value)))
         };
         self.update_found(key, value).await
     }

@@ -12,7 +12,7 @@ use crate::kv::expiries::End;
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Content, Expiry, LeaseAction, LeaseId, Op, OpResult, Operations,
-    SessionId, TOUCHED, Update, Versioned, WriteResult, compact, millis,
+    SessionId, TOUCHED, Update, Versioned, WriteResult, compact, counter, millis,
 };
 
 /// The longest value that is read back. Thousands of answers can wait at once.
@@ -321,15 +321,6 @@ impl Machine {
             }
         }
     }
-}
-
-/// Returns the number in a value, if it is one that a counter can have: decimal, without leading zeros or a plus sign.
-fn counter(value: &[u8]) -> Option<i64> {
-    let text = core::str::from_utf8(value).ok()?;
-    let digits = text.strip_prefix('-').unwrap_or(text);
-    let is_plain =
-        digits.bytes().all(|byte| byte.is_ascii_digit()) && (!digits.starts_with('0') || text == "0");
-    text.parse().ok().filter(|_| is_plain)
 }
 
 #[cfg(test)]
