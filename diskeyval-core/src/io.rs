@@ -15,9 +15,9 @@ use bytes::Bytes;
 use crate::identity::Identity;
 use crate::kv::{Backup, BackupStream, Page, Scan, View};
 use crate::types::{
-    Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId, Error,
-    Fault, FileName, Index, Instant, KeyRange, LeaseId, MemberChange, NodeId, OpId, Outcome, Position,
-    Status, Term, Ticket, Update, Versioned,
+    Address, Batch, BatchResult, Begun, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId,
+    Error, Fault, FileName, Index, Instant, KeyRange, LeaseId, Measured, MemberChange, NodeId, OpId, Outcome,
+    Position, Status, Term, Ticket, Update, Versioned,
 };
 
 /// An event that the driver reports to the engine.
@@ -221,6 +221,19 @@ pub(crate) enum Needs {
 }
 
 impl Request {
+    /// Begins to measure this request, if it is a write or a read.
+    pub(crate) fn begin(&self, now: crate::types::Instant) -> Option<Begun> {
+        Some(match self {
+            Request::Write(command) => Measured::Write.begin(command.key(), now),
+            Request::Batch(batch) => Measured::Write.begin(batch.first_key(), now),
+            Request::Get { key, .. } => Measured::Read.begin(key, now),
+            Request::Scan { scan, .. } => Measured::Read.begin(scan.range().start(), now),
+            Request::ViewOf { range, .. } => Measured::Read.begin(range.start(), now),
+            Request::ViewWith { .. } => Measured::Read.begin(b"", now),
+            _ => return None,
+        })
+    }
+
     pub(crate) fn needs(&self) -> Needs {
         match self {
             Request::View | Request::Status | Request::Stop => Needs::Nothing,

@@ -11,6 +11,7 @@ mod file_name;
 mod id;
 mod into_bytes;
 mod key_range;
+mod latency;
 mod level;
 pub(crate) mod membership;
 pub(crate) mod status;
@@ -21,6 +22,7 @@ pub(crate) use batch::{
     Action, ClientKey, ClientNumber, ClientWrite, Condition, LeaseAction, Operations, WriteResult,
 };
 pub use batch::{Batch, BatchResult, MAX_OPERATIONS, Op, OpResult};
+pub(crate) use command::counter;
 pub use command::{Command, Expect, Outcome, Versioned};
 pub(crate) use compact::{TOUCHED, compact, make_room, touch};
 pub use config::{
@@ -40,10 +42,12 @@ pub(crate) use id::Asker;
 pub use id::{ClusterId, ConnId, DialId, EntryId, Incarnation, Index, LeaseId, NodeId, OpId, Term, Ticket};
 pub use into_bytes::IntoBytes;
 pub use key_range::KeyRange;
+#[cfg(feature = "host")]
+pub(crate) use latency::BUCKETS;
+pub(crate) use latency::{Begun, Latencies, Measured};
 pub(crate) use level::Level;
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};
-pub(crate) use command::counter;
 pub use status::{CertificateStatus, Certificates, MemberStatus, Metrics, Part, RoleName, Standing, Status};
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};

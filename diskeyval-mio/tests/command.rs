@@ -792,3 +792,17 @@ fn who_has_lost_a_lock_is_told_so() {
     );
     assert!(other.ask("unlock jobs").starts_with("ok "));
 }
+
+#[test]
+fn a_node_names_its_slowest_requests_and_largest_keys() {
+    let dir = Scratch::with_certs(&["n1"]);
+    let mut node = Node::start(&dir, "n1", 0, &[], &["--data", &dir.file("data")]);
+    node.set("large", &"v".repeat(95));
+    let slow = node.json("slow").to_string();
+    assert!(slow.contains(r#""key":"large""#) && slow.contains("fsync"), "{slow}");
+    (0..20).for_each(|key| node.set(&key.to_string(), "v"));
+    let largest = node.json("largest");
+    assert_eq!(largest[0], serde_json::json!({"key": "large", "bytes": 100}));
+    assert_eq!(largest.as_array().map(Vec::len), Some(16));
+    assert!(node.ask("largest 3").starts_with("error: the form"));
+}

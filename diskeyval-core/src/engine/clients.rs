@@ -20,9 +20,9 @@ use crate::mutants::{Mutant, is};
 use crate::requests::{PendingRequests, Watches, check_part};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport};
 use crate::types::{
-    Action, Asker, Batch, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry, Error,
-    Instant, KeyRange, LeaseAction, LeaseId, Limits, MAX_OPERATIONS, Op, OpResult, Operations, Payload,
-    Refusal, Write,
+    Action, Asker, Batch, Begun, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry,
+    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, MAX_OPERATIONS, Measured, Op,
+    OpResult, Operations, Payload, Refusal, Write,
 };
 
 /// The longest time that a request may take.
@@ -47,6 +47,7 @@ pub(super) struct Clients {
     scans: KeptScans,
     /// When this node last knew a leader.
     knew_leader: Instant,
+    pub(super) latencies: Latencies,
 }
 
 /// The parts of a node that serve its clients.
@@ -70,10 +71,12 @@ enum Asked {
     Write {
         seq: u64,
         attempt: u32,
+        begun: Begun,
     },
     Answer {
         question: u64,
         worth: Worth,
+        begun: Option<Begun>,
     },
     Nothing,
 }
@@ -159,7 +162,8 @@ impl Clients {
                 let client = Box::new(ClientWrite { client, number: Some(number) });
                 let operations = without_lease(operations, number.session);
                 let operations = Operations { time: 0, client: Some(client), ..operations };
-                let ticket = self.ticket(conn, Asked::Write { seq, attempt });
+                let begun = Measured::Write.begin(operations.first_key(), server.now);
+                let ticket = self.ticket(conn, Asked::Write { seq, attempt, begun });
                 let deadline = server.now + Duration::from_millis(within).min(MOST_TIME);
                 server.requests.batch_of_client(ticket, operations, deadline);
             }
@@ -262,12 +266,15 @@ impl Clients {
                 Request::Watch { range, after: after.into(), with_keys: false }
             }
         };
-        Ok((self.ticket(conn, Asked::Answer { question, worth }), request))
+        Ok((self.ticket(conn, Asked::Answer { question, worth, begun: request.begin(server.now) }), request))
     }
 
     /// Passes an answer on to the client that has asked.
     pub(super) fn answer(&mut self, number: u64, answer: Answer, server: &mut Server<'_>) {
         let Some((conn, asked)) = self.answered(number) else { return };
+        if let Asked::Write { begun, .. } | Asked::Answer { begun: Some(begun), .. } = &asked {
+            self.latencies.end(begun, server.now);
+        }
         match (asked, answer) {
             (Asked::Session(session), Answer::Batched(result)) => {
                 let session = match result {
@@ -281,7 +288,7 @@ impl Clients {
                 };
                 server.transport.clients.answer(conn, ClientMessage::Session(session));
             }
-            (Asked::Write { seq, attempt }, Answer::Batched(mut result)) => {
+            (Asked::Write { seq, attempt, .. }, Answer::Batched(mut result)) => {
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
                 let message = match (result.map_err(|error| failure(&error)), value) {
                     (Ok(result), Some(value)) if server.transport.clients.takes_values(conn) => {
@@ -291,7 +298,7 @@ impl Clients {
                 };
                 server.transport.clients.answer(conn, message);
             }
-            (Asked::Answer { question, worth }, answer) => {
+            (Asked::Answer { question, worth, .. }, answer) => {
                 let reply = self.reply(conn, answer, worth, server.now);
                 server.answer(conn, question, reply);
             }

@@ -55,6 +55,7 @@ pub(super) fn status(engine: &Engine) -> Status {
         members,
         trouble: engine.disk.lacks_room().then(|| NO_ROOM.into()),
         certificates: None,
+        latencies: engine.clients.latencies.clone().into(),
     }
 }
 

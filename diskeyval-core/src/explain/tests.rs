@@ -57,6 +57,7 @@ pub(crate) fn node(number: usize) -> Status {
         trouble: None,
         level: 2,
         certificates: None,
+        latencies: Default::default(),
     }
 }
 

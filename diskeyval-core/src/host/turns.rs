@@ -22,8 +22,8 @@ use crate::io::{Answer, DiskOp, Effect, Event, Input, Request};
 use crate::tls::Policy;
 use crate::turn::Turn;
 use crate::types::{
-    Address, Certificates, CloseReason, ConnId, DialId, Error, Instant, Metrics, NodeId, OpId, Standing,
-    Ticket,
+    Address, Begun, Certificates, CloseReason, ConnId, DialId, Error, Instant, Latencies, Measured, Metrics,
+    NodeId, OpId, Standing, Ticket,
 };
 
 /// How often to check whether a certificate expires soon.
@@ -147,7 +147,10 @@ pub struct Turns<R> {
     clock: Clock,
     asks: Vec<Ask<R>>,
     /// Receivers of outstanding answers, and whether the request can change anything.
-    tickets: Tickets<(R, bool)>,
+    tickets: Tickets<(R, bool, Option<Begun>)>,
+    /// The fsyncs that are under way.
+    syncs: Vec<(OpId, Begun)>,
+    latencies: Latencies,
     /// How long the engine may take to stop.
     stop_timeout: Duration,
     stop_by: Option<Instant>,
@@ -189,6 +192,8 @@ impl<R: Requester> Turns<R> {
             clock: Clock::new(),
             asks: Vec::new(),
             tickets: Tickets::default(),
+            syncs: Vec::new(),
+            latencies: Latencies::default(),
             // The engine stops within an election timeout, which is at most twice the configured one.
             stop_timeout: election_timeout * 2 + Duration::from_secs(1),
             stop_by: None,
@@ -225,7 +230,12 @@ impl<R: Requester> Turns<R> {
         let mut turn = self.engine.turn(now);
         let mut disk_answered = false;
         for input in adapter.inputs().drain(..) {
-            disk_answered |= matches!(input, Input::Disk { .. });
+            if let Input::Disk { op, .. } = &input {
+                disk_answered = true;
+                self.syncs
+                    .extract_if(.., |(other, _)| other == op)
+                    .for_each(|(_, begun)| self.latencies.end(&begun, now));
+            }
             turn.input(input);
         }
         for ask in self.asks.drain(..) {
@@ -249,7 +259,11 @@ impl<R: Requester> Turns<R> {
                     if acts {
                         reply.doubtful();
                     }
-                    Input::Ask { ticket: self.tickets.issue((reply, acts)), request, budget }
+                    Input::Ask {
+                        ticket: self.tickets.issue((reply, acts, request.begin(now))),
+                        request,
+                        budget,
+                    }
                 }
             };
             turn.input(input);
@@ -266,7 +280,12 @@ impl<R: Requester> Turns<R> {
                     adapter.dial(dial, peer, address, within, now)
                 }
                 Effect::Close { conn, why } => adapter.close(conn, &why),
-                Effect::Disk { op, what } => adapter.disk(op, what),
+                Effect::Disk { op, what } => {
+                    if matches!(what, DiskOp::Sync { .. }) {
+                        self.syncs.push((op, Measured::Fsync.begin(b"", now)));
+                    }
+                    adapter.disk(op, what);
+                }
                 Effect::Answer { ticket, answer } if ticket == Self::OWN => {
                     // A node that has halted reports its end instead.
                     let is_open =
@@ -279,6 +298,7 @@ impl<R: Requester> Turns<R> {
                 Effect::Answer { ticket, mut answer } => {
                     if let Answer::Status(status) = &mut answer {
                         status.certificates = Some(adapter.certificates());
+                        status.latencies.add(&mut self.latencies, now);
                     }
                     if let Some(loopback) = adapter.loopback() {
                         loopback.add_to(&mut answer);
@@ -286,7 +306,8 @@ impl<R: Requester> Turns<R> {
                     if matches!(answer, Answer::Stopped) {
                         end.get_or_insert(End::Stopped);
                     }
-                    if let Some((reply, _)) = self.tickets.redeem(ticket) {
+                    if let Some((reply, _, begun)) = self.tickets.redeem(ticket) {
+                        begun.iter().for_each(|begun| self.latencies.end(begun, now));
                         self.answers.push((reply, Ok(answer)));
                     }
                 }
@@ -344,7 +365,7 @@ impl<R: Requester> Turns<R> {
                 answers.push((reply, Err(Error::Refused(end.refusal()))));
             }
         }
-        for (reply, acts) in self.tickets.all() {
+        for (reply, acts, _) in self.tickets.all() {
             let error = if acts { Error::Unknown(end.doubt()) } else { Error::Refused(end.refusal()) };
             answers.push((reply, Err(error)));
         }

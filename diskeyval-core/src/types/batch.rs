@@ -339,6 +339,10 @@ impl Batch {
         self.len() == 0
     }
 
+    pub(crate) fn first_key(&self) -> &[u8] {
+        self.operations.first_key()
+    }
+
     /// Returns the encoded operations, or else what is wrong with them.
     pub(crate) fn into_operations(self) -> Result<Operations, String> {
         self.mistake.map_or(Ok(self.operations), Err)

@@ -63,6 +63,8 @@ pub struct Status {
     /// Expiry dates of certificates. Filled in by the driver; the engine leaves it empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificates: Option<Certificates>,
+    #[serde(skip)]
+    pub(crate) latencies: alloc::boxed::Box<super::Latencies>,
 }
 
 /// Expiry dates of the certificates that a node uses and sees.

@@ -73,6 +73,7 @@ fn some_status() -> impl Strategy<Value = Status> {
             trouble: None,
             level: 2,
             certificates: None,
+            latencies: Default::default(),
         },
     )
 }

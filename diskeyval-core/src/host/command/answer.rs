@@ -11,7 +11,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::ser::{SerializeMap, Serializer};
 
-use super::request::{COMMANDS, Request};
+use super::request::Request;
 use super::serve::BYE;
 use super::{batch, expiry, ranges, text};
 use crate::explain::explain;
@@ -265,10 +265,9 @@ fn leader(node: &impl Operate) -> String {
 }
 
 fn help() -> String {
-    let forms: Vec<_> = COMMANDS
-        .iter()
-        .map(|[form, _, answers]| match *answers {
-            "" => (*form).to_owned(),
+    let forms: Vec<_> = super::all_commands()
+        .map(|[form, _, answers]| match answers {
+            "" => form.to_owned(),
             answers => format!("{form} -> {answers}"),
         })
         .collect();

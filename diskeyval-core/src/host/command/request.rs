@@ -146,7 +146,7 @@ pub const COMMANDS: [[&str; 3]; 36] = [
         "forces a new cluster from this node: only if a majority is lost for good",
         "ok REVISION",
     ],
-    ["reload", "looks at the files of the certificates now", "ok"],
+    ["reload", "reads the files of certificates and passwords now", "ok"],
     ["help", "this", ""],
     ["quit", "ends the node in order", "bye"],
 ];

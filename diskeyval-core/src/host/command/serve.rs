@@ -39,7 +39,7 @@ fn reply_while(node: &impl Operate, line: &Line, longest: usize, is_awaited: Awa
             Ok(None) => Reply::None,
             Ok(Some(Request::Quit)) => Reply::Quit,
             Ok(Some(request)) => Reply::Answer(answer_while(node, request, is_awaited)),
-            Err(why) => Reply::Answer(mistake(&why)),
+            Err(why) => Reply::Answer(super::report(node, line).unwrap_or_else(|| mistake(&why))),
         },
     }
 }

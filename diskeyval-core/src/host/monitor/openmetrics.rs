@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::format;
 use std::string::String;
 
-use crate::types::{Metrics, Part, RoleName, Standing, Status};
+use crate::types::{BUCKETS, Measured, Metrics, Part, RoleName, Standing, Status};
 
 /// Returns status and counters of a node as [OpenMetrics](https://prometheus.io/docs/specs/om/open_metrics_spec/) 1.0
 /// text. Counters are called `diskeyval_…_total`. Send it as `application/openmetrics-text; version=1.0.0;
@@ -39,6 +39,7 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
     node(status, &mut text);
     members(status, &mut text);
     certificates(status, &mut text);
+    latencies(status, &mut text);
     if format == Format::OpenMetrics {
         text.line(format_args!("# EOF"));
     }
@@ -130,6 +131,25 @@ fn certificates(status: &Status, text: &mut Text) {
             (format!("{},{}", label("kind", &kind), label("name", name)), expiry)
         }),
     );
+}
+
+/// Writes a histogram for each kind of request.
+fn latencies(status: &Status, text: &mut Text) {
+    let seconds = |micros: u64| {
+        let fraction = format!("{:06}", micros % 1_000_000);
+        format!("{}.{:0<1}", micros / 1_000_000, fraction.trim_end_matches('0'))
+    };
+    for (what, (counts, sum)) in
+        Measured::ALL.map(Measured::name).into_iter().zip(status.latencies.histograms)
+    {
+        let (name, mut total) = (format!("diskeyval_{what}_duration_seconds"), 0);
+        text.describe(&name, "histogram", &format!("Time from the request of each {what} to its result."));
+        for (bound, count) in BUCKETS.map(seconds).into_iter().chain(["+Inf".into()]).zip(counts) {
+            total += count;
+            text.line(format_args!("{name}_bucket{{le=\"{bound}\"}} {total}"));
+        }
+        text.line(format_args!("{name}_count {total}\n{name}_sum {}", seconds(sum)));
+    }
 }
 
 /// Returns a label with its escaped value.

@@ -140,6 +140,10 @@ fn peek(bytes: &[u8]) -> Option<(Head, &[u8], &[u8])> {
 }
 
 impl Operations {
+    pub(crate) fn first_key(&self) -> &[u8] {
+        peek(&self.bytes).map_or(&[], |(_, key, _)| key)
+    }
+
     /// Returns the key if there is only one operation.
     pub(crate) fn only_key(&self) -> Option<&[u8]> {
         (self.count == 1).then(|| peek(&self.bytes))?.map(|(_, key, _)| key)

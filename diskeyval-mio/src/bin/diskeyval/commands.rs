@@ -3,8 +3,7 @@
 use std::ffi::OsString;
 use std::io::{self, Write};
 
-use diskeyval_mio::command::request::COMMANDS;
-use diskeyval_mio::command::text;
+use diskeyval_mio::command::{all_commands, text};
 
 use crate::exit::{Answered, Failure};
 
@@ -25,7 +24,7 @@ pub(crate) fn print(answer: &[u8]) -> Result<(), Failure> {
 /// Returns a table of all commands, with their answers.
 pub(crate) fn list() -> String {
     let mut table = String::new();
-    for [form, does, answers] in COMMANDS {
+    for [form, does, answers] in all_commands() {
         table += format!("  {form:<29} {does:<52} {answers}").trim_end();
         table.push('\n');
     }

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use diskeyval_mio::command::request::Request;
-use diskeyval_mio::command::{Operate, answer, mistake, update_line};
+use diskeyval_mio::command::{Operate, answer, mistake, report, update_line};
 use diskeyval_mio::{Error, KeyRange, WatchEvent, Watcher};
 use rustyline::error::ReadlineError;
 use rustyline::{Config, DefaultEditor};
@@ -57,7 +57,7 @@ pub(crate) fn serve(
             Ok(Some(Request::Help)) => help(&mut out)?,
             Ok(Some(Request::Watch { range })) => watch(begin_watch(range), &mut editor)?,
             Ok(Some(request)) => writeln!(out, "{}", answer(node, request))?,
-            Err(why) => writeln!(out, "{}", mistake(&why))?,
+            Err(why) => writeln!(out, "{}", report(node, line.as_bytes()).unwrap_or_else(|| mistake(&why)))?,
         }
     }
     Ok(())

@@ -23,7 +23,7 @@ fn is_name(name: &str) -> bool {
         && name.chars().all(|char| char.is_ascii_alphanumeric() || char == '_')
 }
 
-/// Checks the rules of the OpenMetrics specification for counters and gauges, and returns the types of the families.
+/// Checks the rules of the OpenMetrics specification, and returns the types of the families.
 fn checked(text: &str) -> Vec<(&str, &str)> {
     let lines = text.strip_suffix("# EOF\n").expect("it ends with EOF").lines();
     let (mut families, mut series, mut has_help) = (Vec::new(), BTreeSet::new(), true);
@@ -31,7 +31,7 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
         if let Some(described) = line.strip_prefix("# TYPE ") {
             assert!(has_help, "every family has a description: {line}");
             let (name, kind) = described.split_once(' ').expect(line);
-            assert!(is_name(name) && matches!(kind, "counter" | "gauge"), "{line}");
+            assert!(is_name(name) && matches!(kind, "counter" | "gauge" | "histogram"), "{line}");
             assert!(families.iter().all(|(other, _)| *other != name), "a family is described once: {line}");
             families.push((name, kind));
             has_help = false;
@@ -46,6 +46,9 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
         } else {
             let sample = line.strip_prefix(family).expect(line);
             let sample = if kind == "counter" { sample.strip_prefix("_total").expect(line) } else { sample };
+            let parts: &[&str] = if kind == "histogram" { &["_bucket", "_count", "_sum"] } else { &[""] };
+            let (part, sample) =
+                parts.iter().find_map(|part| Some((*part, sample.strip_prefix(part)?))).expect(line);
             let mut rest = sample;
             while let Some(label) = rest.strip_prefix(['{', ',']) {
                 let (name, value) = label.split_once("=\"").expect(line);
@@ -57,7 +60,7 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
             let number = value.strip_prefix('-').unwrap_or(value);
             let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
             assert!([whole, fraction].iter().all(|digits| digits.parse::<u64>().is_ok()), "{line}");
-            assert!(series.insert((family, labels)), "a series has one value: {line}");
+            assert!(series.insert((family, part, labels)), "a series has one value: {line}");
         }
     }
     families
@@ -66,7 +69,11 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
 #[test]
 fn the_text_follows_the_grammar_and_has_every_counter() {
     let metrics = Metrics { elections_started: 7, ..Metrics::default() };
-    let text = openmetrics(&status(), &metrics);
+    let (mut status, start) = (status(), crate::Instant::ZERO);
+    status
+        .latencies
+        .end(&crate::types::Measured::Read.begin(b"k", start), start + Duration::from_millis(700));
+    let text = openmetrics(&status, &metrics);
     let families = checked(&text);
     let json = serde_json::to_value(metrics).expect("JSON");
     let counters = families.iter().filter(|(_, kind)| *kind == "counter").count();
@@ -78,6 +85,8 @@ fn the_text_follows_the_grammar_and_has_every_counter() {
         "# TYPE diskeyval_log_bytes gauge\n# UNIT diskeyval_log_bytes bytes\n",
         "\ndiskeyval_log_bytes 1000\n",
         "\ndiskeyval_keys 3\n",
+        "{le=\"0.5\"} 0\ndiskeyval_read_duration_seconds_bucket{le=\"1.0\"} 1\n",
+        "{le=\"+Inf\"} 1\ndiskeyval_read_duration_seconds_count 1\ndiskeyval_read_duration_seconds_sum 0.7\n",
         "\ndiskeyval_leader 1\n",
         "\ndiskeyval_member_lag{member=\"n2\"} 2000\n",
     ] {

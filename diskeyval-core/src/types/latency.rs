@@ -1,0 +1,121 @@
+//! How long requests and fsyncs take. The driver measures its own, and the engine those of remote clients.
+#![cfg_attr(not(feature = "host"), allow(dead_code, reason = "only a driver reports them"))]
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::Instant;
+
+/// The upper bounds of a histogram, in microseconds.
+pub(crate) const BUCKETS: [u64; 15] = [
+    100, 250, 500, 1000, 2500, 5000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000,
+    10_000_000,
+];
+
+/// How many of the slowest are kept, and for how long.
+const SLOWEST: usize = 16;
+const KEPT: Duration = Duration::from_secs(600);
+
+/// How many bytes of a key are kept.
+const KEY: usize = 46;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Measured {
+    Write,
+    Read,
+    Fsync,
+}
+
+impl Measured {
+    pub(crate) const ALL: [Measured; 3] = [Measured::Write, Measured::Read, Measured::Fsync];
+
+    pub(crate) fn name(self) -> &'static str {
+        ["write", "read", "fsync"][self as usize]
+    }
+
+    pub(crate) fn begin(self, key: &[u8], at: Instant) -> Begun {
+        let (mut start, len) = ([0; KEY], key.len().min(KEY));
+        start[..len].copy_from_slice(&key[..len]);
+        Begun { what: self, at, key: (start, u8::try_from(len).unwrap_or_default()) }
+    }
+}
+
+/// Something that is being measured. It allocates nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Begun {
+    pub(crate) what: Measured,
+    pub(crate) at: Instant,
+    key: ([u8; KEY], u8),
+}
+
+impl Begun {
+    /// Returns the beginning of its first key.
+    pub(crate) fn key(&self) -> &[u8] {
+        &self.key.0[..usize::from(self.key.1)]
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Latencies {
+    /// For each kind: the count in each bucket and beyond the last, and the sum in microseconds.
+    pub(crate) histograms: [([u64; BUCKETS.len() + 1], u64); 3],
+    /// With the microseconds that each took, the slowest first.
+    pub(crate) slowest: Vec<(u64, Begun)>,
+    /// When old ones were last dropped.
+    pub(crate) now: Instant,
+}
+
+impl Latencies {
+    pub(crate) fn end(&mut self, begun: &Begun, now: Instant) {
+        let took = u64::try_from(now.since(begun.at).as_micros()).unwrap_or(u64::MAX);
+        let (counts, sum) = &mut self.histograms[begun.what as usize];
+        counts[BUCKETS.partition_point(|bound| *bound < took)] += 1;
+        *sum = sum.saturating_add(took);
+        if now.since(self.now).as_secs() > 0 {
+            self.drop_old(now);
+        }
+        self.rank(took, begun);
+    }
+
+    fn drop_old(&mut self, now: Instant) {
+        self.now = now;
+        self.slowest.retain(|(_, begun)| now.since(begun.at) < KEPT);
+    }
+
+    fn rank(&mut self, took: u64, begun: &Begun) {
+        if self.slowest.get(SLOWEST - 1).is_none_or(|(least, _)| *least < took) {
+            self.slowest.truncate(SLOWEST - 1);
+            self.slowest.insert(self.slowest.partition_point(|(other, _)| *other >= took), (took, *begun));
+        }
+    }
+
+    pub(crate) fn add(&mut self, other: &mut Latencies, now: Instant) {
+        for ((counts, sum), (more, time)) in self.histograms.iter_mut().zip(other.histograms) {
+            counts.iter_mut().zip(more).for_each(|(count, more)| *count += more);
+            *sum = sum.saturating_add(time);
+        }
+        self.drop_old(now);
+        other.drop_old(now);
+        other.slowest.iter().for_each(|(took, begun)| self.rank(*took, begun));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_slowest_are_kept_for_a_while_and_counts_for_ever() {
+        let (mut some, mut all) = (Latencies::default(), Latencies::default());
+        for micros in 1..=101 {
+            some.end(
+                &Measured::Write.begin(&[b'k'; 100], Instant::ZERO),
+                Instant::ZERO + Duration::from_micros(micros),
+            );
+        }
+        assert!(some.slowest.iter().map(|(took, _)| *took).eq((86..=101).rev()));
+        all.add(&mut some, Instant::ZERO + KEPT);
+        let (counts, sum) = all.histograms[Measured::Write as usize];
+        assert_eq!((counts[0], counts[1], sum, all.slowest.len()), (100, 1, 5151, 0));
+    }
+}
