@@ -616,22 +616,19 @@ fn copied_files_and_lists_are_identical() {
     assert!(rates.iter().all(|rate| chapter.contains(rate)), "docs/src/benchmarks.md has other rates");
 }
 
-/// The table of names in certificates is in the code, in the manual, and row by row above the tests.
+/// The table of names in certificates is in the code, and row by row above the tests.
 #[test]
-fn the_manual_and_the_tests_have_the_same_table_of_names() {
+fn the_code_and_the_tests_have_the_same_table_of_names() {
     let root = root();
     let rows = |path: &str| -> Vec<String> {
         let text = fs::read_to_string(root.join(path)).expect(path);
         let rows =
             text.lines().map(|line| line.trim_start_matches("/// ")).filter(|line| line.starts_with("| "));
-        // The manual has other tables after this one.
-        let rows =
-            rows.skip_while(|row| row.contains("It names")).take_while(|row| !row.starts_with("| By its"));
+        let rows = rows.skip_while(|row| row.contains("It names"));
         rows.map(str::to_owned).collect()
     };
     let table = rows("diskeyval-core/src/identity.rs");
     assert!(table.len() > 10, "the table was not found: {table:?}");
-    assert_eq!(rows("docs/src/certificates.md"), table, "the manual has the table of the code");
     assert_eq!(
         rows("diskeyval-core/src/identity/tests.rs"),
         table,

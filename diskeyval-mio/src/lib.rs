@@ -62,3 +62,10 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[cfg(all(doctest, feature = "dev-certs", feature = "ring"))]
 #[doc = include_str!("../../README.md")]
 mod readme {}
+
+/// Compiles and runs the examples of the manual.
+#[cfg(all(doctest, feature = "dev-certs", feature = "ring"))]
+#[doc = include_str!("../../docs/src/getting-started.md")]
+#[doc = include_str!("../../docs/src/locks.md")]
+#[doc = include_str!("../../docs/src/clients.md")]
+mod manual {}

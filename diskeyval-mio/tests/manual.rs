@@ -53,6 +53,31 @@ fn every_metric_is_in_the_table_and_no_other() {
 }
 
 #[test]
+fn alerts_use_metrics_that_exist_and_the_manual_names_the_gauges() {
+    let cluster = diskeyval_mio::Cluster::dev(2).expect("a cluster");
+    let node = cluster.leader(std::time::Duration::from_secs(60)).expect("a leader");
+    let metrics = diskeyval_mio::openmetrics(&node.status().expect("it runs"), &node.metrics());
+    let names = |text: &str| -> BTreeSet<String> {
+        let words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
+        words.filter_map(|word| word.strip_prefix("diskeyval_")).map(str::to_owned).collect()
+    };
+    let used = names(&read("../deploy/alerts.yaml"));
+    assert!(used.len() > 15 && used.is_subset(&names(&metrics)), "{:?}", &used - &names(&metrics));
+    let gauges = metrics.lines().filter(|line| line.starts_with("# TYPE") && !line.ends_with("counter"));
+    for name in gauges.flat_map(names) {
+        assert!(read("operations.md").contains(&format!("`{name}`")), "{name}");
+    }
+}
+
+#[test]
+fn the_manual_is_short_and_has_its_code_in_the_text() {
+    let manual = pages().concat();
+    let words = manual.split_whitespace().count();
+    assert!(words <= 30_000, "{words} words");
+    assert!(!manual.contains("{{#include"), "the host of a repository shows no included file");
+}
+
+#[test]
 fn every_error_has_a_row_that_says_what_to_do() {
     let page = read("troubleshooting.md");
     let mut missing = Vec::new();

@@ -142,7 +142,7 @@ fn a_hello_with_another_node_id_than_the_certificate_is_refused() {
 }
 
 /// | a node | has this node's own name | learn that |
-/// | a client | | finish a handshake, and be refused: there is no protocol for clients yet |
+/// | a client | | use the keys that the node allows it; without any, be refused |
 #[test]
 fn only_members_get_a_link() {
     let mut b = end("b", &["a"], 2);
