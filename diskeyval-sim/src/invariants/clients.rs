@@ -85,7 +85,7 @@ struct Fate {
     has_no_effect: bool,
     /// It was written by a client outside the cluster.
     is_from_outside: bool,
-    /// What the clocks had counted when it was last requested.
+    /// What the clocks had counted when it was first requested. A later request may be for another key, or have no effect.
     counted: Option<Duration>,
 }
 
@@ -196,7 +196,8 @@ impl Clients {
     fn asked_to_write(&mut self, sent: Sent) -> Asked {
         if let Some(value) = value_of(&sent) {
             let fate = self.values.entry(value.clone()).or_default();
-            (fate.asked, fate.has_no_effect, fate.counted) = (fate.asked + 1, false, self.counted);
+            (fate.asked, fate.has_no_effect, fate.counted) =
+                (fate.asked + 1, false, fate.counted.or(self.counted));
         }
         Asked::Write(sent)
     }
