@@ -63,13 +63,10 @@ impl LocalRedis {
         }
     }
 
+    /// Stops where the thread of a port would sleep.
     pub(super) fn work(&mut self) {
-        loop {
-            let asks = self.server.work();
-            if asks.is_empty() {
-                return;
-            }
-            asks.into_iter().for_each(|(number, ask)| self.answer(number, ask));
+        while self.server.has_work() {
+            self.server.work().into_iter().for_each(|(number, ask)| self.answer(number, ask));
         }
     }
 

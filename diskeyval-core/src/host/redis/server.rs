@@ -87,6 +87,8 @@ pub(super) struct Server {
     /// Whether the node is asked for updates. It is while there is a subscriber.
     is_watching: bool,
     claims: Claims,
+    /// Whether the node has answered since the last turn. That can free a lane without making a client ready.
+    has_heard: bool,
     /// How many bytes are here of all clients.
     held: usize,
     /// The clients for which nothing can be done until they read, and since when.
@@ -140,6 +142,7 @@ impl Server {
             under_way: BTreeMap::new(),
             asks: Vec::new(),
             is_watching: false,
+            has_heard: false,
             held: 0,
             blocked: BTreeMap::new(),
         }
@@ -151,7 +154,7 @@ impl Server {
         let is_late = |since: &u64| since.saturating_add(PATIENCE) <= clock;
         let late: Vec<u64> =
             self.blocked.iter().filter(|(_, since)| is_late(since)).map(|(id, _)| *id).collect();
-        late.into_iter().for_each(|id| self.give_up(id, "sends requests and does not read the answers"));
+        late.into_iter().for_each(|id| self.give_up(id, "does not read what it has asked for"));
     }
 
     /// Returns when [`set_time`](Server::set_time) has to be called at the latest, by the clock that never jumps.
@@ -178,7 +181,8 @@ impl Server {
         let memory = client.parser.memory() + client.unread.len();
         self.held = self.held + memory - core::mem::replace(&mut client.memory, memory);
         let may_keep = self.held <= MOST_OF_ALL;
-        if client.is_closing || !client.is_full() || client.wants_input(may_keep) {
+        let goes_on = !client.is_closing && (!client.is_full() || client.wants_input(may_keep));
+        if goes_on || client.unread.is_empty() {
             self.blocked.remove(&id);
         } else {
             self.blocked.entry(id).or_insert(self.clock);
@@ -247,11 +251,12 @@ impl Server {
 
     /// Returns whether [`work`](Server::work) has something to do.
     pub(super) fn has_work(&self) -> bool {
-        !self.ready.is_empty() || !self.asks.is_empty()
+        self.has_heard || !self.ready.is_empty() || !self.asks.is_empty()
     }
 
     /// Gives each client a turn, and returns the requests to the node.
     pub(super) fn work(&mut self) -> Vec<(u64, Ask)> {
+        self.has_heard = false;
         while let Some(id) = self.ready.pop_front() {
             while self.serve(id) {}
             self.measure(id);
@@ -458,6 +463,7 @@ impl Server {
 
     /// Takes an answer of the node.
     pub(super) fn answered(&mut self, number: u64, answer: Answer) {
+        self.has_heard = true;
         if let Answer::Viewed(Err(error)) | Answer::Batched(Err(error)) = &answer
             && self.common.is_sentinel
             && is_cut_off(error)

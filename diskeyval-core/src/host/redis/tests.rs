@@ -300,6 +300,14 @@ fn a_client_that_never_reads_is_disconnected() {
 }
 
 #[test]
+fn a_connection_that_is_ending_waits_only_so_long_for_its_client() {
+    let mut local = spacious();
+    send(&mut local, &request("QUIT"));
+    local.server.set_time(local.server.wakes_at().expect("an answer is unread"), 0);
+    assert!(local.server.has_ended(CLIENT));
+}
+
+#[test]
 fn a_value_that_is_too_large_is_refused_and_the_connection_goes_on() {
     let mut local = spacious();
     let mut refused = |size| {
