@@ -260,9 +260,10 @@ impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Violation { rule, key, detail, evidence } = self;
         writeln!(f, "{rule}, key {}: {detail}", Quoted(key))?;
-        // What explains the marked record comes just before it.
+        // What conflicts with the marked record is near it, on either side.
         let culprit = evidence.iter().position(|one| one.is_culprit);
-        let skipped = culprit.map_or(0, |place| (place + 1).saturating_sub(SHOWN));
+        let skipped =
+            culprit.map_or(0, |place| (place + SHOWN / 2).min(evidence.len()).saturating_sub(SHOWN));
         if skipped > 0 {
             writeln!(f, "  ... {skipped} earlier ones")?;
         }
