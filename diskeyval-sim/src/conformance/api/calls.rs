@@ -12,7 +12,7 @@ use diskeyval_core::host::{
 };
 use diskeyval_core::{
     Address, Backup, BackupStream, Batch, BatchResult, Command, Error, Expect, Expiry, Fault, KeyRange,
-    LeaseId, Member, MemberChange, MemberStatus, Metrics, NodeId, Outcome, Page, Peer, Position, Read,
+    LeaseId, Member, MemberChange, MemberStatus, Metrics, NodeId, Op, Outcome, Page, Peer, Position, Read,
     Recovery, Scan, Status, StorageFault, Tls, Update, Versioned, View,
 };
 use serde::ser::Error as _;

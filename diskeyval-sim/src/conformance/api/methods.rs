@@ -70,6 +70,10 @@ macro_rules! api_methods {
             = self.0.typed().watch(watch), "Typed::watch";
         async typed_watch_prefix(&self, prefix: Bytes) -> Result<Watcher<TypedUpdate<Parcel>>, Error>
             = self.0.typed().watch_prefix(prefix), "Typed::watch_prefix";
+        fn typed_set_op(&self, key: Bytes, value: Parcel) -> Result<Op, Error>
+            = self.0.typed().set_op(key, &value), "Typed::set_op";
+        fn typed_expect_value(&self, value: Parcel) -> Result<Expect, Error>
+            = self.0.typed().expect_value(&value), "Typed::expect_value";
     } } };
 
     (Client $then:ident $($with:tt)*) => { $crate::api_methods! { Store Client $then $($with)* { self Client
@@ -88,6 +92,9 @@ macro_rules! api_methods {
         async batch(&self, batch: Batch) -> Result<BatchResult, Error>;
         fn submit_batch(&self, batch: Batch) -> Pending<BatchResult>;
         async add(&self, key: Bytes, by: i64) -> Result<Added, Error>;
+        async counter(&self, key: Bytes) -> Result<i64, Error>;
+        async typed_json(&self, key: Bytes, value: i64) -> Result<Commit, Error>
+            = self.0.typed_json().set(key, &value);
         async compare_and_delete(&self, key: Bytes, expect: Expect) -> Result<Swap, Error>;
         async update(&self, key: Bytes, change: Change) -> Result<Commit, Error>;
         async set_with(&self, key: Bytes, value: Bytes, expiry: Expiry) -> Result<Commit, Error>;

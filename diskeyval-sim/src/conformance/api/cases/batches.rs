@@ -111,11 +111,22 @@ pub(super) fn values_that_depend_on_the_present_one(fixture: &Fixture<'_>) {
     assert!(!node.typed_compare_and_delete("parcel", parcel(2)).expect("decided").swapped());
     assert!(node.typed_compare_and_delete("parcel", parcel(3)).expect("decided").swapped());
     assert_eq!(node.typed_get("parcel"), Ok(None));
+    let set = |number| node.typed_set_op("parcel", parcel(number)).expect("it can be written");
+    let is_one = node.typed_expect_value(parcel(1)).expect("it can be written");
+    for op in [set(1), set(2).only_if(is_one)] {
+        assert!(node.batch(Batch::from(op)).expect("decided").applied);
+    }
+    assert_eq!(node.typed_get("parcel"), Ok(Some(parcel(2))));
+    node.typed_json("number", -7).expect("committed");
+    assert_eq!(node.counter("number"), Ok(-7));
     node.end();
 }
 
 /// A client deletes a key only if it is as expected, too.
 pub(super) fn deleted_if_as_expected(client: &Client) {
+    client.typed_json("number", -7).expect("committed");
+    assert_eq!(client.counter("number"), Ok(-7));
+    assert!(client.compare_and_delete("number", Expect::value("-7")).expect("decided").swapped());
     let revision = client.set("expected", "2").expect("written").revision;
     let mismatch = client.compare_and_delete("expected", Expect::value("1")).expect("decided");
     assert!(matches!(mismatch, Swap::Mismatch { actual, .. } if actual == Some(revision)));
