@@ -108,7 +108,11 @@ pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
     };
     progress.clear();
 
-    let records = cluster.take_history();
+    let mut records = cluster.take_history();
+    // Redis ports take turns by these keys. No client has written them.
+    records.retain(
+        |record| !matches!(record, Record::Event(event) if event.key.starts_with("__redis__/claim/")),
+    );
     if let (Some(file), Some(path)) = (file, &args.history) {
         write_history(file, &records)
             .map_err(|error| Failure::failed(format!("cannot write {}: {error}", path.display())))?;
