@@ -3,12 +3,16 @@
 use std::collections::VecDeque;
 use std::env;
 use std::io::{self, Write};
-use std::process::ExitCode;
+use std::process::{self, ExitCode};
 use std::sync::Mutex;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::processes::lock;
+
+/// A case that takes longer than this hangs: each of its steps has a shorter limit.
+const HANGS_AFTER: Duration = Duration::from_secs(600);
 
 /// A case that can be run.
 pub(super) struct Ready<'a> {
@@ -99,7 +103,16 @@ fn passes(case: &Ready<'_>) -> bool {
     let begin = Instant::now();
     let passed = thread::scope(|scope| {
         let thread = thread::Builder::new().name(case.name.to_owned());
-        let running = thread.spawn_scoped(scope, || (case.run)());
+        let (runs, end) = mpsc::channel::<()>();
+        let running = thread.spawn_scoped(scope, || {
+            let _runs = runs;
+            (case.run)();
+        });
+        if end.recv_timeout(HANGS_AFTER) == Err(RecvTimeoutError::Timeout) {
+            say(&format!("test {} ... FAILED: it hangs, so no further case is run", case.name));
+            // Its threads cannot be ended in another way.
+            process::exit(1);
+        }
         running.expect("a thread").join().is_ok()
     });
     let result = if passed { "ok" } else { "FAILED" };

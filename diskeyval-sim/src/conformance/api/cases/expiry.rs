@@ -93,24 +93,29 @@ pub(super) fn locks(fixture: &Fixture<'_>) {
     assert!(nodes[1].try_lock("jobs", TTL).expect("an answer").is_none());
     assert!(nodes[1].lock_timeout("jobs", TTL, Duration::from_millis(50)).expect("an answer").is_none());
     let other = nodes[1].try_lock("jobs/1", TTL).expect("an answer").expect("another lock");
-    let queue = || nodes[0].view().expect("all keys").range(&KeyRange::prefix("lock/4/")).count();
+    let keys = || nodes[0].view_with(Read::Linearizable).expect("all keys");
+    let queue = || keys().range(&KeyRange::prefix("lock/4/")).count();
+    // A call that gives up does not wait until its place is deleted.
+    until("only the holder is in the queue", || queue() == 1);
     let mut tokens = vec![first.token()];
     thread::scope(|scope| {
         let mut waiting = Vec::new();
         for node in &nodes[1..] {
-            waiting.push(scope.spawn(|| node.lock("jobs", TTL).expect("it waits its turn")));
+            // Each thread releases the lock itself, so that a wrong order fails and does not hang.
+            waiting.push(scope.spawn(|| {
+                let lock = node.lock("jobs", TTL).expect("it waits its turn");
+                nodes[0].set_with("holder", "1", lock.lease()).expect("committed");
+                lock.token()
+            }));
             until("it waits", || queue() == 1 + waiting.len());
         }
         assert!(!first.is_lost() && !first.wait_lost(Duration::ZERO));
         first.unlock().expect("committed");
-        for holder in waiting {
-            let lock = holder.join().expect("no panic");
-            nodes[0].set_with("holder", "1", lock.lease()).expect("committed");
-            tokens.push(lock.token());
-        }
+        tokens.extend(waiting.into_iter().map(|holder| holder.join().expect("no panic")));
     });
     assert!(tokens.is_sorted() && tokens.len() == 3, "{tokens:?}");
     until("all have released it", || value(&nodes[0], "holder").is_none());
+    until("the queue is empty", || queue() == 0);
     assert!(nodes[2].try_lock("jobs", TTL).expect("an answer").is_some());
     drop(other);
 
