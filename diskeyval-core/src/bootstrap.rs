@@ -18,7 +18,7 @@ use crate::types::Instant;
 /// The grace period of a peer that does not respond, as a multiple of that of one that refuses connections.
 const SILENT_GRACE_FACTOR: u32 = 10;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Bootstrap {
     since: Instant,
     grace: Duration,

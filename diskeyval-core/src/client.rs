@@ -51,7 +51,7 @@ const _: () = assert!((4 * MOST_WRITES + FOR_LEASES) as u64 <= CLIENT_WINDOW);
 /// A client, without any I/O. It takes the same inputs and has the same effects as an [`Engine`](crate::Engine).
 ///
 /// It answers the requests of a program that uses keys. For others, such as [`Request::Status`], it refuses.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ClientEngine {
     now: Instant,
     prng: Prng,
@@ -80,7 +80,7 @@ pub struct ClientEngine {
 }
 
 /// The session in which writes are numbered.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct Session {
     open: Option<OpenSession>,
     /// When it was last requested or renewed, if there is no answer yet.
@@ -89,7 +89,7 @@ struct Session {
     is_used: bool,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 struct OpenSession {
     id: LeaseId,
     renew_at: Instant,
@@ -160,6 +160,12 @@ impl ClientEngine {
     #[cfg(feature = "inspect")]
     pub fn session(&self) -> Option<LeaseId> {
         self.session.open.map(|open| open.id)
+    }
+
+    /// Makes the client draw nothing: each time and each choice of a node lies at the same point of its range, in per mille.
+    #[cfg(feature = "inspect")]
+    pub fn fix_jitter(&mut self, per_mille: u16) {
+        self.prng.fix(per_mille);
     }
 
     /// Returns the counters.

@@ -86,7 +86,7 @@ use state::State;
 /// assert!(answered);
 /// # Ok::<(), ConfigError>(())
 /// ```
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Engine {
     own: Own,
     settings: EngineSettings,

@@ -23,7 +23,7 @@ use crate::types::{
 };
 
 /// The consensus state of a node. It is cheap to get after every turn.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Vitals {
     /// The role.
     pub role: RoleName,
@@ -96,7 +96,7 @@ pub struct Burden {
 }
 
 /// Decodes one direction of a connection.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Ear {
     cutter: FrameDecoder,
 }
@@ -357,7 +357,7 @@ pub struct Said {
 }
 
 /// The members of a log entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Members {
     /// The voters. During a change of voters, the incoming half.
     pub seats: Seats,
@@ -375,7 +375,7 @@ pub(crate) fn seats(seats: &[Seat]) -> Seats {
 pub type Seats = Vec<(NodeId, Option<Incarnation>)>;
 
 /// The client of a batch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct OfClient {
     /// The number of its process.
     pub key: u128,
@@ -384,7 +384,7 @@ pub struct OfClient {
 }
 
 /// The content of a log entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum What {
     /// The bootstrap of a cluster.
     Genesis {

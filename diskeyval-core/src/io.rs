@@ -21,7 +21,7 @@ use crate::types::{
 };
 
 /// An event that the driver reports to the engine.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 #[non_exhaustive]
 pub enum Input {
     /// A connection is open: this side has finished its TLS handshake, and the certificate of the peer names
@@ -88,7 +88,7 @@ pub enum Input {
 }
 
 /// The side that opened a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Origin {
     /// The peer dialled this node.
     Accepted,
@@ -97,7 +97,7 @@ pub enum Origin {
 }
 
 /// A request of the embedding program.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 #[non_exhaustive]
 pub enum Request {
     /// Changes the store, exactly once. Answered by [`Answer::Written`].
@@ -290,7 +290,7 @@ impl Request {
 
 /// Consistency of a read.
 #[doc(alias = "consistency")]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Read {
     /// Reflects every write that was acknowledged anywhere before the read began (Raft's ReadIndex). Costs a
@@ -310,7 +310,7 @@ pub enum Read {
 }
 
 /// An action that the driver has to perform for the engine.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 #[non_exhaustive]
 pub enum Effect {
     /// Connects to a peer. Report the result with [`Input::Opened`] or [`Input::DialFailed`].
@@ -376,7 +376,7 @@ pub enum Effect {
 ///
 /// Operations are performed one after the other. Continue with the next one after a failure: the engine
 /// decides what a failure means.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum DiskOp {
     /// Lists all files and their sizes.
     List,
@@ -431,7 +431,7 @@ pub enum DiskOp {
 }
 
 /// Result of a successful [`DiskOp`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum DiskDone {
     /// Success of any operation other than the two below.
     Done,
@@ -443,7 +443,7 @@ pub enum DiskDone {
 }
 
 /// Reason why a [`DiskOp`] failed. Part of the operation may have been performed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum DiskError {
     /// The disk is full.
@@ -460,7 +460,7 @@ pub enum DiskError {
 }
 
 /// The answer to a [`Request`].
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 #[non_exhaustive]
 pub enum Answer {
     /// Result of [`Request::Write`].
@@ -507,7 +507,7 @@ pub enum Answer {
 }
 
 /// What a [`Request::Watch`] has found.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub enum Watched {
     /// All updates of the range up to a position, in order. There are none if the time was over.
     Updates {
@@ -525,7 +525,7 @@ pub enum Watched {
 }
 
 /// Report of a single-node recovery ([`Request::Recover`]).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Recovery {
     /// The recovered node.
@@ -554,7 +554,7 @@ pub struct Recovery {
 }
 
 /// An event for the embedding program.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Event {
     /// A committed update was applied. Every node reports each one once, in the order of revisions. Sent only
@@ -655,7 +655,7 @@ pub enum Event {
 }
 
 /// A committed update of one key.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Change {
     /// The key.
     pub key: Bytes,

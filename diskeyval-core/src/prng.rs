@@ -25,9 +25,11 @@ impl Seed {
 }
 
 /// State of the generator.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Prng {
     state: [u64; 4],
+    /// If set, [`Prng::below`] draws nothing, and returns this part of its bound, in per mille.
+    fixed: Option<u16>,
 }
 
 impl Prng {
@@ -42,7 +44,26 @@ impl Prng {
             // The generator could never leave this state.
             return Prng::new(Seed::from_u64(0));
         }
-        Prng { state }
+        Prng { state, fixed: None }
+    }
+
+    /// Returns a separate generator.
+    pub(crate) fn fork(&mut self) -> Prng {
+        let mut seed = [0; 32];
+        seed.chunks_exact_mut(8).for_each(|chunk| chunk.copy_from_slice(&self.next_u64().to_le_bytes()));
+        Prng { fixed: self.fixed, ..Prng::new(Seed(seed)) }
+    }
+
+    /// Makes each time and each choice lie at the same point of its range, in per mille. Ids stay random.
+    #[cfg(feature = "inspect")]
+    pub(crate) fn fix(&mut self, per_mille: u16) {
+        self.fixed = Some(per_mille.min(999));
+    }
+
+    /// Returns by how much [`Prng::once_to_twice`] exceeds `span`, if that is fixed.
+    #[cfg(feature = "inspect")]
+    pub(crate) fn fixed_jitter(&self, span: Duration) -> Option<Duration> {
+        self.fixed.map(|per_mille| span * u32::from(per_mille) / 1000)
     }
 
     pub(crate) fn next_u64(&mut self) -> u64 {
@@ -65,6 +86,9 @@ impl Prng {
     /// Returns a number from 0 to `bound` - 1. `bound` must not be 0. The bias is below 2^-32 for the bounds
     /// used here.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
+        if let Some(per_mille) = self.fixed {
+            return bound.saturating_mul(u64::from(per_mille)) / 1000;
+        }
         let wide = u128::from(self.next_u64()) * u128::from(bound);
         (wide >> 64) as u64
     }
@@ -91,7 +115,7 @@ mod tests {
     /// The first values of the reference implementation for the state 1, 2, 3, 4.
     #[test]
     fn the_sequence_is_the_reference_sequence() {
-        let mut prng = Prng { state: [1, 2, 3, 4] };
+        let mut prng = Prng { state: [1, 2, 3, 4], fixed: None };
         let first: [u64; 4] = core::array::from_fn(|_| prng.next_u64());
         assert_eq!(first, [41_943_041, 58_720_359, 3_588_806_011_781_223, 3_591_011_842_654_386]);
     }

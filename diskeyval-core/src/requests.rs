@@ -39,7 +39,7 @@ use send_queue::SendQueue;
 pub(crate) use sizes::{check_part, check_size};
 pub(crate) use watches::{PendingWatch, Watches};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct PendingRequests {
     limits: Limits,
     route: Option<Route>,
@@ -67,7 +67,7 @@ pub(crate) struct PendingRequests {
 }
 
 /// The leader that requests are sent to. A new term or a new link counts as another route.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Route {
     /// This node is the leader.
     Here(Term),
@@ -75,7 +75,7 @@ pub(crate) enum Route {
     There(NodeId, Term),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Session {
     /// This node is not admitted yet.
     Closed,
@@ -86,7 +86,7 @@ enum Session {
     Open(SessionId),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct PendingWrite {
     purpose: Purpose,
     content: Content,
@@ -99,7 +99,7 @@ struct PendingWrite {
 }
 
 /// Why a write was sent, and who has to know its result.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum Purpose {
     /// The program has asked for it, or a client of this node.
     Asked(Asker),

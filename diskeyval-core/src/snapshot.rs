@@ -20,7 +20,7 @@ use incoming::Incoming;
 use outgoing::Transfers;
 
 /// The snapshots of a node that are being written, sent, received or installed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Snapshots {
     now: Instant,
     compaction: Compaction,

@@ -59,13 +59,13 @@ const MAX_BACK_OFF: Duration = Duration::from_millis(500);
 const FORWARDED: usize = 256 << 10;
 
 /// The configured timeouts.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 struct Timeouts {
     rpc: Duration,
     election: Duration,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Transport {
     hello: Hello,
     members: KnownMembers,
@@ -95,7 +95,7 @@ pub(crate) struct Transport {
 }
 
 /// The leader that this node has, as far as links depend on it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 struct Leadership {
     /// This node leads, or has contact with its leader.
     is_known: bool,
@@ -104,7 +104,7 @@ struct Leadership {
 }
 
 /// What [`Transport::tick`] has found. It stays valid as long as no dial, link or peer changes.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 struct Idle {
     /// No timer is due before this one.
     next: Deadline,
@@ -113,7 +113,7 @@ struct Idle {
 }
 
 /// Another member, or a provisional peer.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Peer {
     dials: Dials,
     /// The peer is no member, as far as this node knows. This node may have missed a membership change.
@@ -127,7 +127,7 @@ struct Peer {
     reported: Option<String>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Dial {
     /// Dial at this time if there is no link by then.
     At(Instant),
@@ -136,7 +136,7 @@ enum Dial {
 }
 
 /// The last result of contacting a member, as far as it matters for the bootstrap.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum PeerState {
     /// No answer, or none that is of use.
     Silence,
@@ -153,7 +153,7 @@ pub(crate) enum PeerState {
 }
 
 /// A message or event for the engine.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) enum Delivery {
     Up(NodeId, Incarnation),
     /// A link to a node with damaged files is up. It may only receive a reset permission and the member

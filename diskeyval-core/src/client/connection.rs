@@ -23,7 +23,7 @@ const SERVES_WITHIN: Duration = Duration::from_secs(2);
 const CREDIT: usize = 256 << 10;
 
 /// The way to the node that serves the client.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) enum Connection {
     /// No node serves it. It tries to connect to one ([`Nodes`](super::nodes::Nodes)).
     None,
@@ -32,7 +32,7 @@ pub(super) enum Connection {
 }
 
 /// An open connection to a node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Open {
     pub(super) conn: ConnId,
     pub(super) node: NodeId,

@@ -31,7 +31,7 @@ const RECENT: Duration = Duration::from_secs(10);
 /// The most addresses that are remembered.
 const MOST_NODES: usize = 32;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Nodes {
     known: Vec<Known>,
     attempts: Vec<Attempt>,
@@ -42,7 +42,7 @@ pub(super) struct Nodes {
     failures: u32,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Known {
     address: Address,
     /// The program has named it. The others are the members.
@@ -54,7 +54,7 @@ struct Known {
 }
 
 /// An attempt to connect to a node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Attempt {
     dial: DialId,
     address: Address,

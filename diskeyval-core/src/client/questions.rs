@@ -28,7 +28,7 @@ const MOST: usize = 1 << 16;
 /// The time for each page of the keys that a watch reads after a gap.
 const PAGE_WITHIN: Duration = Duration::from_secs(10);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Questions {
     now: Instant,
     /// The present connection, or the last one.
@@ -45,14 +45,14 @@ pub(super) struct Questions {
     earliest: Option<Instant>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Question {
     ticket: Ticket,
     deadline: Instant,
     what: What,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum What {
     Get(Bytes, Read),
     /// One page.
@@ -66,7 +66,7 @@ enum What {
     Gap(Watch, AllPages),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Watch {
     range: KeyRange,
     after: Position,
@@ -74,7 +74,7 @@ struct Watch {
 }
 
 /// A scan that is read to its end, and what was found so far.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct AllPages {
     scan: Scan,
     read: Read,

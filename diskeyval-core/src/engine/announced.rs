@@ -6,7 +6,7 @@ use crate::transport::{Service, Transport};
 use crate::types::{Instant, NodeId};
 
 /// What the other members know.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Announced {
     disk_full: bool,
     /// Programs of this node watch for changes.

@@ -38,7 +38,7 @@ const SESSION_WITHIN: Duration = Duration::from_secs(2);
 const MOST_ASKED: usize = 4096;
 
 /// The requests of clients that are not answered yet.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Clients {
     asked: BTreeMap<u64, (ConnId, Asked)>,
     /// How many there are of each client.
@@ -64,7 +64,7 @@ pub(super) struct Server<'e> {
 pub(super) type Forwarded = (Asker, Request, Duration);
 
 /// What a client waits for.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 enum Asked {
     /// A new session, or the renewal of this one.
     Session(Option<LeaseId>),

@@ -20,7 +20,7 @@ use crate::transport::{Delivery, Service, Transport};
 use crate::types::Settings;
 
 /// What a node needs to continue with a new incarnation.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct NextIncarnation {
     pub(super) settings: Settings,
     pub(super) prng: Prng,

@@ -1,11 +1,37 @@
-//! Read access for the simulator and its checkers.
+//! Read access for the simulator and its checkers, and the choice of timeouts for its explorer.
 
 use super::Engine;
 use crate::inspect::{Belief, Burden, Members, Told, Vitals, seats};
+#[cfg(feature = "inspect")]
+use crate::prng::{Prng, Seed};
 use crate::store::Record;
 use crate::types::{Configuration, EntryId};
+#[cfg(feature = "inspect")]
+use crate::types::{Instant, Settings};
 
 impl Engine {
+    /// Opens a node that draws no times: each lies at the same point of its range, in per mille.
+    #[cfg(feature = "inspect")]
+    pub fn open_with_fixed_jitter(settings: Settings, seed: Seed, per_mille: u16) -> Engine {
+        let mut prng = Prng::new(seed);
+        prng.fix(per_mille);
+        Engine::open_with(settings, prng)
+    }
+
+    /// Returns `true` if the election timer of such a node is not due at `now`, but would be with less jitter.
+    #[cfg(feature = "inspect")]
+    pub fn may_time_out(&self, now: Instant) -> bool {
+        self.has_begun && self.disk.opening.is_none() && self.raft.may_time_out(now)
+    }
+
+    /// Makes the election timer due, if it [may be](Engine::may_time_out).
+    #[cfg(feature = "inspect")]
+    pub fn time_out(&mut self, now: Instant) {
+        if self.may_time_out(now) {
+            self.raft.time_out(now);
+        }
+    }
+
     /// Returns what a damaged node starts its new cluster with, while it writes that.
     pub fn salvaged(&self) -> Option<&crate::io::Recovery> {
         self.recovery.salvaging.as_ref()?.found()

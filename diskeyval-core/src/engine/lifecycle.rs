@@ -9,7 +9,7 @@ use super::Engine;
 use super::announced::Announced;
 use super::clients::Clients;
 use super::damaged::{NextIncarnation, take_reset_permission};
-use super::opening::{Disk, Opener, fork, origin};
+use super::opening::{Disk, Opener, origin};
 use super::own::{EngineSettings, Own, OwnSeat};
 use super::recovery::{Recovery, check_healthy, nothing, restored, whole_state, why_nothing};
 use super::reported::Reported;
@@ -31,7 +31,7 @@ use crate::types::{
 };
 
 /// What has become of a node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) enum Phase {
     Running,
     /// Leadership is being transferred and the log is being sealed. Then the node stops and answers these
@@ -54,7 +54,10 @@ impl Engine {
     /// ([`Effect::Disk`](crate::Effect::Disk)). Until that is complete and verified, it accepts no
     /// connections ([`Standing::Opening`](crate::Standing::Opening)).
     pub fn open(settings: Settings, seed: Seed) -> Engine {
-        let mut prng = Prng::new(seed);
+        Engine::open_with(settings, Prng::new(seed))
+    }
+
+    pub(super) fn open_with(settings: Settings, mut prng: Prng) -> Engine {
         let incarnation = Incarnation(prng.next_u128());
         let mut engine = Engine::with(&settings, incarnation, &mut prng);
         if settings.storage == StorageKind::Disk {
@@ -72,8 +75,8 @@ impl Engine {
             settings: EngineSettings::new(settings),
             now: Instant::ZERO,
             has_begun: false,
-            raft: Raft::new(settings, incarnation, fork(prng)),
-            transport: Transport::new(settings, incarnation, boot, fork(prng)),
+            raft: Raft::new(settings, incarnation, prng.fork()),
+            transport: Transport::new(settings, incarnation, boot, prng.fork()),
             state: State::new(&settings.limits),
             requests: PendingRequests::new(settings),
             bootstrap: Bootstrap::new(settings.founding_grace),
@@ -391,7 +394,7 @@ impl Engine {
         let settings = &next_incarnation.settings;
         let counted = self.requests.metrics;
         self.own.incarnation = origin.incarnation;
-        self.raft = Raft::new(settings, origin.incarnation, fork(&mut next_incarnation.prng));
+        self.raft = Raft::new(settings, origin.incarnation, next_incarnation.prng.fork());
         self.state.kv = Machine::default();
         self.requests = PendingRequests::new(settings);
         self.requests.metrics = counted;

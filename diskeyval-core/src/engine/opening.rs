@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::damaged::NextIncarnation;
 use crate::io::{DiskDone, DiskError};
 use crate::kv::{Decoder, Snapshot};
-use crate::prng::{Prng, Seed};
+use crate::prng::Prng;
 use crate::raft::Base;
 #[cfg(any(test, feature = "inspect"))]
 use crate::store::Record;
@@ -15,7 +15,7 @@ use crate::store::{Opening, Origin};
 use crate::types::{Incarnation, Limits, OpId, Settings, StorageFault};
 
 /// Storage that is being opened, with the state from its snapshot.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Opener {
     pub(super) opening: Opening,
     pub(super) next_incarnation: Box<NextIncarnation>,
@@ -53,7 +53,7 @@ impl Opener {
 }
 
 /// The directory of this node, as far as the log does not manage it.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Disk {
     /// Opens the storage at the start; `None` once that is done.
     pub(super) opening: Option<Box<Opener>>,
@@ -80,13 +80,6 @@ pub(super) fn origin(settings: &Settings, incarnation: Incarnation, prng: &mut P
         salt: prng.next_u64(),
         segment_bytes: segment_bytes(settings.compact_every, &settings.limits),
     }
-}
-
-/// Returns a separate random number generator.
-pub(super) fn fork(prng: &mut Prng) -> Prng {
-    let mut seed = [0; 32];
-    seed.chunks_exact_mut(8).for_each(|chunk| chunk.copy_from_slice(&prng.next_u64().to_le_bytes()));
-    Prng::new(Seed(seed))
 }
 
 /// Returns the size of a segment. About four segments are compacted at once, within bounds. Each one has

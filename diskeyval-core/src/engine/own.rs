@@ -6,7 +6,7 @@ use core::time::Duration;
 use crate::types::{Incarnation, Index, Limits, NodeId, Settings, StorageKind};
 
 /// The identity of this node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Own {
     pub(super) id: NodeId,
     pub(super) incarnation: Incarnation,
@@ -22,7 +22,7 @@ impl Own {
 }
 
 /// The options that the engine itself uses.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct EngineSettings {
     pub(super) limits: Limits,
     pub(super) election_timeout: Duration,
@@ -48,7 +48,7 @@ impl EngineSettings {
 }
 
 /// What this node knows about its own membership.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct OwnSeat {
     pub(super) admitted: bool,
     /// Its storage was created to replace damaged storage. The node may have belonged to a cluster before,

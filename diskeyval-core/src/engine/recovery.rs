@@ -28,14 +28,14 @@ use crate::types::{
 };
 
 /// The recovery in progress, if any.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Recovery {
     under_way: Option<UnderWay>,
     /// Turns the files of a damaged node into the storage of its new cluster.
     pub(super) salvaging: Option<Box<Recoverer>>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct UnderWay {
     ticket: Option<Asker>,
     deadline: Instant,

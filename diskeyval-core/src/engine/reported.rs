@@ -5,7 +5,7 @@ use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::types::{Index, NodeId, Term};
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Reported {
     /// The program wants events about changes.
     pub(super) listening: bool,

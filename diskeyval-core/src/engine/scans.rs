@@ -24,7 +24,7 @@ const MANY: usize = 64;
 const MOST: usize = 1024;
 
 /// The next pages that clients can ask for.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct KeptScans {
     /// By their numbers, so the oldest is the first.
     pages: BTreeMap<u64, Kept>,
@@ -33,7 +33,7 @@ pub(super) struct KeptScans {
     last: u64,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Kept {
     conn: ConnId,
     worth: Worth,
@@ -41,7 +41,7 @@ struct Kept {
     scan: Scan,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Worth {
     /// The client has the first page.
     Begun,

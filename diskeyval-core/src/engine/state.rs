@@ -7,7 +7,7 @@ use crate::raft::Raft;
 use crate::requests::{PendingRequests, PendingWatch, Watches};
 use crate::types::{Asker, Index, Instant, Limits, Payload, Refusal};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct State {
     pub(super) kv: Machine,
     /// What this node takes for the present time.

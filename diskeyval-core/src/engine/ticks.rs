@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 const SIZE: usize = 32;
 
 /// What this node takes for the present time.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct ExpiryClock {
     reading: Duration,
     /// The time of the last turn.

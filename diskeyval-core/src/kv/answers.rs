@@ -30,7 +30,7 @@ pub(crate) enum Verdict {
     TooFar,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 pub(super) struct Answers {
     floor: u64,
     #[serde(deserialize_with = "bounded_queue::<MOST_ANSWERS, _, _>")]
@@ -41,7 +41,7 @@ pub(super) struct Answers {
 
 /// The sum of the hashes of all results with numbers below `end`. Most results are dropped before their hash is needed, so the
 /// others are added when the hash of the whole state is due.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 struct Summed {
     end: u64,
     hashes: u128,

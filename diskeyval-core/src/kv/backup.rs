@@ -17,7 +17,7 @@ const PIECE: usize = 256 << 10;
 /// A backup in the making: an iterator of its bytes. The state is frozen at one revision, while writes continue.
 #[doc(alias = "snapshot")]
 #[must_use = "a backup is made while its chunks are taken"]
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct BackupStream {
     /// In a box, because every answer of a node is as large as the largest.
     encoder: Box<Encoder>,
@@ -51,7 +51,7 @@ impl Iterator for BackupStream {
 }
 
 /// A backup that was read and verified.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Backup {
     snapshot: Snapshot,
 }

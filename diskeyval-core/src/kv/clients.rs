@@ -16,7 +16,7 @@ use crate::types::{ClientNumber, LeaseId, WriteResult};
 pub(crate) const CLIENT_WINDOW: u64 = 8192;
 
 /// The results of writes, by session.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Clients {
     sessions: BTreeMap<LeaseId, Answers>,
 }

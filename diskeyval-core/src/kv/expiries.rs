@@ -25,7 +25,7 @@ const MOST_KEYS: u32 = 4096;
 pub(super) const MOST_LEASES: usize = 1 << 16;
 
 /// When keys and leases end. Nothing is stored for other keys.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Expiries {
     /// The present time, in milliseconds since the beginning of the cluster's first leader.
     time: u64,
@@ -41,7 +41,7 @@ pub(crate) struct Expiries {
 }
 
 /// When a key expires.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum End {
     /// At this time.
     At(u64),
@@ -51,7 +51,7 @@ pub(crate) enum End {
 impl Touch for End {}
 
 /// A lease, with times in milliseconds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Lease {
     /// For how long it lives after it was granted or renewed.
     ttl: u64,

@@ -13,7 +13,7 @@ const OVERHEAD: usize = 128;
 const MAX_ANSWER: usize = 256 << 10;
 
 /// The latest updates of all keys, in order, without a gap.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct History {
     updates: VecDeque<Update>,
     /// Every update after this revision is here.

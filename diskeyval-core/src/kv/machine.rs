@@ -24,7 +24,7 @@ use crate::types::{
 pub(crate) const CHECKPOINT_EVERY: u64 = 1024;
 
 /// The replicated state, as one node has it.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Machine {
     applied: Index,
     /// The highest level of an applied entry.
@@ -41,7 +41,7 @@ pub(crate) struct Machine {
 }
 
 /// The members, and the hash of their encoding.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Members {
     members: Membership,
     hash: u128,
@@ -55,7 +55,7 @@ impl From<Membership> for Members {
 }
 
 /// The hash of the state at an index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Checkpoint {
     pub(crate) at: Index,
     pub(crate) hash: u128,

@@ -44,7 +44,7 @@ const INNER_WIDTH: usize = 128;
 ///    children, and at least a quarter of `INNER`. The root alone may have fewer, and if it is an inner node it
 ///    has at least two.
 /// 5. `len` is the number of entries.
-#[derive(Clone)]
+#[derive(Clone, Hash)]
 pub(crate) struct Map<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
     root: Node<V, LEAF, INNER>,
     len: usize,
@@ -171,7 +171,7 @@ fn separator<V>(left: &[Entry<V>], right: &[Entry<V>]) -> Separator {
     Arc::from(&after[..=common(before, after)])
 }
 
-#[derive(Clone)]
+#[derive(Clone, Hash)]
 enum Node<V, const LEAF: usize, const INNER: usize> {
     Leaf(Arc<Leaf<V, LEAF>>),
     Inner(Inner<V, LEAF, INNER>),
@@ -181,7 +181,7 @@ type Leaf<V, const LEAF: usize> = Sorted<Entry<V>, LEAF>;
 
 /// Both parts are shared by themselves: only a split or a join of children changes the separators, so most writes
 /// after a clone need not copy them.
-#[derive(Clone)]
+#[derive(Clone, Hash)]
 struct Inner<V, const LEAF: usize, const INNER: usize> {
     separators: Arc<Sorted<Separator, INNER>>,
     children: Arc<Vec<Node<V, LEAF, INNER>>>,

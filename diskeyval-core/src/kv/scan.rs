@@ -24,7 +24,7 @@ const MAX_BYTES: usize = 1 << 20;
 ///
 /// let newest = Scan::from(KeyRange::prefix("log/")).reversed().limit(10);
 /// ```
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Scan {
     pub(crate) range: KeyRange,
     pub(crate) reversed: bool,
@@ -35,7 +35,7 @@ pub struct Scan {
 }
 
 /// The state that a scan reads.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum State {
     Present,
     /// That of the page before.
@@ -46,14 +46,14 @@ enum State {
 
 /// The next page of a scan, as the node of a client has numbered it. The number means something on one connection only, so it
 /// cannot be had without that.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct NextPage {
     connection: Connection,
     number: u64,
 }
 
 /// A connection of a client to a node. No other one is equal, of this or any other client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Connection {
     client: ClientKey,
     nth: u64,
@@ -89,7 +89,7 @@ pub(crate) fn scan_is_over() -> Error {
 }
 
 /// One page of a scan.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 #[non_exhaustive]
 pub struct Page {
     /// Revision of the state that the page was read from.

@@ -20,12 +20,12 @@ use crate::types::{NodeId, Owner, SessionId, WriteResult};
 pub(crate) const WINDOW: u64 = MOST_ANSWERS as u64;
 
 /// All sessions of the cluster.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Sessions {
     open: BTreeMap<SessionId, Session>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 pub(super) struct Session {
     owner: Owner,
     answers: Answers,

@@ -58,7 +58,7 @@ const PAIR: usize = 4 + 4 + 8;
 const END: usize = 1 + 8;
 
 /// The state after an entry. Creating one copies no data.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Snapshot {
     /// The last entry that it includes.
     pub(crate) last: EntryId,
@@ -221,6 +221,13 @@ fn write_prefix(made: &mut BytesMut, snapshot: &Snapshot) {
     made.put_u16_le(version(machine.level()));
     made.put_u32_le(u32::try_from(bytes.len()).unwrap_or(u32::MAX));
     made.put_slice(&bytes);
+}
+
+/// The checksum stands for all that was encoded so far, and the entry for what follows.
+impl core::hash::Hash for Encoder {
+    fn hash<H: core::hash::Hasher>(&self, state: &mut H) {
+        (self.last, self.made.len(), self.is_made, self.checksum.digest()).hash(state);
+    }
 }
 
 impl fmt::Debug for Encoder {
@@ -471,6 +478,13 @@ impl Partial {
             machine.forget_sessions();
         }
         Ok(Snapshot { last, genesis, configuration, machine })
+    }
+}
+
+/// The checksum stands for all that was decoded so far.
+impl core::hash::Hash for Decoder {
+    fn hash<H: core::hash::Hasher>(&self, state: &mut H) {
+        (&self.held, self.read_bytes, self.checksum.digest()).hash(state);
     }
 }
 

@@ -12,7 +12,7 @@ use crate::types::{KeyRange, Position, Versioned};
 /// Snapshot of all keys at one moment. Later writes do not change it. Creating and cloning one copies no
 /// data.
 #[doc(alias = "snapshot")]
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct View {
     pub(super) map: Map,
     pub(super) position: Position,

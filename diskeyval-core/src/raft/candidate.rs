@@ -8,7 +8,7 @@ use crate::raft::common::Common;
 use crate::raft::message::{Pledge, VoteRequest};
 use crate::types::{Configuration, Incarnation, NodeId, Term};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Candidate {
     /// The term of the election; for a pre-vote, the term that it would have.
     term: Term,

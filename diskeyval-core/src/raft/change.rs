@@ -30,7 +30,7 @@ use crate::types::{
 };
 
 /// A membership change in progress.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct PendingChange {
     change: MemberChange,
     pub(super) requesters: Vec<Requester>,
@@ -51,7 +51,7 @@ pub(super) struct PendingChange {
 }
 
 /// Why a membership change was refused or has failed.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub(crate) enum ReconfigureError {
     /// The node does not lead.
     NotLeader,

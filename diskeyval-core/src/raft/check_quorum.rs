@@ -9,7 +9,7 @@ use crate::types::{EntryId, Half, Instant};
 
 /// The result of the last check. It stays valid until its time is over, unless a follower is removed: later contacts
 /// can only extend it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct KnownQuorum {
     /// The configuration, and whether only its outgoing half counted.
     basis: (EntryId, bool),

@@ -28,7 +28,7 @@ const TELLS_OF_WATCHES: u16 = 3;
 const PAUSE: Duration = Duration::from_millis(1);
 
 /// The commit messages that a leader has postponed.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct CommitMessages {
     /// The last entry for which all followers wait.
     pub(super) awaited: Index,

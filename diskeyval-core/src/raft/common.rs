@@ -24,7 +24,7 @@ use crate::types::{
     Settings, StorageKind, Term,
 };
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Common {
     pub(super) id: NodeId,
     pub(super) own: Incarnation,
@@ -49,7 +49,7 @@ pub(super) struct Common {
 }
 
 /// The options that consensus uses.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Timing {
     pub(super) election_timeout: Duration,
     pub(super) heartbeat: Duration,
@@ -60,7 +60,7 @@ pub(super) struct Timing {
 }
 
 /// The vote in the current term, and the receipt for storing term and vote.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Ballot {
     vote: Option<NodeId>,
     /// The incarnation that got the vote. It is not stored, so after a restart no process gets this vote
@@ -70,7 +70,7 @@ pub(super) struct Ballot {
 }
 
 /// The stored log, and the messages that wait for the storage.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct LogStorage {
     /// The receipt for the last change of the log.
     log_receipt: Receipt,
@@ -81,7 +81,7 @@ pub(super) struct LogStorage {
 }
 
 /// The members of the cluster, according to the log and the options, and their addresses.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct KnownMembers {
     /// All configurations in the log, and the last one before its start. The last one is in force,
     /// committed or not.
@@ -97,7 +97,7 @@ pub(super) struct KnownMembers {
 }
 
 /// The role of this node in the configuration that is in force. [`Common::members_changed`] updates it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct OwnRole {
     is_voter: bool,
     /// This node alone is a majority.
@@ -105,7 +105,7 @@ struct OwnRole {
 }
 
 /// When a follower or candidate starts an election.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct ElectionTimer {
     /// The incarnation of the leader that this node follows.
     leader_incarnation: Option<Incarnation>,
@@ -120,7 +120,7 @@ pub(super) struct ElectionTimer {
 }
 
 /// The linked members.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct LinkedPeers {
     /// The incarnation at the other end of each link.
     pub(super) links: BTreeMap<NodeId, Incarnation>,
@@ -135,7 +135,7 @@ pub(super) struct LinkedPeers {
 }
 
 /// The results of requests to this node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Asked {
     /// The number of the last round of heartbeats in any term.
     pub(super) last_round: u64,
@@ -147,7 +147,7 @@ pub(super) struct Asked {
 }
 
 /// Messages that are sent at the end of the turn.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Outbox {
     /// The last entry that our log shares with the leader's. It is acknowledged at the end of the turn.
     acknowledge: Option<Index>,
@@ -157,7 +157,7 @@ pub(super) struct Outbox {
 }
 
 /// A statement that must not take effect before a write is durable.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) enum Claim {
     /// A message to a peer, with the incarnation that is linked. Another process may have replaced it when
     /// the message is released.

@@ -27,7 +27,7 @@ use crate::types::{
     MAX_BATCH, Membership, NodeId, Payload, Seat, Term, Timer, earlier,
 };
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Leader {
     /// Members that are or were linked in this term.
     pub(super) followers: BTreeMap<NodeId, Follower>,
@@ -65,7 +65,7 @@ pub(super) struct Leader {
 
 /// A linked or formerly linked process of a member: its admitted incarnation, or another one that waits for
 /// admission.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Follower {
     pub(super) linked: bool,
     pub(super) progress: Progress,

@@ -20,7 +20,7 @@ use core::time::Duration;
 use crate::mutants::{Mutant, is};
 use crate::types::Instant;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Lease {
     /// How long a confirmed round is valid; `None` without leases.
     length: Option<Duration>,

@@ -16,7 +16,7 @@ use crate::raft::segments::Segments;
 use crate::types::entry::OVERHEAD;
 use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, touch};
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Log {
     /// The last compacted entry; zero if there is none.
     base: EntryId,
@@ -37,7 +37,7 @@ pub(crate) struct Log {
     level_two: Option<Index>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Stored {
     term: Term,
     bytes: Bytes,

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::types::{ClusterId, Entry, EntryId, Index, Term};
 
 /// A message that only a leader sends. It need not wait for the disk.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Directive {
     /// Append the entries after `prev`, if your log contains `prev`.
     Append(Append),
@@ -29,7 +29,7 @@ pub(crate) enum Directive {
 }
 
 /// The header of an append message. The entries follow it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Append {
     pub(crate) term: Term,
     /// The cluster id of this log.
@@ -41,7 +41,7 @@ pub(crate) struct Append {
 }
 
 /// Some bytes of a snapshot, with their position.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct SnapshotChunk {
     pub(crate) term: Term,
     /// The cluster id of this state.
@@ -62,7 +62,7 @@ pub(crate) struct SnapshotChunk {
     pub(crate) bytes: Bytes,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Heartbeat {
     pub(crate) term: Term,
     /// The entry of the sender's configuration.
@@ -78,7 +78,7 @@ pub(crate) struct Heartbeat {
 }
 
 /// The result of a comparison of states.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct HashVerdict {
     pub(crate) at: Index,
     /// The hash of an agreeing majority. `None` if all members have reported and no majority agrees.
@@ -86,7 +86,7 @@ pub(crate) struct HashVerdict {
 }
 
 /// A message that promises something. It is sent after the write that it relies on is durable.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Pledge {
     /// A request for a vote, or for a pre-vote (`pre`).
     VoteRequest(VoteRequest),
@@ -103,7 +103,7 @@ pub(crate) enum Pledge {
     Received { term: Term, transfer_id: u64, last: EntryId, offset: u64 },
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct VoteRequest {
     /// The term of the election; for a pre-vote, the term that it would have.
     pub(crate) term: Term,
@@ -117,14 +117,14 @@ pub(crate) struct VoteRequest {
 }
 
 /// A received message, with the decoded entries of an append.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Received {
     Directive(Directive, Vec<Entry>),
     Pledge(Pledge),
 }
 
 /// A message to send.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Outgoing {
     /// With the number of entries that follow: those of the log after the `prev` of an append.
     Directive(Directive, usize),

@@ -59,13 +59,13 @@ pub(crate) use snapshot::{Base, SnapshotMessage};
 pub(crate) use transfer::TransferError;
 
 /// The consensus part of one node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Raft {
     common: Common,
     role: Role,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum Role {
     /// A follower, or a node that knows no leader. All its data are in `Common`, because every role starts
     /// and ends as follower.
@@ -152,6 +152,21 @@ impl Raft {
             }
         };
         self.follow_up(next);
+    }
+
+    /// Returns `true` if the election timer is not due, but would be without its fixed jitter.
+    #[cfg(feature = "inspect")]
+    pub(crate) fn may_time_out(&self, now: Instant) -> bool {
+        let Common { prng, settings, election, .. } = &self.common;
+        let Some(jitter) = prng.fixed_jitter(settings.election_timeout) else { return false };
+        let is_early = (election.election_at - jitter..election.election_at).contains(&now);
+        is_early && !self.is_leader() && !self.common.is_alone()
+    }
+
+    /// Makes the election timer due.
+    #[cfg(feature = "inspect")]
+    pub(crate) fn time_out(&mut self, now: Instant) {
+        self.common.election.election_at = now;
     }
 
     /// Returns when the next timer is due.

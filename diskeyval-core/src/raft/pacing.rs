@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(2);
 const BUSY: u8 = 8;
 
 /// How closely commits have followed each other.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Pacing {
     commits: u8,
     /// The end of the pause after the last one.

@@ -6,7 +6,7 @@ use crate::mutants::{Mutant, is};
 use crate::types::{EntryId, Incarnation, Index, Instant};
 
 /// The replication state of a follower.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Progress {
     pub(crate) incarnation: Incarnation,
     /// The follower's log equals ours up to this index. It never decreases within a term.
@@ -31,7 +31,7 @@ pub(crate) struct Progress {
 }
 
 /// How entries are sent.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) enum Replication {
     /// The last common entry is not known: one append at a time.
     Probe {
@@ -47,7 +47,7 @@ pub(crate) enum Replication {
 }
 
 /// An append that is not acknowledged yet.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 pub(crate) struct InFlight {
     pub(crate) sent: Sent,
     pub(crate) last: Index,
@@ -56,7 +56,7 @@ pub(crate) struct InFlight {
 
 /// When a message was sent, and after which round. Links preserve the order, so a follower that has
 /// confirmed a later round has received it, however slow the link is.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 pub(crate) struct Sent {
     pub(crate) at: Instant,
     pub(crate) round: u64,

@@ -13,7 +13,7 @@ use crate::mutants::{Mutant, is};
 use crate::types::{Index, NodeId};
 
 /// The origin of a request to the leader.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Requester {
     /// This node itself, with the number of its request.
     Own(u64),
@@ -36,13 +36,13 @@ impl Requester {
     }
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Rounds {
     waiting: Vec<Requester>,
     current: Option<Round>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Round {
     number: u64,
     index: Index,

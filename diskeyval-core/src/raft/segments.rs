@@ -9,7 +9,7 @@ const ROOM: usize = 1024;
 
 /// Segments of equal size. Only the last one may be incomplete, and elements at the beginning of the first
 /// may be released.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Segments<T> {
     segments: VecDeque<Vec<T>>,
     /// The number of released elements in the first segment. Their memory is freed with the segment.

@@ -30,7 +30,7 @@ pub(crate) struct Base {
 }
 
 /// A message about a snapshot, for the engine.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) enum SnapshotMessage {
     /// The leader sends a part of its state.
     Chunk { from: NodeId, chunk: SnapshotChunk },

@@ -13,7 +13,7 @@ use crate::types::{Fault, Index, NodeId};
 const KEPT: usize = 128;
 
 /// The hashes of this node at the indexes that can be compared.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Checkpoints {
     recent: VecDeque<Checkpoint>,
 }
@@ -45,7 +45,7 @@ impl Checkpoints {
 }
 
 /// The comparison that a leader runs. There is one index at a time.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Comparison {
     /// The compared index, and the reported hashes.
     open: Option<(Index, BTreeMap<NodeId, u128>)>,

@@ -28,7 +28,7 @@ const STABLE_TIMEOUTS: u32 = 10;
 const MOST_FAILURES: u32 = 1000;
 
 /// A leadership transfer in progress.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Transfer {
     pub(super) to: NodeId,
     told: bool,
@@ -38,7 +38,7 @@ pub(super) struct Transfer {
 }
 
 /// Why a leadership transfer was refused or has failed.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub(crate) enum TransferError {
     /// The node does not lead, or its cluster is not bootstrapped.
     NotLeader,
@@ -60,7 +60,7 @@ pub(crate) enum TransferError {
 
 /// The leader priorities that a node knows. They are kept across terms, since a failed attempt may end a
 /// term.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Preference {
     /// This node's own priority.
     pub(super) own: u8,

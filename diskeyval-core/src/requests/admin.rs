@@ -16,7 +16,7 @@ use crate::types::{
 };
 
 /// A requested action.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum AdminAction {
     /// Transfer leadership to this node, or to any node but the present leader.
     TransferLeadership(Option<NodeId>),
@@ -30,7 +30,7 @@ pub(crate) enum AdminError {
     Reconfigure(ReconfigureError, String),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct AdminRequest {
     ticket: Asker,
     action: AdminAction,
@@ -51,7 +51,7 @@ struct AdminRequest {
 }
 
 /// The admin requests of a node. Each time one is forwarded, it gets a new number.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct AdminRequests {
     open: Vec<AdminRequest>,
     last_number: u64,

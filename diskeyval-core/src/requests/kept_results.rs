@@ -21,7 +21,7 @@ pub(super) fn window(limits: &Limits) -> usize {
     most.min(limits.max_writes.saturating_mul(4))
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct KeptResults {
     /// The number of each batch, and of its operations, in order.
     batches: VecDeque<(u64, usize)>,

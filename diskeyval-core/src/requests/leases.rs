@@ -21,7 +21,7 @@ use crate::types::{
 };
 
 /// The leases of this node, by the numbers that the program has given them.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Leases {
     kept: BTreeMap<u64, Kept>,
     /// When a lease has to be renewed, or is lost. Nothing has to be done before.
@@ -33,14 +33,14 @@ pub(super) struct Leases {
     reports: Vec<(u64, Option<Instant>)>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum Kept {
     Requested,
     Held { id: LeaseId, ttl: Duration, valid_until: Instant, renew_at: Instant },
 }
 
 /// A lease that has to be ended. The program may wait for that.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Ended {
     id: LeaseId,
     asker: Option<Asker>,
@@ -48,7 +48,7 @@ struct Ended {
 }
 
 /// A write that concerns leases.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) enum LeaseWrite {
     Grant {
         ticket: Asker,

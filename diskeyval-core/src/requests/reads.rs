@@ -12,7 +12,7 @@ use crate::kv::Scan;
 use crate::mutants::{Mutant, is};
 use crate::types::{Asker, Error, Index, Instant};
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Reads {
     /// Reads that are not covered by a request to the leader yet.
     waiting: Vec<PendingRead>,
@@ -27,7 +27,7 @@ pub(super) struct Reads {
 }
 
 /// What a read returns.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) enum Wanted {
     /// The value of a key.
     Key(Bytes),
@@ -51,7 +51,7 @@ impl Wanted {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct PendingRead {
     pub(super) ticket: Asker,
     pub(super) what: Wanted,

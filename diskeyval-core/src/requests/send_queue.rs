@@ -7,7 +7,7 @@ use core::time::Duration;
 use crate::types::Instant;
 
 /// Writes are identified by their numbers.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct SendQueue {
     /// Those to be sent now, in order.
     pub(super) next: VecDeque<u64>,

@@ -12,7 +12,7 @@ use crate::mutants::{Mutant, is};
 use crate::types::{Asker, Index, Instant, KeyRange, Position};
 
 /// A watch that has seen everything up to its position.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct PendingWatch {
     pub(crate) range: KeyRange,
     pub(crate) after: Position,
@@ -22,7 +22,7 @@ pub(crate) struct PendingWatch {
 /// The latest updates, and the watches that wait for more.
 ///
 /// Those of one key are found by the key, so an update costs one lookup, however many there are.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Watches {
     pub(crate) history: History,
     waiting: BTreeMap<Asker, PendingWatch>,

@@ -24,7 +24,7 @@ const MAX_RELEASED: u64 = 4096;
 /// The pause after a snapshot for which the disk had no room.
 const PAUSE: Duration = Duration::from_secs(1);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Compaction {
     /// A snapshot is due when the log has grown by more than this since the last one, or by the size of
     /// that snapshot.
@@ -48,14 +48,14 @@ pub(super) struct Compaction {
     again_at: Option<Instant>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Writing {
     encoder: Encoder,
     size: u64,
 }
 
 /// A request for a snapshot.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Asked {
     ticket: Asker,
     /// The first index that the snapshot must include.

@@ -6,7 +6,7 @@ use crate::mutants::{Mutant, is};
 use crate::raft::{Raft, SnapshotChunk};
 use crate::types::{CloseReason, EntryId, NodeId, Term};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Incoming {
     from: NodeId,
     term: Term,

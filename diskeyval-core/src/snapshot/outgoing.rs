@@ -22,7 +22,7 @@ use crate::types::{
 /// The largest number of unanswered chunks for one follower.
 const CHUNKS: usize = 4;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Transfers {
     /// The size of a chunk in bytes.
     chunk: usize,
@@ -36,7 +36,7 @@ pub(super) struct Transfers {
 }
 
 /// The state that is being sent to a follower.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Outgoing {
     incarnation: Incarnation,
     term: Term,

@@ -89,7 +89,7 @@ fn nothing(why: &str, left_out: Vec<Damage>) -> NoRecovery {
 }
 
 /// Recovers a directory without doing any I/O itself: it returns disk operations, and receives their results.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Recoverer {
     next: NextIncarnation,
     stage: Stage,
@@ -98,7 +98,7 @@ pub struct Recoverer {
     aside: Option<(usize, u64)>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum Stage {
     Reads(Box<Salvage>, Decoder),
     /// Everything was read, and nothing is written yet.

@@ -17,7 +17,7 @@ use crate::io::DiskOp;
 use crate::mutants::{Mutant, is};
 use crate::types::{FileName, StorageFault};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Directory {
     pub(super) ops: Ops<()>,
     /// The files with their sizes.

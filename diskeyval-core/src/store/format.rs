@@ -47,12 +47,12 @@ pub(super) fn blocks(bytes: u64) -> u64 {
 }
 
 /// The seed of all checksums of one node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Salt(pub(super) u64);
 
 /// The number of a flush: that of its segment, and its position within it. Segment numbers are never reused,
 /// so these numbers increase and are unique. Zero precedes the first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(super) struct FlushNumber(pub(super) u64);
 
 impl FlushNumber {
@@ -77,7 +77,7 @@ impl fmt::Display for FlushNumber {
 }
 
 /// The header of a flush.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Header {
     pub(super) number: FlushNumber,
     /// The flush before this one. Any flush between the two is ignored.
@@ -201,7 +201,7 @@ fn number<const LEN: usize>(bytes: &[u8]) -> u64 {
 }
 
 /// The records of a flush.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Written {
     /// The first record of each segment: its node, and the state of the log before it.
     Head(Head),
@@ -219,7 +219,7 @@ pub(super) enum Written {
 }
 
 /// The head of a segment.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Head {
     pub(super) node: NodeId,
     pub(super) incarnation: Incarnation,

@@ -47,7 +47,7 @@ use alloc::vec::Vec;
 
 /// Proves that the store has accepted a write, which may not be durable yet.
 #[must_use]
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Receipt(u64);
 
 impl Receipt {
@@ -64,7 +64,7 @@ impl Receipt {
 
 /// A message that cannot be accessed yet.
 #[must_use]
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Promised<T> {
     after: u64,
     claim: T,
@@ -82,7 +82,7 @@ impl Durable {
 }
 
 /// Numbers the writes of one store. Numbers are never reused, so two writes of the same entry are distinct.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub struct Ledger {
     last: u64,
 }
@@ -111,7 +111,7 @@ impl Ledger {
 }
 
 /// Holds messages until the writes that they depend on are durable.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Gate<T> {
     held: VecDeque<Promised<T>>,
 }

@@ -47,7 +47,7 @@ pub(crate) use salvage::{NextIncarnation, Salvage, Unverified, Verified};
 use wal::Wal;
 
 /// A record that a node must preserve across restarts.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Record {
     /// Its incarnation, which is always the first record.
     Incarnation(Incarnation),
@@ -78,7 +78,7 @@ pub enum Record {
 }
 
 /// The storage of a node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Store {
     ledger: Ledger,
     /// `None` in memory mode, and before the directory is open.

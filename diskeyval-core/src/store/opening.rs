@@ -39,7 +39,7 @@ use crate::types::{
 use reset::CompletedReset;
 
 /// The identity of a node, and new random values.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Origin {
     pub(crate) node: NodeId,
     pub(crate) cluster_name: String,
@@ -50,7 +50,7 @@ pub(crate) struct Origin {
 }
 
 /// Storage that is being opened.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Opening {
     origin: Origin,
     directory: Directory,
@@ -71,7 +71,7 @@ pub(crate) struct Opening {
     descriptions: Option<Vec<(FileName, String)>>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Step {
     List,
     Superblock,
@@ -94,7 +94,7 @@ enum Step {
 }
 
 /// The recovered state of a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Recalled {
     pub(crate) incarnation: Incarnation,
     pub(crate) term: Term,

@@ -10,7 +10,7 @@ use crate::io::{DiskError, DiskOp};
 use crate::types::FileName;
 use crate::types::OpId;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Ops<T> {
     next: u64,
     fresh: Vec<(OpId, DiskOp)>,

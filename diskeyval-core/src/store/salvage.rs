@@ -71,14 +71,14 @@ impl From<StorageFault> for Unverified {
 }
 
 /// The identity of the new storage.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 pub(crate) struct NextIncarnation {
     pub(crate) incarnation: Incarnation,
     pub(crate) cluster: ClusterId,
     pub(crate) salt: u64,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Salvage {
     directory: Directory,
     step: Step,
@@ -96,7 +96,7 @@ pub(crate) struct Salvage {
     writer: Option<Writer>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Step {
     List,
     Superblock,

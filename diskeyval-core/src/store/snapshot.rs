@@ -31,7 +31,7 @@ pub(super) const HEADER: usize = 8 + 2 + 1 + 1 + 4 + 8 + 8 + 8;
 pub(super) const MAX_CHUNK: usize = 1 << 20;
 
 /// The body of the first chunk: the identity of the node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Head {
     pub(super) node: NodeId,
     pub(super) incarnation: Incarnation,
@@ -63,7 +63,7 @@ pub(super) fn chunk_len(body: usize) -> u64 {
 }
 
 /// Writes a snapshot file from beginning to end.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Writer {
     salt: Salt,
     pub(super) number: u64,
@@ -107,7 +107,7 @@ impl Writer {
 }
 
 /// Reads a snapshot file from beginning to end.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Reader {
     named: NamedSnapshot,
     salt: Salt,

@@ -35,7 +35,7 @@ pub(super) const HEADER: usize = 8 + 2 + 2 + 4;
 const SLOT: usize = BLOCK_LEN;
 
 /// The content of a slot.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Names {
     /// Incremented with each change.
     pub(super) generation: u64,
@@ -60,7 +60,7 @@ pub(super) struct Names {
 }
 
 /// Special states of a storage.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum Mark {
     #[default]
     None,
@@ -87,7 +87,7 @@ impl Mark {
 }
 
 /// A segment of the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Named {
     pub(super) number: u64,
     /// Its size in bytes.
@@ -98,7 +98,7 @@ pub(super) struct Named {
 }
 
 /// The current snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct NamedSnapshot {
     /// The number in its file name.
     pub(super) number: u64,

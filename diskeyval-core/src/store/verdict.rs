@@ -24,14 +24,14 @@ use crate::types::FileName;
 use crate::types::{Damage, Incarnation};
 
 /// A complete flush.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Flush {
     pub(super) header: Header,
     pub(super) records: Vec<Written>,
 }
 
 /// A segment with its complete flushes, up to the first place where there is none.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Scanned {
     pub(super) named: Named,
     pub(super) flushes: Vec<Flush>,
@@ -39,7 +39,7 @@ pub(super) struct Scanned {
 }
 
 /// Why the scan of a segment stopped.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Stop {
     /// Only zeros follow.
     Blank { at: u64 },
@@ -158,7 +158,7 @@ fn torn(
 }
 
 /// The valid flushes of a log, in order, and what was cut off at its end.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Chain {
     pub(super) flushes: Vec<Flush>,
     /// An incomplete flush at the end, which was never acknowledged: the segment, the offset, and what was

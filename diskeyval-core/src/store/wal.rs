@@ -42,7 +42,7 @@ const SYNC_SNAPSHOT_EVERY: u64 = 1 << 20;
 /// How long to wait before a full disk is tried again.
 const FULL_PAUSE: Duration = Duration::from_secs(1);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Wal {
     ops: Ops<Purpose>,
     salt: Salt,
@@ -70,7 +70,7 @@ pub(super) struct Wal {
 }
 
 /// The current superblock, and the next one.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Superblock {
     /// The current content of both slots.
     names: Names,
@@ -85,7 +85,7 @@ struct Superblock {
 }
 
 /// Records that are not durable yet, and the state of the log that includes them.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Queue {
     fresh: VecDeque<Written>,
     /// The number of all records so far.
@@ -104,7 +104,7 @@ struct Queue {
 }
 
 /// Files that are created before they are needed, and whether the disk has space for them.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Room {
     segment_bytes: u64,
     spare: Spare,
@@ -121,7 +121,7 @@ struct Room {
 }
 
 /// The seal at the end of an idle log.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Seal {
     /// Whether nothing was written since the last seal.
     sealed: bool,
@@ -131,7 +131,7 @@ struct Seal {
 }
 
 /// The snapshot that is being written.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct SnapshotFile {
     writing: Option<Snapshot>,
     /// The number of pending operations for this snapshot, or for one that was cancelled.
@@ -139,7 +139,7 @@ struct SnapshotFile {
 }
 
 /// Files that the superblock no longer names.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Removal {
     /// The operations that remove or quarantine them, one after the other.
     leaving: VecDeque<DiskOp>,
@@ -147,7 +147,7 @@ struct Removal {
 }
 
 /// The purpose of an operation.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum Purpose {
     FlushWrite,
     FlushSync,
@@ -167,7 +167,7 @@ enum Purpose {
 }
 
 /// A named segment.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Segment {
     pub(super) named: Named,
     /// The highest index of its entries.
@@ -178,7 +178,7 @@ pub(super) struct Segment {
 }
 
 /// What a segment is still needed for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Worth {
     /// Its records count, until a snapshot covers them.
     Counts,
@@ -188,7 +188,7 @@ pub(super) enum Worth {
     Nothing,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Flight {
     number: FlushNumber,
     end: u64,
@@ -198,7 +198,7 @@ struct Flight {
 }
 
 /// The preallocated segment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Spare {
     None,
     /// It is filled with zeros up to `filled`, or is about to be.
@@ -218,7 +218,7 @@ enum Spare {
 }
 
 /// A snapshot that is being written.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Snapshot {
     writer: Writer,
     last: EntryId,

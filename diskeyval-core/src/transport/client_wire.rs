@@ -29,7 +29,7 @@ pub(crate) const MEMBERS: u16 = 2;
 pub(crate) const READ_BACK: u16 = 3;
 
 /// A message. Those of the client come first, then those of the node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum ClientMessage {
     /// The first message. `Welcome` or a goodbye is the answer.
     Hello { versions: (u16, u16), key: ClientKey },
@@ -62,7 +62,7 @@ pub(crate) enum ClientMessage {
 }
 
 /// What a client wants to know.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum ClientQuestion {
     Get {
         key: Bytes,
@@ -80,7 +80,7 @@ pub(crate) enum ClientQuestion {
     },
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct PartOfScan {
     pub(crate) range: Bounds,
     pub(crate) limit: u32,
@@ -89,7 +89,7 @@ pub(crate) struct PartOfScan {
     pub(crate) count_only: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum ClientReply {
     Value(Option<FoundValue>),
     /// With the number of the next page.
@@ -141,6 +141,12 @@ impl<T> PartialEq for Packed<T> {
 
 impl<T> Eq for Packed<T> {}
 
+impl<T> core::hash::Hash for Packed<T> {
+    fn hash<H: core::hash::Hasher>(&self, state: &mut H) {
+        self.bytes.hash(state);
+    }
+}
+
 impl<T> fmt::Debug for Packed<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} bytes", self.bytes.len())
@@ -148,7 +154,7 @@ impl<T> fmt::Debug for Packed<T> {
 }
 
 /// Why a node has not done what a client wants. Unless its effect is unknown, it has none.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Failure {
     /// The outcome is unknown.
     Unknown,
@@ -158,7 +164,7 @@ pub(crate) enum Failure {
     Refused(String, bool),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Consistency {
     Linearizable,
     Lease,
@@ -186,7 +192,7 @@ impl From<Consistency> for Read {
 }
 
 /// A range of keys.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Bounds {
     start: Bytes,
     end: Option<Bytes>,
@@ -208,7 +214,7 @@ impl From<Bounds> for KeyRange {
 }
 
 /// A position.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Place {
     cluster: Option<ClusterId>,
     revision: u64,
@@ -227,7 +233,7 @@ impl From<Place> for Position {
 }
 
 /// A value with its revision.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct FoundValue {
     value: Bytes,
     revision: u64,
@@ -246,7 +252,7 @@ impl From<FoundValue> for Versioned {
 }
 
 /// An update.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Change {
     key: Bytes,
     value: Option<Bytes>,
@@ -255,7 +261,7 @@ pub(crate) struct Change {
     cause: Reason,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 enum Reason {
     Set,
     Added,

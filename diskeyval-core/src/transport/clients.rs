@@ -32,7 +32,7 @@ const MOST_UNSENT: usize = 1 << 20;
 const MAX_HELLO: usize = 4096;
 
 /// The clients that are connected, and what clients may do.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct ClientLinks {
     links: BTreeMap<ConnId, ClientLink>,
     access: Vec<ClientAccess>,
@@ -42,7 +42,7 @@ pub(crate) struct ClientLinks {
     until: Option<Instant>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct ClientLink {
     name: String,
     /// `None` before its hello.

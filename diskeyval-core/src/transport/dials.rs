@@ -3,7 +3,7 @@
 use crate::types::Address;
 
 /// Up to two addresses. Each one is used until a connection to it fails.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Dials {
     first: Option<Address>,
     second: Option<Address>,

@@ -12,7 +12,7 @@ use crate::mutants::{Mutant, is};
 pub(crate) const LENGTH: usize = 4;
 
 /// Joins the pieces of a stream and splits it into frames.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct FrameDecoder {
     max_frame: usize,
     /// The remaining pieces.

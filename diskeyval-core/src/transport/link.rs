@@ -19,7 +19,7 @@ const LEAST: usize = 16 << 10;
 /// The initial capacity of the send buffer of an established link. It is reused after each send.
 const ROOM: usize = 8 << 10;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Link {
     /// The peer's node id, from its certificate.
     pub(super) who: NodeId,
@@ -47,7 +47,7 @@ pub(super) struct Link {
     pub(super) outdated: Option<Instant>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Phase {
     /// The peer has dialled, and has to send its hello.
     AwaitHello,
@@ -60,7 +60,7 @@ pub(super) enum Phase {
 }
 
 /// The relevant parts of the peer's hello.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Partner {
     /// The highest protocol version that both ends support.
     pub(super) version: u16,

@@ -20,7 +20,7 @@ use crate::types::{
 const MAX_PROVISIONAL: usize = MAX_KNOWN;
 
 /// The members that this node knows.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct KnownMembers {
     /// The initial members and their configured addresses.
     listed: BTreeMap<NodeId, Address>,

@@ -49,7 +49,7 @@ enum Head {
 }
 
 /// The first message of each end of a connection.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Hello {
     /// The lowest and highest supported protocol version.
     pub(crate) versions: (u16, u16),
@@ -85,7 +85,7 @@ pub(crate) struct Hello {
 }
 
 /// Messages between nodes besides consensus: requests to the leader, answers, and notifications.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Service {
     /// Open a session for me. The log entry is the answer.
     OpenSession,
@@ -148,7 +148,7 @@ impl Service {
 }
 
 /// Why a leader rejected a write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum WriteRejection {
     /// The node does not lead, or is transferring leadership.
     NotLeader,

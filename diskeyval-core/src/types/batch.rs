@@ -43,7 +43,7 @@ pub const MAX_OPERATIONS: usize = 1024;
 /// ```
 #[doc(alias = "transaction")]
 #[doc(alias = "txn")]
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Batch {
     operations: Operations,
     /// What is wrong with the batch, whatever the store contains.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{BatchResult, IntoBytes, Op, OpResult};
 
 /// A write: one change of the store.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Command {
     /// Sets a key to a value, whether or not it exists.
@@ -35,7 +35,7 @@ pub enum Command {
 }
 
 /// The state of a key that a compare-and-set expects.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Expect {
     /// The key does not exist.
     Absent,
@@ -118,7 +118,7 @@ impl Outcome {
 }
 
 /// A value and the revision of its last change. The value is bytes, or the type that a typed read decodes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Versioned<T = Bytes> {
     /// The value.
     pub value: T,

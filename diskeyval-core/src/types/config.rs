@@ -175,7 +175,7 @@ pub struct Peer {
 
 /// Limits on memory, disk and connections. A request over a limit is refused with an error; nothing is
 /// dropped silently.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Limits {
@@ -599,7 +599,7 @@ pub(crate) const MAX_FRAME: usize = MAX_KEY + 2 * MAX_VALUE + MAX_BATCH + 4096;
 pub(crate) const MAX_BATCH: usize = 256 << 10;
 
 /// Storage of the log. All members of a cluster have the same kind.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum StorageKind {
     /// Memory-only: the log is lost when the process ends.
     Memory,
@@ -608,7 +608,7 @@ pub(crate) enum StorageKind {
 }
 
 /// A valid configuration, as the engine takes it. Created by [`Config::validate`].
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Settings {
     pub(crate) node_id: NodeId,
     pub(crate) own_address: Address,

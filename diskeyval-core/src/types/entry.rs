@@ -22,7 +22,7 @@ use crate::types::{
 };
 
 /// Content of a log entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Payload {
     /// Bootstrap of the cluster. Until it is committed, a later leader repeats it as its first entry.
     Genesis(Genesis),
@@ -42,7 +42,7 @@ pub(crate) enum Payload {
 pub(crate) type SessionId = u64;
 
 /// The node and process that opened a session.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Owner {
     pub(crate) node: NodeId,
     pub(crate) incarnation: Incarnation,
@@ -51,7 +51,7 @@ pub(crate) struct Owner {
 }
 
 /// First entry of every log: cluster id and initial members.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Genesis {
     pub(crate) cluster: ClusterId,
     pub(crate) storage: StorageKind,
@@ -59,7 +59,7 @@ pub(crate) struct Genesis {
 }
 
 /// Write to the store, numbered so that it is applied once.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Write {
     pub(crate) session: SessionId,
     pub(crate) seq: u64,
@@ -69,7 +69,7 @@ pub(crate) struct Write {
 }
 
 /// What a write does.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Content {
     Command(Command),
     Batch(Operations),
@@ -131,7 +131,7 @@ impl Payload {
 }
 
 /// Log entry: its term, its encoded bytes (with the term), and its decoded content.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Entry {
     pub(crate) term: Term,
     pub(crate) bytes: Bytes,

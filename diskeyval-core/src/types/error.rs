@@ -21,7 +21,7 @@ pub use obstacle::Obstacle;
 ///
 /// A write ends with its outcome, as `Refused`, or as `Unknown`. A read never ends as `Unknown`: it has no
 /// effect that could be uncertain.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Error {
     /// The request has no effect, now or later.
     Refused(Refusal),
@@ -79,7 +79,7 @@ impl From<Refusal> for Error {
 }
 
 /// Reason why a request was refused. It has no effect.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Refusal {
     /// Too many requests are pending. Slow down and try again.
@@ -258,7 +258,7 @@ impl fmt::Display for Refusal {
 }
 
 /// Reason why a node halted. It does nothing more until it is restarted.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Fault {
     /// The state of this node differs from that of an agreeing majority.
@@ -296,7 +296,7 @@ pub enum Fault {
 }
 
 /// Reason why a node's directory cannot be used.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum StorageFault {
     /// The directory belongs to another node.
@@ -334,7 +334,7 @@ pub enum StorageFault {
 
 /// Corruption of a file.
 #[doc(alias = "corruption")]
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Damage {
     /// The file.
     pub file: FileName,

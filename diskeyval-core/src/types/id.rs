@@ -186,7 +186,7 @@ number! {
 }
 
 /// Who gets the answer to a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Asker {
     /// The program. Its driver has chosen the number, which can be any.
     Program(Ticket),

@@ -19,7 +19,7 @@ const KEPT: Duration = Duration::from_secs(600);
 /// How many bytes of a key are kept.
 const KEY: usize = 46;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Measured {
     Write,
     Read,
@@ -41,7 +41,7 @@ impl Measured {
 }
 
 /// Something that is being measured. It allocates nothing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Begun {
     pub(crate) what: Measured,
     pub(crate) at: Instant,
@@ -55,7 +55,7 @@ impl Begun {
     }
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Latencies {
     /// For each kind: the count in each bucket and beyond the last, and the sum in microseconds.
     pub(crate) histograms: [([u64; BUCKETS.len() + 1], u64); 3],

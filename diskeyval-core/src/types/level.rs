@@ -1,7 +1,7 @@
 //! Levels: which kinds of log entries a program understands.
 
 /// The newest kind of entry that a log or a state has seen. Programs know all levels up to their own.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Level {
     /// The entries that every program understands.
     #[default]

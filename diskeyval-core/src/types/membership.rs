@@ -25,7 +25,7 @@ pub(crate) const MAX_LEARNERS: usize = MAX_MEMBERS;
 pub(crate) const MAX_KNOWN: usize = 2 * MAX_MEMBERS + MAX_LEARNERS;
 
 /// Slot of a member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Seat {
     pub(crate) id: NodeId,
     /// The admitted incarnation, or `None` while the seat is empty.
@@ -35,7 +35,7 @@ pub(crate) struct Seat {
 }
 
 /// Members of a bootstrapped cluster. Each list is sorted by id.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Membership {
     /// Voters. During a change: the new ones.
     #[serde(deserialize_with = "bounded::<MAX_MEMBERS, _, _>")]

@@ -14,7 +14,7 @@ pub(crate) const PUT_BACK: &str = "its directory was restored from an older copy
     stop it, move its directory away, and start it again with an empty one";
 
 /// State of a node at one moment, with what it knows of the other members.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Status {
@@ -68,7 +68,7 @@ pub struct Status {
 }
 
 /// Expiry dates of the certificates that a node uses and sees.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Certificates {
     /// Certificate of this node.
@@ -80,7 +80,7 @@ pub struct Certificates {
 }
 
 /// Expiry date of a certificate.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CertificateStatus {
     /// Id of the node, or subject of the CA.
@@ -93,7 +93,7 @@ pub struct CertificateStatus {
 
 /// State of a node: what it is doing, or why it does not serve.
 #[doc(alias = "NodeState")]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase", tag = "is", content = "why")]
 #[non_exhaustive]
 pub enum Standing {
@@ -125,7 +125,7 @@ pub enum Standing {
 }
 
 /// Raft role of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RoleName {
     /// Follows a leader, or waits for one.
@@ -151,7 +151,7 @@ impl fmt::Display for RoleName {
 
 /// Role of a member in the membership.
 #[doc(alias = "MemberRole")]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Part {
@@ -192,7 +192,7 @@ impl fmt::Display for Part {
 }
 
 /// Status of a member, as another member sees it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct MemberStatus {
@@ -247,6 +247,11 @@ fn as_millis<S: serde::Serializer>(value: &Option<Duration>, serializer: S) -> R
         Some(span) => serializer.serialize_u64(u64::try_from(span.as_millis()).unwrap_or(u64::MAX)),
         None => serializer.serialize_none(),
     }
+}
+
+/// Counters decide nothing, so engines that differ only in them have the same hash.
+impl core::hash::Hash for Metrics {
+    fn hash<H: core::hash::Hasher>(&self, _: &mut H) {}
 }
 
 macro_rules! metrics {

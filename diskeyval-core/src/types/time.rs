@@ -57,7 +57,7 @@ impl fmt::Debug for Instant {
 }
 
 /// Time of the engine's next turn if nothing arrives earlier, and the reason for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Deadline {
     /// Time of the turn.
     pub at: Instant,
@@ -89,7 +89,7 @@ pub(crate) fn earlier(one: Option<Instant>, other: Option<Instant>) -> Option<In
 }
 
 /// Timer of the engine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum Timer {
     /// Starts a pre-vote: there was no contact with a leader for an election timeout.

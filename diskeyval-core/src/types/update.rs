@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::{ClusterId, Versioned};
 
 /// A committed update of one key, as a watch reports it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Update {
     /// The key.

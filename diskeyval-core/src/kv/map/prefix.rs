@@ -8,7 +8,7 @@ const SHORT: usize = 22;
 
 /// A byte string that needs no memory of its own if it is short. Every search compares it, and another allocation would
 /// rarely be in a cache.
-#[derive(Clone)]
+#[derive(Clone, Hash)]
 pub(super) enum Prefix {
     Short(u8, [u8; SHORT]),
     Long(Arc<[u8]>),

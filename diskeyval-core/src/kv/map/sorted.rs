@@ -20,7 +20,7 @@ pub(super) trait Keyed {
 /// 2. All keys start with `prefix`. They may have more in common.
 /// 3. `heads[i]` is the head of what follows the prefix in the key of `items[i]`. The rest of `heads` is
 ///    `u64::MAX`.
-#[derive(Clone)]
+#[derive(Clone, Hash)]
 pub(super) struct Sorted<T, const N: usize> {
     prefix: Prefix,
     heads: [u64; N],

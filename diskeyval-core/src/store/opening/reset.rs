@@ -23,7 +23,7 @@ use crate::store::superblock::{Mark, Names};
 use crate::types::{FileName, StorageFault};
 
 /// A completed reset.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct CompletedReset {
     /// The number of files that this start has quarantined.
     pub(crate) set_aside: usize,

@@ -18,7 +18,7 @@ use crate::store::verdict::{Flush, Scanned, Stop, read_flush};
 use crate::types::{Damage, Entry, EntryId, FileName, Incarnation, Index};
 
 /// The valid part of a damaged log.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Hash)]
 pub(super) struct Prefix {
     /// The valid flushes.
     pub(super) flushes: Vec<Flush>,

@@ -28,7 +28,7 @@ const HEAL_PAUSE: Duration = Duration::from_secs(60);
 const WINDOW: u64 = 256 << 10;
 
 /// The progress of the scrub.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Scrub {
     place: Place,
     next_at: Instant,
@@ -40,7 +40,7 @@ pub(super) struct Scrub {
     heal_at: Instant,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum Place {
     Superblock,
     /// The flush at this offset of a segment, and its size.

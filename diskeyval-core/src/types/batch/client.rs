@@ -11,7 +11,7 @@ use crate::types::LeaseId;
 ///
 /// If the process is an instance of the client, only the first 6 bytes are random. The next 6 stand for the instance, and the
 /// last 4 for the name in the certificate, which a client cannot choose. So a node finds the sessions of former processes.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct ClientKey(pub(crate) u128);
 
 impl ClientKey {
@@ -44,7 +44,7 @@ impl fmt::Debug for ClientKey {
 }
 
 /// The client of a batch. It uses no leases but its own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct ClientWrite {
     pub(crate) client: ClientKey,
     /// A batch without a number concerns the session itself, and can be repeated.
@@ -52,7 +52,7 @@ pub(crate) struct ClientWrite {
 }
 
 /// The number of a client's write. It is applied once, whatever nodes it was sent to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct ClientNumber {
     /// The session: a lease of the client.
     pub(crate) session: LeaseId,

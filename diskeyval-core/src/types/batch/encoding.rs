@@ -17,7 +17,7 @@ use crate::types::expiry::Encoded;
 use crate::types::{Command, Expect, Expiry, LeaseId, millis};
 
 /// The operations of a batch, encoded one after the other.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Operations {
     /// Those that do not match are left out. Otherwise nothing is changed if one does not match.
     pub(crate) independent: bool,

@@ -11,7 +11,7 @@ use crate::bounded::bounded;
 use crate::types::Outcome;
 
 /// The result of a committed batch.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct BatchResult {
     /// Log index of the batch. All keys that it has changed have this revision.
@@ -33,7 +33,7 @@ impl BatchResult {
 }
 
 /// The result of one operation of a batch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum OpResult {
     /// A check matched, or a lease was granted or renewed.
@@ -92,7 +92,7 @@ impl OpResult {
 }
 
 /// The result of a write, as its session stores it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(from = "Stored", into = "Stored")]
 pub(crate) enum WriteResult {
     Command(Outcome),

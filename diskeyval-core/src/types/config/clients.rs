@@ -23,7 +23,7 @@ use crate::types::{ConfigError, NodeId};
 ///     .allow(ClientAccess::to_read("*")?);
 /// # Ok::<(), diskeyval_core::ConfigError>(())
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[non_exhaustive]
 pub struct ClientAccess {

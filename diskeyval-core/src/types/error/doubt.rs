@@ -8,7 +8,7 @@ use crate::types::NodeId;
 
 /// Reason why the outcome of a request is unknown ([`Error::Unknown`](crate::Error::Unknown)).
 #[doc(alias = "unknown outcome")]
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Doubt {
     /// The time limit was reached after the request was sent to a leader, or while its result was being

@@ -6,7 +6,7 @@ use crate::types::NodeId;
 
 /// Reason why a leadership transfer was refused. The leader stays.
 #[doc(alias = "leadership transfer")]
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Hindrance {
     /// The requested node is not a member.

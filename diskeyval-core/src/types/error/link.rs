@@ -10,7 +10,7 @@ use crate::types::{ClusterId, Incarnation, Index, NodeId};
 pub(crate) const PUT_BACK: &str = "and no longer holds it: its storage was put back or lost";
 
 /// Reason why a connection was closed or refused.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum CloseReason {
     /// The dialled address presented the certificate of another node.
@@ -211,7 +211,7 @@ impl fmt::Display for CloseReason {
 }
 
 /// Reason why a dial failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum DialError {
     /// The machine refused the connection: nothing listens on this port.

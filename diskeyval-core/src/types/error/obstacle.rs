@@ -9,7 +9,7 @@ use crate::types::NodeId;
 
 /// Reason why a membership change was refused or rolled back. The members stay as they were.
 #[doc(alias = "membership change")]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Obstacle {
     /// No voter would be left.

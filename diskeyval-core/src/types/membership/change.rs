@@ -12,7 +12,7 @@ use crate::types::{Address, ConfigError, MAX_MEMBERS, NodeId};
 
 /// A membership change, for [`Request::ChangeMembers`](crate::Request). It succeeds without effect if the
 /// membership is already as requested, so a change with an unknown outcome can be repeated.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum MemberChange {
     /// Replaces the set of voters. New voters catch up first. The leader and the node that is asked may be
@@ -56,7 +56,7 @@ pub enum MemberChange {
 /// assert_eq!(member.node.as_str(), "n4");
 /// # Ok::<(), diskeyval_core::ConfigError>(())
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Member {
     /// Id of the node.
     pub node: NodeId,
