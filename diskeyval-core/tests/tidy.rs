@@ -406,12 +406,13 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: SIM,
-        // A hunt runs each seed on one thread, and combines the results independently of their order. Functions of an adapter can
+        // A hunt and a search run each run on one thread, and combine the results in any order. Functions of an adapter can
         // be sent to other threads, so what they share in a simulation is as if they were.
         but: &[
             SIM_COMMAND,
             "diskeyval-sim/src/hunt.rs",
-            "diskeyval-sim/src/procedures/tasks.rs",
+            "diskeyval-sim/src/explore/search.rs",
+            "diskeyval-sim/src/tasks.rs",
             SUITE,
             SUITE_PARTS,
             PROCESSES,

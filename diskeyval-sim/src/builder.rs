@@ -380,8 +380,7 @@ impl Sim {
         if let Some(notes) = notes {
             watchers.notes = Some(Box::new(|note| notes.push(note)));
         }
-        let noise = Choices::from_seed(plan.setting.noise);
-        let mut ran = run_program(plan, noise, program, watchers);
+        let mut ran = run_program(plan, plan.setting.choices(), program, watchers);
         ran.violation = ran.violation.filter(|violation| !self.off.contains(&violation.rule));
         ran
     }

@@ -1,5 +1,6 @@
 //! The standard clients: they send the requests of the plan, with unique values, and record the answers.
 
+use core::hash::{Hash, Hasher};
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,7 +17,7 @@ use crate::plan::{self, Ask};
 use crate::program::{BUDGET, Hands, Program};
 
 /// The clients, and what each has seen.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Clients {
     values: u64,
     /// The last value that each client has seen of each key.
@@ -33,7 +34,7 @@ pub(crate) struct Clients {
     /// How many times each node has skipped events in its current process run.
     resyncs: Vec<u32>,
     /// The nodes do not report changes, as if no program watched for them.
-    pub(crate) wants_no_events: bool,
+    wants_no_events: bool,
     /// All requests and answers, if they are recorded.
     pub(crate) history: Option<Vec<Record>>,
     pub(crate) most_in_flight: usize,
@@ -41,6 +42,7 @@ pub(crate) struct Clients {
     pub(crate) unknown: u64,
 }
 
+#[derive(Clone, Hash)]
 struct Pending {
     client: u64,
     key: u64,
@@ -79,7 +81,19 @@ fn counter(key: u64) -> Bytes {
     Bytes::from(format!("b-count{key}"))
 }
 
+/// What decides their later requests. The rest only records the run.
+impl Hash for Clients {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.values, &self.seen, &self.positions, &self.pending, &self.leases, &self.scans).hash(state);
+    }
+}
+
 impl Clients {
+    pub(crate) fn new(setting: &plan::Setting) -> Clients {
+        // In one run of three, no program watches for changes. Only then do leaders delay commit messages.
+        Clients { wants_no_events: setting.variant() % 3 == 1, ..Clients::default() }
+    }
+
     fn value(&mut self, size: usize) -> Bytes {
         self.values += 1;
         let mut value = format!("v{}", self.values).into_bytes();

@@ -156,6 +156,11 @@ impl Coverage {
         *self.named.entry(name).or_default() += 1;
     }
 
+    /// Returns how many turns the nodes have taken.
+    pub(crate) fn turns_taken(&self) -> u64 {
+        self.turns.iter().sum()
+    }
+
     pub(crate) fn count_word(&mut self, role: usize, kind: usize) {
         if self.words.is_empty() {
             self.words = vec![[0; 4]; Word::KINDS.len()];

@@ -6,7 +6,7 @@
 use core::fmt;
 
 /// One line of a history.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Record {
     /// A client request and its answer.
     Operation(Operation),
@@ -15,7 +15,7 @@ pub enum Record {
 }
 
 /// A client request and its answer.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Operation {
     /// The client. Only for people to read: no check uses it.
     pub client: u64,
@@ -34,7 +34,7 @@ pub struct Operation {
 }
 
 /// The request, and its outcome.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
     /// Set the key to a value.
     Set {
@@ -65,7 +65,7 @@ pub enum Action {
 }
 
 /// The outcome of an operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Outcome<T> {
     /// It was answered.
     Ok(T),
@@ -76,7 +76,7 @@ pub enum Outcome<T> {
 }
 
 /// A change of the store, as one node reported it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Event {
     /// The node, or more exactly the stream: the events of one name are one unbroken stream, in the order of
     /// the history. It may begin late and end early. A node that restarts, or reports that it skipped events,

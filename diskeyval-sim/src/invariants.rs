@@ -114,7 +114,7 @@ pub const RULES: &[(&str, &str)] = &[
 ];
 
 /// All checkers, in order. The facts come first, since the others use what is committed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Invariants {
     clusters: Clusters,
     caps: Caps,
@@ -127,7 +127,7 @@ pub struct Invariants {
     findings: Findings,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct Disk {
     /// An operation failed in the current process run of the node.
     failed: bool,

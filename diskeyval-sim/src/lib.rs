@@ -23,6 +23,8 @@ pub mod coverage;
 #[cfg(feature = "simulator")]
 pub mod draw;
 #[cfg(feature = "simulator")]
+pub mod explore;
+#[cfg(feature = "simulator")]
 pub mod faults;
 #[cfg(feature = "simulator")]
 pub mod hunt;
@@ -52,9 +54,15 @@ pub mod shrink;
 #[cfg(feature = "proptest")]
 pub mod strategies;
 #[cfg(feature = "simulator")]
+mod tasks;
+#[cfg(feature = "simulator")]
+pub mod testing;
+#[cfg(feature = "simulator")]
 mod world;
 
 #[cfg(feature = "simulator")]
 pub use builder::Sim;
 pub use history::History;
 pub use report::{Report, check};
+#[cfg(feature = "simulator")]
+pub use testing::test;

@@ -83,7 +83,7 @@ pub struct ClientTurn<'w> {
 }
 
 /// A rule was violated.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Violation {
     /// The name of the rule: `S1`, for example. `docs/src/invariants.md` lists them.
     pub rule: &'static str,

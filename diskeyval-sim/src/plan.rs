@@ -10,6 +10,7 @@ pub mod text;
 use core::time::Duration;
 use std::collections::BTreeSet;
 
+use crate::choice::Choices;
 use crate::faults::Fault;
 
 /// Clients with this number or a higher one are programs outside the cluster. They choose their nodes themselves.
@@ -20,6 +21,17 @@ pub const PAGES: u64 = 1000;
 
 /// A [`Fault::PausedClient`] with this bit in its strength ends the process of the client. The next one begins after the pause.
 pub const ENDS_PROCESS: u64 = 1 << 16;
+
+/// A [`Fault::SlowLink`] with this bit in its strength holds back all messages from the target to the second node, also those
+/// in transit. Schedules call it `hold`.
+pub const HOLDS: u64 = 1 << 16;
+
+/// A [`Fault::Transfer`] with this bit in its strength makes the election timer of the target due, if less jitter would have.
+/// Schedules call it `time-out`. It needs an [exact](Setting::is_exact) run.
+pub const TIMES_OUT: u64 = 1 << 16;
+
+/// The bit of [`Setting::noise`] that makes a run [exact](Setting::is_exact).
+pub const EXACT: u64 = 1 << 63;
 
 /// Everything that decides a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -117,6 +129,22 @@ pub struct Setting {
 }
 
 impl Setting {
+    /// Returns whether the run leaves nothing to chance, as those of the [explorer](crate::explore) do. Each delay is the
+    /// shortest, all clocks show the same, each node has a fixed jitter, and the strength of a power cut says what the disk keeps.
+    pub fn is_exact(&self) -> bool {
+        self.noise & EXACT != 0
+    }
+
+    /// Returns the number that selects variants of a run, such as different leader priorities.
+    pub(crate) fn variant(&self) -> u64 {
+        self.noise & !EXACT
+    }
+
+    /// Returns the source of the small random choices.
+    pub(crate) fn choices(&self) -> Choices<'static> {
+        if self.is_exact() { Choices::from_bytes(&[]) } else { Choices::from_seed(self.noise) }
+    }
+
     /// Returns the number of initial members, which are the first nodes.
     pub fn founders(&self) -> usize {
         self.nodes - self.reshape.map_or(0, |reshape| reshape.spare + usize::from(reshape.twin))

@@ -4,7 +4,6 @@
 //! clients.
 
 mod programs;
-mod tasks;
 
 use core::time::Duration;
 use std::cell::RefCell;
@@ -12,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use diskeyval_core::host::Lock;
-use diskeyval_core::{Answer, Instant, Ticket};
+use diskeyval_core::{Answer, Ticket};
 
 use crate::observe::Violation;
 use crate::plan::{Ask, Deed, Plan, Request, Setting, What};
 use crate::program::{Hands, Program};
-use tasks::{Place, Process};
+use crate::tasks::{Place, Process};
 
 /// The first seed whose nodes run these programs. They end at twice this number.
 pub const FIRST: u64 = 1 << 62;
@@ -177,7 +176,7 @@ impl Procedures {
 
     fn lease(&self, place: Place, number: u64, valid_until: Option<Duration>) {
         if let Some(process) = self.processes.get(&place) {
-            process.handle.link().lease(number, valid_until.map(|at| Instant::ZERO + at));
+            process.lease(number, valid_until);
         }
     }
 }

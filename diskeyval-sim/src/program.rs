@@ -122,6 +122,11 @@ pub trait Program {
         let _ = hands;
     }
 
+    /// The majority that is undisturbed has a leader, and each of its nodes has served a write and a read.
+    fn recovered(&mut self, hands: &mut Hands<'_, '_>) {
+        let _ = hands;
+    }
+
     /// Returns whether nodes report every change of the store.
     fn listens(&self) -> bool {
         true
@@ -171,7 +176,7 @@ pub struct Hands<'h, 'c> {
 }
 
 /// A request of the program to the simulator.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Wish {
     Ask {
         client: u64,

@@ -113,14 +113,12 @@ pub(crate) fn invariants(plan: &Plan) -> Invariants {
 /// Runs a plan with the standard clients, or with the programs that it says, observed by `checkers`.
 pub fn run_watched<'w>(plan: &Plan, checkers: Vec<&'w mut dyn Checker>, wanted: Wanted<'w>) -> Ran {
     if procedures::are_in(&plan.setting) {
-        let noise = Choices::from_seed(plan.setting.noise);
+        let noise = plan.setting.choices();
         return run_program(plan, noise, &mut Procedures::new(plan), Watchers::new(checkers, wanted.notes));
     }
-    let mut clients = Clients::default();
+    let mut clients = Clients::new(&plan.setting);
     clients.history = wanted.history.then(Vec::new);
-    // In one run of three, no program watches for changes. Only then do leaders delay commit messages.
-    clients.wants_no_events = plan.setting.noise % 3 == 1;
-    let noise = Choices::from_seed(plan.setting.noise);
+    let noise = plan.setting.choices();
     let mut ran = run_program(plan, noise, &mut clients, Watchers::new(checkers, wanted.notes));
     clients.close();
     ran.asked = clients.asked;
@@ -181,6 +179,11 @@ pub(crate) fn run_program(
 
 fn go(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
     world.begin();
+    finish(world)
+}
+
+/// Runs the rest of the fault phase, and the recovery phase.
+pub(crate) fn finish(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
     let hostile = Time(0) + world.setting.hostile;
     world.run(hostile, |_| false)?;
     if world.setting.doomed || world.setting.ruin {
@@ -234,6 +237,8 @@ fn go(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
         },
     )?;
     go_on(world, &alone, &bounds)?;
+    world.with_program(|program, hands| program.recovered(hands));
+    world.carry_out_requests();
     must(world, "P1", PATIENCE, "the program is not finished", World::program_is_done)?;
     leases::end_with_clients(world, &core, &bounds)?;
     converge(world, &core, &bounds)?;

@@ -14,6 +14,7 @@ use diskeyval_core::host::{About, Handle, Link, Promise, Runtime, Sleep, TimeSou
 use diskeyval_core::{Answer, Instant, Limits, NodeId, Ticket};
 
 use crate::notes::name;
+use crate::observe::Time;
 use crate::program::Hands;
 
 /// The longest time limit of a request. A run expects that each is answered in time.
@@ -27,10 +28,12 @@ const BUDGET: Duration = Duration::from_secs(2);
 
 /// Where a process runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Place {
+pub(crate) enum Place {
     Node(usize),
     /// A client outside the cluster.
     Client(u64),
+    /// The test itself, which no fault touches. It has the true time, and no node.
+    Outside,
 }
 
 impl fmt::Display for Place {
@@ -38,14 +41,15 @@ impl fmt::Display for Place {
         match self {
             Place::Node(node) => f.write_str(&name(*node)),
             Place::Client(client) => write!(f, "c{client}"),
+            Place::Outside => f.write_str("test"),
         }
     }
 }
 
 /// The tasks in one process.
-pub(super) struct Process {
+pub(crate) struct Process {
     place: Place,
-    pub(super) handle: Handle,
+    pub(crate) handle: Handle,
     clock: TimeSource,
     /// What the clock shows, in nanoseconds.
     time: Arc<AtomicU64>,
@@ -62,7 +66,7 @@ struct Task {
 }
 
 impl Process {
-    pub(super) fn new(place: Place) -> Process {
+    pub(crate) fn new(place: Place) -> Process {
         let time = Arc::<AtomicU64>::default();
         let clock = TimeSource::Simulated(time.clone());
         let timers = Timers::default();
@@ -89,40 +93,52 @@ impl Process {
         }
     }
 
-    pub(super) fn spawn(&mut self, future: impl Future<Output = ()> + 'static) {
+    pub(crate) fn spawn(&mut self, future: impl Future<Output = ()> + 'static) {
         self.tasks.push(Task { future: Box::pin(future), is_woken: Arc::new(Flag(AtomicBool::new(true))) });
     }
 
+    /// Returns whether all tasks have ended.
+    pub(crate) fn is_done(&self) -> bool {
+        self.tasks.is_empty()
+    }
+
+    /// Notes until when a lease is valid, by the clock of the process; `None` if it has ended.
+    pub(crate) fn lease(&self, number: u64, valid_until: Option<Duration>) {
+        self.handle.link().lease(number, valid_until.map(|at| Instant::ZERO + at));
+    }
+
     /// Sets the clock of the process. Returns `false` if the process is paused.
-    pub(super) fn set_clock(&self, hands: &Hands<'_, '_>) -> bool {
+    pub(crate) fn set_clock(&self, hands: &Hands<'_, '_>) -> bool {
         let (now, is_paused) = match self.place {
             // The simulator keeps back what happens in the process of a node that is paused.
             Place::Node(node) => (hands.clock(node), false),
             Place::Client(client) => hands.client_clock(client),
+            Place::Outside => (hands.now.since(Time(0)), false),
         };
         self.time.store((Instant::ZERO + now).as_nanos(), Ordering::Relaxed);
         !is_paused
     }
 
     /// Polls all tasks that were woken, and sends their requests.
-    pub(super) fn run(&mut self, hands: &mut Hands<'_, '_>) {
+    pub(crate) fn run(&mut self, hands: &mut Hands<'_, '_>) {
         loop {
             self.timers.wake(self.clock.now());
             let mut is_idle = true;
-            for task in &mut self.tasks {
-                if task.is_woken.0.swap(false, Ordering::Relaxed) {
-                    is_idle = false;
-                    let waker = Waker::from(task.is_woken.clone());
-                    // A task that ends has nothing more to do, and is not woken again.
-                    let _ = task.future.as_mut().poll(&mut Context::from_waker(&waker));
+            self.tasks.retain_mut(|task| {
+                if !task.is_woken.0.swap(false, Ordering::Relaxed) {
+                    return true;
                 }
-            }
+                is_idle = false;
+                let waker = Waker::from(task.is_woken.clone());
+                task.future.as_mut().poll(&mut Context::from_waker(&waker)).is_pending()
+            });
             for (request, budget, promise) in self.handle.link().take_requests() {
                 // A program that is at rest gets no more answers.
                 let budget = budget.min(LONGEST);
                 let ticket = match self.place {
                     Place::Node(node) => hands.ask(node as u64 + 1, node, request, budget),
                     Place::Client(client) => hands.ask_client(client, request, budget),
+                    Place::Outside => None,
                 };
                 if let Some(ticket) = ticket {
                     self.promises.insert(ticket, promise);
@@ -141,20 +157,21 @@ impl Process {
     }
 
     /// Lets the process go on after a while.
-    pub(super) fn wake_in(&self, hands: &mut Hands<'_, '_>, after: Duration) {
+    pub(crate) fn wake_in(&self, hands: &mut Hands<'_, '_>, after: Duration) {
         match self.place {
             Place::Node(node) => hands.wake_node_in(node, after, 0),
             Place::Client(client) => hands.wake_in(after, client),
+            Place::Outside => hands.wake_in(after, 0),
         }
     }
 
     /// A timer has fired. The clock of the process may be slower than that.
-    pub(super) fn is_due(&mut self) {
+    pub(crate) fn is_due(&mut self) {
         self.wakes_at = None;
     }
 
     /// Takes an answer. Returns whether this process has asked for it.
-    pub(super) fn answered(&mut self, ticket: Ticket, answer: &Answer) -> bool {
+    pub(crate) fn answered(&mut self, ticket: Ticket, answer: &Answer) -> bool {
         let promise = self.promises.remove(&ticket);
         let is_for_it = promise.is_some();
         promise.into_iter().for_each(|promise| promise.keep(Ok(answer.clone())));

@@ -15,6 +15,8 @@ mod process_runs;
 mod programs;
 mod quorums;
 mod recoveries;
+mod saved;
+mod steps;
 mod turn;
 mod wires;
 
@@ -43,6 +45,8 @@ use disk::Disk;
 use disks::Log;
 use net::{Conn, Routes, node_id};
 use process_runs::Wakes;
+pub(crate) use saved::Saved;
+pub(crate) use steps::Upcoming;
 
 /// What observes a world while it runs.
 pub(crate) struct Watchers<'w> {
@@ -119,6 +123,7 @@ pub(crate) struct World<'w, 'k, 'c> {
 const OWN_TICKETS: u64 = 1_000_000_000;
 
 /// A node: its process, which may be down, its disk and its clock.
+#[derive(Clone, Hash)]
 pub(crate) struct Node {
     engine: Option<Engine>,
     settings: Settings,
@@ -195,12 +200,14 @@ impl Node {
 }
 
 /// An event in the queue.
+#[derive(Clone)]
 struct Entry {
     at: Time,
     order: u64,
     due: Due,
 }
 
+#[derive(Clone, Hash)]
 enum Due {
     /// The engine's deadline has passed.
     Wake(usize),
@@ -243,6 +250,7 @@ enum Due {
 }
 
 /// What happens when a fault ends.
+#[derive(Clone, Hash)]
 enum Undo {
     Restart(usize),
     Thaw(usize),
@@ -321,7 +329,7 @@ fn host_of(node: usize) -> String {
 
 /// Returns the leader priority of a node. In one run of five, they differ.
 pub(crate) fn priority_of(setting: &Setting, node: usize) -> u8 {
-    match (setting.noise % 5, (setting.noise / 5 + node as u64) % 3) {
+    match (setting.variant() % 5, (setting.variant() / 5 + node as u64) % 3) {
         (2, 1) => 1,
         (2, 2) => 2,
         _ => 0,
@@ -411,7 +419,10 @@ impl<'w, 'k, 'c> World<'w, 'k, 'c> {
         };
         let nodes: Vec<Node> = (0..nodes).map(node).collect();
         World {
-            clients: outside.iter().map(|client| Client::new(*client, &hosts, &mut noise)).collect(),
+            clients: outside
+                .iter()
+                .map(|client| Client::new(*client, &hosts, &setting, &mut noise))
+                .collect(),
             hosts,
             names: (0..nodes.len()).map(|node| node_id(setting.namesake(node))).collect(),
             up: vec![false; nodes.len()],
@@ -593,11 +604,15 @@ impl<'w, 'k, 'c> World<'w, 'k, 'c> {
 
     /// Sends a request of the run itself to a node.
     pub(crate) fn ask(&mut self, node: usize, request: Request, budget: Duration) -> Ticket {
-        self.order += 1;
-        let ticket = Ticket(OWN_TICKETS + self.order);
-        self.own_answers.insert(ticket, None);
+        let ticket = self.own_ticket();
         self.wishes.push(Wish::Ask { client: 0, node, ticket, request, budget });
         self.carry_out_requests();
+        ticket
+    }
+
+    fn own_ticket(&mut self) -> Ticket {
+        let ticket = Ticket(OWN_TICKETS + self.own_answers.len() as u64);
+        self.own_answers.insert(ticket, None);
         ticket
     }
 

@@ -68,7 +68,7 @@ fn help_and_version_are_printed() {
 #[test]
 fn every_help_has_examples() {
     let top = prints(0, &["--help"]);
-    for command in ["run", "hunt", "shrink", "replay", "check", "mutants"] {
+    for command in ["run", "hunt", "explore", "shrink", "replay", "check", "mutants"] {
         assert!(top.contains(&format!("\n  sim {command} ")), "{command} is not in the examples of --help");
         let help = prints(0, &[command, "--help"]);
         let (_, examples) = help.split_once("\nExamples:\n").unwrap_or_else(|| panic!("no examples: {help}"));
@@ -96,6 +96,8 @@ fn invalid_arguments_are_refused_with_a_remedy() {
         ("hunt --seeds 9", "use for example 0..2000"),
         ("hunt --seeds 0..x", "use for example 0..2000"),
         ("hunt --jobs 0", "1..=1024"),
+        ("explore elections", "one of election, leader-change"),
+        ("explore --moves 101", "0..=100"),
         ("hunt --time-limit 0s", "use for example 300s, 5m or 1h"),
         ("hunt --time-limit soon", "5m or 1h"),
         ("shrink", "<--seed <N>|--file <FILE>>"),

@@ -63,7 +63,7 @@ async fn start_with<P: Perform>(
         Turns::new(node.clone(), Engine::open(settings, seed), disk.is_some(), config.election_timeout);
     let about = About::node(&config);
     let (shared, driver) = assemble(about, turns, net, disk, &limits, renewal, (executor, waker));
-    let inner = Inner { shared, local_addr, control, monitor, redis };
+    let inner = Inner { shared, local_addr, control, monitor, redis, is_own: true };
     Ok((Node::of(inner, config.proposal_timeout)?, driver))
 }
 
@@ -78,7 +78,7 @@ pub(crate) async fn connect(config: ClientConfig) -> Result<(Client, Driver), St
     let about = About::client(name);
     let (shared, driver) = assemble(about, turns, net, None, &limits, renewal, (executor, waker));
     let local_addr = (Ipv4Addr::UNSPECIFIED, 0).into();
-    let inner = Inner { shared, local_addr, control: None, monitor: None, redis: None };
+    let inner = Inner { shared, local_addr, control: None, monitor: None, redis: None, is_own: true };
     Ok((Client::of(inner, timeout)?, driver))
 }
 

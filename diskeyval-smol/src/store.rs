@@ -108,6 +108,8 @@ pub(crate) struct Inner {
     pub(crate) control: Option<Control>,
     pub(crate) monitor: Option<Monitor>,
     pub(crate) redis: Option<RedisPort>,
+    /// Whether this adapter has started the node, and so has to stop it.
+    pub(crate) is_own: bool,
 }
 
 impl<K> Store<K> {
@@ -142,6 +144,16 @@ impl<K> Store<K> {
     #[must_use]
     pub fn with_timeout(&self, budget: Duration) -> Store<K> {
         Store { handle: self.handle.with_timeout(budget), inner: self.inner.clone(), kind: PhantomData }
+    }
+
+    /// Pauses, by the clock of the node. Unlike the timers of an executor, this also works in `diskeyval_sim::test`.
+    pub async fn sleep(&self, span: Duration) {
+        self.handle.sleep(span).await;
+    }
+
+    /// Waits for a future, for `span` at most by the clock of the node. Returns `None` if it was not ready by then.
+    pub async fn within<T>(&self, span: Duration, future: impl Future<Output = T>) -> Option<T> {
+        self.handle.within(span, future).await
     }
 
     /// Returns the same handle, of whatever kind it is.
@@ -352,7 +364,19 @@ impl<K> Store<K> {
 impl Drop for Inner {
     fn drop(&mut self) {
         // The driver runs until the node has stopped; nobody waits for it.
-        self.shared.link.stop();
+        if self.is_own {
+            self.shared.link.stop();
+        }
+    }
+}
+
+/// Makes a node of one that something else drives, such as `diskeyval_sim::test`. Dropping it does not stop that node.
+impl From<Handle> for Node {
+    fn from(handle: Handle) -> Node {
+        let shared = Arc::new(Shared { link: handle.link().clone(), directory: None });
+        let local_addr = SocketAddr::from(([0, 0, 0, 0], 0));
+        let inner = Inner { shared, local_addr, control: None, monitor: None, redis: None, is_own: false };
+        Store { handle, inner: Arc::new(inner), kind: PhantomData }
     }
 }
 

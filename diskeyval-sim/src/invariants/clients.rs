@@ -24,7 +24,7 @@ use super::store::{Expired, Sent, Store, Told, is_without_effect, value_of};
 use crate::notes::name;
 use views::read_again;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Clients {
     names: Vec<NodeId>,
     pub(crate) store: Store,
@@ -43,7 +43,7 @@ pub(crate) struct Clients {
     scans: views::Scans,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Pending {
     node: usize,
     /// The number of this request, and that of the oldest write that was pending at this node at the time,
@@ -57,7 +57,7 @@ struct Pending {
 }
 
 /// The state of the log when a request was sent.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 struct Then {
     /// The highest index that any answer had shown.
     seen: u64,
@@ -65,7 +65,7 @@ struct Then {
     committed: u64,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum Asked {
     Write(Sent),
     Get(Bytes, Read),
@@ -76,7 +76,7 @@ enum Asked {
     Other,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct Fate {
     asked: u32,
     without_effect: u32,
@@ -89,7 +89,7 @@ struct Fate {
     counted: Option<Duration>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct Life {
     /// The last index that it had applied before its current turn, and after it.
     before: u64,
@@ -273,7 +273,10 @@ impl Clients {
     pub(crate) fn applied(&mut self, node: usize, applied: u64, is_replaced: bool) {
         let life = &mut self.lives[node];
         life.turns += 1;
-        if is_replaced {
+        if self.pending.is_empty() {
+            // They are compared with those of pending requests alone. Other counts would keep equal states apart.
+            (life.turns, life.replaced) = (0, 0);
+        } else if is_replaced {
             life.replaced = life.turns;
         }
         life.before = life.applied;

@@ -12,7 +12,7 @@ use crate::notes::name;
 use crate::observe::{Turn, incarnation};
 
 /// The reference models of one cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Cluster {
     pub(super) facts: Facts,
     pub(super) clients: Clients,
@@ -21,7 +21,7 @@ pub(super) struct Cluster {
 }
 
 /// All clusters, and which node belongs to which.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Clusters {
     clusters: Vec<Cluster>,
     of: Vec<usize>,

@@ -8,7 +8,7 @@ use super::findings::Findings;
 use crate::notes::name;
 
 /// What each leader has not told its followers yet.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Delays {
     /// What is delayed, and the longest delay by the clock of the leader.
     what: &'static str,
@@ -16,7 +16,7 @@ pub(crate) struct Delays {
     postponed: Vec<Vec<Postponed>>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Postponed {
     peer: NodeId,
     commit: Index,

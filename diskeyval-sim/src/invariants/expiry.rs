@@ -10,7 +10,7 @@ use super::findings::Findings;
 use crate::notes::name;
 use crate::observe::{ClientTurn, Turn};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Expiry {
     /// The longest time that nodes can have counted, one continuing where another has stopped.
     counted: Duration,
@@ -23,7 +23,7 @@ pub(super) struct Expiry {
     clients: BTreeMap<u64, Leases>,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 struct Node {
     /// Its clock at its last turn, and what was counted then.
     last: Option<(Instant, Duration)>,
@@ -31,7 +31,7 @@ struct Node {
 }
 
 /// The leases that a node or a client believes in.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 struct Leases {
     /// The numbers of the leases that it was asked for.
     asked: BTreeMap<Ticket, u64>,

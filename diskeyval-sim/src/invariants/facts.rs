@@ -33,7 +33,7 @@ pub(crate) use entries::Follows;
 pub(crate) use recoveries::LEAP;
 
 /// The true state of a cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Facts {
     names: Vec<NodeId>,
     /// The number of initial members, which are the first nodes.
@@ -97,8 +97,13 @@ pub struct Comparisons {
     pub views: u64,
 }
 
+/// They decide nothing, so checkers that differ only in them have the same hash.
+impl core::hash::Hash for Comparisons {
+    fn hash<H: core::hash::Hasher>(&self, _: &mut H) {}
+}
+
 /// What a disk holds, or will hold once all pending writes are done.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Image {
     /// Whether the incarnation is recorded.
     is_named: bool,
@@ -113,7 +118,7 @@ const NOTHING: Image = Image { is_named: false, term: 0, vote: None, last: EMPTY
 /// A vote for a name that no node has.
 const NOBODY: usize = usize::MAX;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Storage {
     node: usize,
     incarnation: Incarnation,
@@ -122,7 +127,7 @@ struct Storage {
     left: BTreeMap<u64, Place>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Node {
     /// It has opened, and runs.
     up: bool,

@@ -3,7 +3,7 @@
 use crate::observe::Violation;
 
 /// Keeps the first violation of an enabled rule until it is taken.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Findings {
     off: Vec<&'static str>,
     first: Option<Violation>,

@@ -14,7 +14,7 @@ const ENTRY: usize = 256;
 /// The largest frame, unless a single entry is larger, with its header.
 const FRAME: usize = (256 << 10) + (8 << 10);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Caps {
     limits: Limits,
     /// The term that each node led in its last turn, if any.
@@ -24,7 +24,7 @@ pub(crate) struct Caps {
 }
 
 /// What a leader may hold beyond the limits: its log may have been longer before it was elected.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 struct Leadership {
     term: u64,
     log: usize,

@@ -13,7 +13,7 @@ use super::findings::Findings;
 use crate::notes::name;
 use crate::observe::{Time, Turn};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Promises {
     lease: Duration,
     /// When a leader first sent a round of its term.

@@ -31,7 +31,7 @@ pub(crate) use expiry::Expired;
 /// The largest difference between the number of a write and the low-water mark of its session.
 const WINDOW: u64 = 1 << 20;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Store {
     applied: u64,
     /// All members, including learners.
@@ -50,7 +50,7 @@ pub(crate) struct Store {
     ended: Option<Bytes>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Session {
     node: NodeId,
     incarnation: Incarnation,
@@ -61,7 +61,7 @@ struct Session {
 }
 
 /// A write of a client.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Sent {
     Command(Command),
     /// With its first value, which identifies it.
@@ -92,7 +92,7 @@ impl Told {
 }
 
 /// The outcome of a write that was applied for the first time.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Decision {
     /// The owner of its session.
     pub(crate) owner: NodeId,
@@ -323,7 +323,7 @@ impl Store {
 }
 
 /// The result of a write, according to the model.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) enum Decided {
     Command(Outcome),
     /// The result of each operation.

@@ -8,13 +8,13 @@ use bytes::Bytes;
 use diskeyval_core::inspect::What;
 
 /// An entry with everything before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Place(u32);
 
 /// The empty log.
 pub(crate) const EMPTY: Place = Place(0);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Entry {
     pub(crate) index: u64,
     pub(crate) term: u64,
@@ -31,7 +31,7 @@ pub(crate) struct Entry {
     sibling: Option<Place>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Tree {
     entries: Vec<Entry>,
 }

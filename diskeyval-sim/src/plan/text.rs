@@ -12,11 +12,18 @@
 use core::fmt::{self, Write as _};
 use core::time::Duration;
 
-use super::{Ask, Deed, Disturbance, Plan, Request, Reshape, Rest, Setting, Target, Targets, What};
+use super::{
+    Ask, Deed, Disturbance, EXACT, HOLDS, Plan, Request, Reshape, Rest, Setting, TIMES_OUT, Target, Targets,
+    What,
+};
 use crate::faults::Fault;
 
 /// The first line of every schedule file.
 const HEAD: &str = "diskeyval schedule 1";
+
+/// Faults with a bit in their strength that have a name of their own.
+const VARIANTS: &[(&str, Fault, u64)] =
+    &[("hold", Fault::SlowLink, HOLDS), ("time-out", Fault::Transfer, TIMES_OUT)];
 
 /// A schedule has a syntax error or contradicts itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +56,10 @@ impl fmt::Display for Plan {
 impl fmt::Display for Setting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let span = |(from, to): (Duration, Duration)| format!("{} {}", Span(from), Span(to));
-        writeln!(f, "noise {}", self.noise)?;
+        writeln!(f, "noise {}", self.variant())?;
+        if self.is_exact() {
+            writeln!(f, "exact")?;
+        }
         writeln!(f, "nodes {}", self.nodes)?;
         writeln!(f, "hostile {}", Span(self.hostile))?;
         write!(f, "core")?;
@@ -100,7 +110,10 @@ impl fmt::Display for What {
             }
             What::Disturb(disturbance) => {
                 let Disturbance { fault, nodes, lasting, strength } = disturbance;
-                write!(f, "{fault} {} {}", nodes.one, nodes.other)?;
+                let variant = VARIANTS.iter().find(|(_, of, bit)| of == fault && strength & bit != 0);
+                let (name, strength) =
+                    variant.map_or((fault.name(), *strength), |(name, _, bit)| (name, strength ^ bit));
+                write!(f, "{name} {} {}", nodes.one, nodes.other)?;
                 write!(f, " group {:b} for {} strength {strength}", nodes.group, Span(*lasting))
             }
         }
@@ -272,7 +285,8 @@ fn read_node(text: &str) -> Result<usize, String> {
 
 fn read_setting(setting: &mut Setting, words: &[&str]) -> Result<(), String> {
     match words {
-        ["noise", value] => setting.noise = number(value)?,
+        ["noise", value] => setting.noise = number::<u64>(value)? | setting.noise & EXACT,
+        ["exact"] => setting.noise |= EXACT,
         ["nodes", value] => setting.nodes = number(value)?,
         ["hostile", value] => setting.hostile = parse_span(value)?,
         ["rest", value] => {
@@ -330,14 +344,17 @@ fn read_deed(at: &str, words: &[&str]) -> Result<Deed, String> {
             })
         }
         [fault, one, other, "group", group, "for", lasting, "strength", strength] => {
-            let fault: Fault = fault.parse().map_err(|error| format!("{error}"))?;
+            let (fault, bit) = match VARIANTS.iter().find(|(name, ..)| name == fault) {
+                Some((_, fault, bit)) => (*fault, *bit),
+                None => (fault.parse().map_err(|error| format!("{error}"))?, 0),
+            };
             let group = u64::from_str_radix(group, 2).map_err(|_| format!("{group:?} is no set of bits"))?;
             let nodes = Targets { one: read_target(one)?, other: read_target(other)?, group };
             What::Disturb(Disturbance {
                 fault,
                 nodes,
                 lasting: parse_span(lasting)?,
-                strength: number(strength)?,
+                strength: number::<u64>(strength)? | bit,
             })
         }
         other => {

@@ -11,8 +11,8 @@ use diskeyval_core::host::{Handle, SimulatedRedis, WatchEvent};
 use diskeyval_core::{Error, Refusal};
 
 use super::Book;
-use super::tasks::{Place, Process};
 use crate::choice::Choices;
+use crate::tasks::{Place, Process};
 
 type Shared = Rc<RefCell<Book>>;
 

@@ -21,7 +21,7 @@ use crate::notes::{What, name};
 use crate::observe::Violation;
 
 /// A Byzantine peer, its connection, and the messages that it has not sent yet.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct ByzantinePeer {
     conn: usize,
     victim: usize,
@@ -39,7 +39,7 @@ pub(super) struct ByzantinePeer {
 }
 
 /// What a Byzantine peer does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Kind {
     Client,
     NoMember,

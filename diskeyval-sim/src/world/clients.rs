@@ -14,15 +14,17 @@ use super::clock::Clock;
 use super::net::{Party, conn_of};
 use super::process_runs::Wakes;
 use super::wires::is_accusation;
-use super::{Due, OWN_TICKETS, Time, World};
+use super::{Due, Time, World};
 use crate::choice::Choices;
 use crate::notes::{What, name};
 use crate::observe::{ClientTurn, Violation};
+use crate::plan::Setting;
 
 /// How long the cluster remembers a client that says nothing. A pause can be longer.
 const SESSION_TTL: Duration = Duration::from_secs(3);
 
 /// A client.
+#[derive(Clone, Hash)]
 pub(crate) struct Client {
     number: u64,
     /// How many processes it has had before.
@@ -42,6 +44,7 @@ pub(crate) struct Client {
 }
 
 /// What happens to a client.
+#[derive(Clone, Hash)]
 pub(super) enum ClientDue {
     Wake,
     /// A dial of this process has ended: at this node, or in silence.
@@ -58,8 +61,14 @@ pub(super) fn access(number: u64) -> ClientAccess {
     ClientAccess::to_write(&name_of(number)).expect("a good name")
 }
 
-/// Starts the process of a client.
-fn open(number: u64, hosts: &[String], noise: &mut Choices<'_>) -> ClientEngine {
+/// Starts the process of a client that has had `ended` others.
+fn open(
+    number: u64,
+    ended: u32,
+    hosts: &[String],
+    setting: &Setting,
+    noise: &mut Choices<'_>,
+) -> ClientEngine {
     let config = ClientConfig::new(&name_of(number)).expect("a good name");
     // The next process settles what this one has sent.
     let mut config = config.instance("one").expect("a good name");
@@ -69,15 +78,21 @@ fn open(number: u64, hosts: &[String], noise: &mut Choices<'_>) -> ClientEngine 
     }
     let mut settings = config.validate().expect("a good configuration");
     settings.set_session_ttl(SESSION_TTL);
-    ClientEngine::open(settings, Seed::from_u64(noise.below(u64::MAX)))
+    if !setting.is_exact() {
+        return ClientEngine::open(settings, Seed::from_u64(noise.below(u64::MAX)));
+    }
+    let mut engine = ClientEngine::open(settings, Seed::from_u64(number << 32 | u64::from(ended)));
+    // Each process prefers another node: the second of three, the last, the first.
+    engine.fix_jitter([500, 900, 0][usize::try_from((number + u64::from(ended) + 1) % 3).unwrap_or(0)]);
+    engine
 }
 
 impl Client {
-    pub(super) fn new(number: u64, hosts: &[String], noise: &mut Choices<'_>) -> Client {
+    pub(super) fn new(number: u64, hosts: &[String], setting: &Setting, noise: &mut Choices<'_>) -> Client {
         Client {
             number,
             ended: 0,
-            engine: open(number, hosts, noise),
+            engine: open(number, 0, hosts, setting, noise),
             woken: Wakes::default(),
             clock: Clock::new(noise.below(1 << 42)),
             inbox: Vec::new(),
@@ -294,7 +309,7 @@ impl World<'_, '_, '_> {
         self.drop_client_connections(client);
         let this = &mut self.clients[client];
         this.ended += 1;
-        this.engine = open(this.number, hosts, &mut self.noise);
+        this.engine = open(this.number, this.ended, hosts, &self.setting, &mut self.noise);
         this.clock.begin();
         this.inbox.clear();
         (this.is_paused, this.wakes_at, this.waiting) = (true, None, 0);
@@ -369,9 +384,7 @@ impl World<'_, '_, '_> {
 
     /// Passes a request of the run itself to a client.
     pub(crate) fn ask_client_now(&mut self, number: u64, request: Request, budget: Duration) -> Ticket {
-        self.order += 1;
-        let ticket = Ticket(OWN_TICKETS + self.order);
-        self.own_answers.insert(ticket, None);
+        let ticket = self.own_ticket();
         self.ask_client(number, ticket, request, budget);
         ticket
     }

@@ -7,7 +7,7 @@ use crate::observe::Time;
 /// The rate of a correct clock, in per mille.
 pub(super) const PROPER: u64 = 1000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Clock {
     /// What it showed when it was last set.
     shown: u64,

@@ -12,7 +12,7 @@ use super::{Due, Time, Undo, World};
 use crate::faults::Fault;
 use crate::notes::{What as Noted, name};
 use crate::observe::Violation;
-use crate::plan::{Disturbance, ENDS_PROCESS, Rest, Target, What};
+use crate::plan::{Disturbance, ENDS_PROCESS, HOLDS, Rest, TIMES_OUT, Target, What};
 
 /// How long a node may take to stop gracefully before its process is killed.
 const STOP_WITHIN: Duration = Duration::from_secs(3);
@@ -63,6 +63,12 @@ impl World<'_, '_, '_> {
         match fault {
             Fault::Crash => self.die(one, Death::Crash, lasting),
             Fault::Vanish => self.die(one, Death::Vanish, lasting),
+            Fault::PowerCut if self.setting.is_exact() => {
+                for node in group {
+                    self.nodes[node].disk.choose_what_survives(strength);
+                    self.die(node, Death::PowerCut, lasting);
+                }
+            }
             Fault::PowerCut => {
                 for node in group {
                     self.die(node, Death::PowerCut, lasting + millis(300));
@@ -99,6 +105,9 @@ impl World<'_, '_, '_> {
                 }
             }
             Fault::CutLink | Fault::FlappingLink => {}
+            Fault::SlowLink if one != other && strength & HOLDS != 0 => {
+                self.block_for(vec![(one, other)], lasting);
+            }
             Fault::SlowLink if one != other => {
                 self.say(&[one, other], || {
                     format!("the link from {} to {} gets slow", name(one), name(other))
@@ -140,6 +149,7 @@ impl World<'_, '_, '_> {
             Fault::Renew => self.ask_all(&group, &Request::RenewLinks, SNAPSHOT_WITHIN),
             Fault::Recover => self.force_new_cluster(one, lasting, strength),
             Fault::Reshape => self.reshape(one, other, &group, lasting, strength),
+            Fault::Transfer if strength & TIMES_OUT != 0 => self.time_out(one),
             Fault::Transfer => self.request_transfer(one, other, lasting, strength),
         }
     }
@@ -319,6 +329,15 @@ impl World<'_, '_, '_> {
             _ => "transfer: requested from another node",
         });
         self.ask(asked, Request::TransferLeadership { to }, lasting.min(WISH_WITHIN));
+    }
+
+    /// Makes the election timer of a node due, if less jitter would have.
+    fn time_out(&mut self, node: usize) {
+        let this = &mut self.nodes[node];
+        let Some(engine) = &mut this.engine else { return };
+        engine.time_out(this.clock.reckon(self.now));
+        self.say(&[node], || format!("{} has a short election timeout", name(node)));
+        self.mark_ready(node);
     }
 
     /// Checks that a node that was asked to stop has done so in time, even if no other node took over.

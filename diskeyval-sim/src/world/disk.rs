@@ -17,7 +17,7 @@ use crate::observe::Time;
 use file::{File, Luck};
 pub(super) use harm::Harm;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Disk {
     pub(crate) files: BTreeMap<FileName, File>,
     queue: VecDeque<Job>,
@@ -36,7 +36,7 @@ pub(crate) struct Disk {
     copy: Option<BTreeMap<FileName, File>>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Job {
     due: Time,
     op: OpId,
@@ -44,7 +44,7 @@ struct Job {
 }
 
 /// A part of a file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Extent {
     file: FileName,
     from: u64,
@@ -52,16 +52,18 @@ struct Extent {
 }
 
 /// The faults that are waiting to happen.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct Trouble {
     /// There is no space for new files.
     full: bool,
     sync_fails: bool,
     write_fails: bool,
     read: Option<BadRead>,
+    /// What the next power cut keeps, if that is not drawn.
+    survives: Option<Luck>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 enum BadRead {
     Fails,
     ComesShort,
@@ -205,7 +207,7 @@ impl Disk {
             // not durable.
             return Survived { pending, kept: pending };
         }
-        let mut luck = Luck::draw(chance, pending);
+        let mut luck = self.trouble.survives.take().unwrap_or_else(|| Luck::draw(chance, pending));
         let kept = self.files.values_mut().map(|file| file.lose_power(&mut luck, chance)).sum();
         Survived { pending, kept }
     }
@@ -280,6 +282,26 @@ impl Disk {
     /// Makes the disk full, so that there is no space for new files, or ends that.
     pub(super) fn set_full(&mut self, full: bool) {
         self.trouble.full = full;
+    }
+
+    /// Chooses which unsynced sectors the next power cut keeps: none, all, the first, or all but the first.
+    pub(super) fn choose_what_survives(&mut self, choice: u64) {
+        self.trouble.survives = Some(match choice % 4 {
+            0 => Luck::None,
+            1 => Luck::All,
+            2 => Luck::First(1),
+            _ => Luck::Last(1),
+        });
+    }
+
+    /// Returns whether it completes an operation at this time.
+    pub(super) fn completes_at(&self, at: Time) -> bool {
+        self.queue.iter().any(|job| job.due == at)
+    }
+
+    /// Returns whether a power cut could lose data that was written.
+    pub(super) fn has_unsynced_data(&self) -> bool {
+        self.pending() > 0 || self.queue.iter().any(|job| matches!(job.what, DiskOp::Write { .. }))
     }
 
     pub(crate) fn fail_next_sync(&mut self) {

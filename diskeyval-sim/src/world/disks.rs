@@ -16,7 +16,7 @@ const REFUSALS_WITHIN: Duration = Duration::from_secs(1);
 
 /// Follows the log of a node through the disk operations that it requests. It is an independent check of what
 /// the node reports as durable.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Log {
     /// The number of the last record at the time of the last write.
     written: u64,

@@ -13,7 +13,7 @@ use diskeyval_core::{ConnId, NodeId};
 use crate::observe::Time;
 
 /// An endpoint of a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Party {
     Node(usize),
     /// A client outside the cluster, by its place.
@@ -23,7 +23,7 @@ pub(super) enum Party {
 }
 
 /// A connection between two endpoints. Side 0 has dialled.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Conn {
     pub(super) sides: [Side; 2],
     /// Whether the bytes that are sent on it arrive.
@@ -31,7 +31,7 @@ pub(super) struct Conn {
 }
 
 /// One side, and what it has sent.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Side {
     pub(super) party: Party,
     /// Whether its process has the connection open.
@@ -40,7 +40,7 @@ pub(super) struct Side {
 }
 
 /// The bytes in transit in one direction.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Pipe {
     pub(super) pieces: VecDeque<Piece>,
     /// The earliest time at which the last piece can arrive.
@@ -57,7 +57,7 @@ pub(super) struct Pipe {
 }
 
 /// A piece of a stream, and the numbers of the messages that end in it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Piece {
     /// The earliest time at which it can arrive.
     pub(super) at: Time,
@@ -102,7 +102,7 @@ pub(super) fn conn_of(id: ConnId) -> (usize, usize) {
 }
 
 /// Which directions are blocked or slow.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Routes {
     nodes: usize,
     /// The number of faults that block each direction, by sender and receiver.

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Engine, Input, Seed, Term, Timer};
+use diskeyval_core::{Engine, Input, MAX_MEMBERS, Seed, Term, Timer};
 
 use super::disk::Survived;
 use super::disks::Log;
@@ -26,12 +26,15 @@ pub(crate) enum Death {
     Wipe,
 }
 
+/// The jitter of each node in an exact run, in per mille.
+const JITTERS: [u16; MAX_MEMBERS] = [0, 300, 600, 900, 150, 450, 750];
+
 /// No node and no client has a reason to be woken more often than this within so short a time.
 const WAKES: u32 = 1_000;
 const WAKES_WITHIN: Duration = Duration::from_millis(1);
 
 /// How many times a process was woken recently.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, Hash)]
 pub(super) struct Wakes {
     since: Time,
     count: u32,
@@ -74,7 +77,13 @@ impl World<'_, '_, '_> {
             settings.set_highest_protocol(2);
         }
         let is_old = this.is_old;
-        this.engine = Some(Engine::open(settings, seed));
+        this.engine = Some(match self.setting.is_exact() {
+            true => {
+                let seed = Seed::from_u64((node as u64) << 32 | u64::from(life));
+                Engine::open_with_fixed_jitter(settings, seed, JITTERS[node])
+            }
+            false => Engine::open(settings, seed),
+        });
         this.last = None;
         this.opened = false;
         this.durable = 0;

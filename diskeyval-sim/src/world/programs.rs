@@ -41,7 +41,7 @@ impl<'c> World<'_, '_, 'c> {
         self.stop_clients();
     }
 
-    pub(super) fn carry_out_requests(&mut self) {
+    pub(crate) fn carry_out_requests(&mut self) {
         for wish in core::mem::take(&mut self.wishes) {
             match wish {
                 Wish::Wake { after, tag } => self.schedule_in(after, Due::Program(tag)),

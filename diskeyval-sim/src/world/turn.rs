@@ -10,7 +10,7 @@ use crate::notes::{What, name};
 use crate::observe::{Turn, Violation};
 
 /// The results of one turn. The buffers are reused, so that most turns allocate nothing.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Scratch {
     effects: Vec<Effect>,
     words: Vec<(usize, Word)>,

@@ -23,6 +23,7 @@ Examples:
   sim run --seed 7                          one run, generated from a seed
   sim run --seed 7 --html run.html          the same, as a picture for a browser
   sim hunt --seeds 0..2000                  many runs, on all cores
+  sim explore                               all runs of small clusters with few faults
   sim shrink --seed 7 --out small.schedule  shrink a seed that fails
   sim replay small.schedule --trace -       replay it with a trace of all events
   sim images                                crash a node at every disk operation of a run
@@ -40,6 +41,9 @@ pub(crate) enum Command {
     /// Run many seeds, on several threads.
     #[command(after_help = HUNT_HELP)]
     Hunt(HuntArgs),
+    /// Visit all runs of a small cluster in which at most a few steps are changed by a fault.
+    #[command(after_help = EXPLORE_HELP)]
+    Explore(ExploreArgs),
     /// Shrink a seed that fails to a schedule file that is as small as possible.
     #[command(after_help = SHRINK_HELP)]
     Shrink(ShrinkArgs),
@@ -70,6 +74,40 @@ Examples:
   sim run --seed 7 --plan > seven.schedule
   sim run --faults help
 The same seed and options are the same run, event by event: the digest says so.";
+
+const EXPLORE_HELP: &str = "\
+Examples:
+  sim explore                                  all ready-made scopes, with one move
+  sim explore election --moves 2
+  sim explore mine.schedule --out found.schedule
+Scopes: election, leader-change, membership, lease-read, expiring-lock, moving-client, upgrade, reset-node, snapshot.
+A move changes one step: a message is late or lost, a disk or a timer is late, a node crashes.
+Exit code 3: no violation was found, but a budget was used up.";
+
+#[derive(clap::Args)]
+pub(crate) struct ExploreArgs {
+    /// Names of ready-made scopes, or schedule files; all ready-made scopes otherwise.
+    #[arg(value_name = "SCOPE")]
+    pub(crate) scopes: Vec<String>,
+    /// The most moves in one run. Each one more takes some hundred times as long.
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(0..=100))]
+    pub(crate) moves: u32,
+    /// Runs with at most this many moves have a recovery phase, which checks progress.
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    pub(crate) recovering: u32,
+    /// Give up a scope after this many states.
+    #[arg(long, value_name = "N")]
+    pub(crate) states: Option<u64>,
+    /// Give up a scope if the hashes of its states take this many MiB.
+    #[arg(long, value_name = "MIB", default_value_t = 1024)]
+    pub(crate) memory: u64,
+    /// Write the schedule of a violation to this file, instead of printing it.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) out: Option<PathBuf>,
+    /// The number of threads; one for each core otherwise.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    pub(crate) jobs: Option<u16>,
+}
 
 const SHRINK_HELP: &str = "\
 Examples:
@@ -276,6 +314,12 @@ pub(crate) struct MutantsArgs {
     /// Look for a crash (`images`) or for corruption (`rot`) that finds the mutant, instead of for a seed.
     #[arg(long, value_name = "WHAT", value_parser = ["images", "rot"], conflicts_with_all = ["recorded", "table"])]
     pub(crate) by: Option<String>,
+    /// Look for the mutant with the explorer, in these scopes or schedule files, or in all ready-made scopes.
+    #[arg(long, value_name = "SCOPE", num_args = 0.., conflicts_with_all = ["by", "table", "seed", "file"])]
+    pub(crate) explore: Option<Vec<String>>,
+    /// The most moves in a run of the explorer. It gives up a mutant after a minute.
+    #[arg(long, value_name = "N", default_value_t = 1, requires = "explore")]
+    pub(crate) moves: u32,
     /// Run only the recorded seeds, images and cases, one for each mutant.
     #[arg(long)]
     pub(crate) recorded: bool,

@@ -10,7 +10,7 @@ use diskeyval_sim::report::check_within;
 use diskeyval_sim::{History, Report, lines};
 
 use crate::args::CheckArgs;
-use crate::exit::Failure;
+use crate::exit::{Failure, UNDECIDED};
 
 pub(crate) fn check(args: &CheckArgs) -> Result<ExitCode, Failure> {
     let history = read(&args.file)?;
@@ -33,7 +33,7 @@ fn tell(report: &Report) -> ExitCode {
     let _ = write!(io::stdout().lock(), "{report}");
     match (report.is_clean(), report.undecided.is_empty()) {
         (true, true) => ExitCode::SUCCESS,
-        (true, false) => ExitCode::from(3),
+        (true, false) => ExitCode::from(UNDECIDED),
         (false, _) => ExitCode::from(1),
     }
 }

@@ -9,6 +9,8 @@ use std::process::ExitCode;
 pub(crate) const VIOLATED: u8 = 1;
 /// The arguments or files are invalid.
 const BAD_INPUT: u8 = 2;
+/// No violation was found, but a budget was used up.
+pub(crate) const UNDECIDED: u8 = 3;
 
 /// The arguments are invalid, or a file cannot be read or written.
 #[derive(Debug)]

@@ -1,8 +1,6 @@
 //! `sim hunt`: runs many seeds.
 
-use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
-use std::sync::Mutex;
 use std::thread::{self, available_parallelism};
 use std::time::Instant;
 
@@ -11,6 +9,7 @@ use diskeyval_sim::procedures;
 
 use crate::args::{HuntArgs, list_faults};
 use crate::exit::{Failure, VIOLATED, say};
+use crate::progress::Progress;
 
 /// Every n-th seed has its whole history checked for linearizability, in addition to the checks of every
 /// step.
@@ -36,9 +35,9 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     };
     let started = Instant::now();
     let total = quarry.seeds.end - quarry.seeds.start;
-    let progress = Progress::new(total);
+    let progress = Progress::new();
     let bag = hunt_seeds(&quarry, &|bag| {
-        progress.show(bag);
+        progress.show(|| bar(bag, total, started));
         args.time_limit.is_none_or(|limit| started.elapsed() < limit)
     });
     progress.clear();
@@ -91,45 +90,15 @@ pub(crate) fn in_parts<T: Send>(jobs: usize, check: impl Fn((u64, u64)) -> T + S
     })
 }
 
-/// A line on a terminal that shows the progress of the hunt.
-struct Progress {
-    total: u64,
-    is_terminal: bool,
-    started: Instant,
-    shown: Mutex<Option<Instant>>,
-}
-
-impl Progress {
-    fn new(total: u64) -> Progress {
-        let is_terminal = io::stderr().is_terminal();
-        Progress { total, is_terminal, started: Instant::now(), shown: Mutex::new(None) }
-    }
-
-    fn show(&self, bag: &Bag) {
-        if !self.is_terminal {
-            return;
-        }
-        let mut shown = self.shown.lock().expect("no thread panics");
-        if shown.is_some_and(|shown| shown.elapsed().as_millis() < 100) {
-            return;
-        }
-        *shown = Some(Instant::now());
-        let part = usize::try_from(bag.seeds * 30 / self.total.max(1)).unwrap_or(30).min(30);
-        let bar: String = (0..30).map(|place| if place < part { '#' } else { '.' }).collect();
-        let _ = write!(
-            io::stderr(),
-            "\r\x1b[2K[{bar}] {} of {} seeds, {:.1} simulated hours, {:.0} seeds a second, {} failed",
-            bag.seeds,
-            self.total,
-            bag.simulated.as_secs_f64() / 3600.0,
-            bag.seeds as f64 / self.started.elapsed().as_secs_f64().max(0.001),
-            bag.failed.len(),
-        );
-    }
-
-    fn clear(&self) {
-        if self.is_terminal {
-            let _ = write!(io::stderr(), "\r\x1b[2K");
-        }
-    }
+/// Describes how far a hunt of `total` seeds has come.
+fn bar(bag: &Bag, total: u64, started: Instant) -> String {
+    let part = usize::try_from(bag.seeds * 30 / total.max(1)).unwrap_or(30).min(30);
+    let bar: String = (0..30).map(|place| if place < part { '#' } else { '.' }).collect();
+    format!(
+        "[{bar}] {} of {total} seeds, {:.1} simulated hours, {:.0} seeds a second, {} failed",
+        bag.seeds,
+        bag.simulated.as_secs_f64() / 3600.0,
+        bag.seeds as f64 / started.elapsed().as_secs_f64().max(0.001),
+        bag.failed.len(),
+    )
 }

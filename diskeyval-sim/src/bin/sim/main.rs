@@ -3,10 +3,12 @@
 mod args;
 mod check;
 mod exit;
+mod explore;
 mod hunt;
 mod images;
 mod look;
 mod mutants;
+mod progress;
 mod rot;
 mod run;
 mod shrink;
@@ -22,6 +24,7 @@ fn main() -> ExitCode {
         Command::Run(args) => run::run(&args),
         Command::Replay(args) => run::replay(&args),
         Command::Hunt(args) => hunt::hunt(&args),
+        Command::Explore(args) => explore::explore(&args),
         Command::Shrink(args) => shrink::shrink(&args),
         Command::Check(args) => check::check(&args),
         Command::Images(args) => images::images(&args),

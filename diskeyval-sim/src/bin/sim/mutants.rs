@@ -4,6 +4,8 @@
 mod armed;
 #[cfg(feature = "mutants")]
 mod disk;
+#[cfg(feature = "mutants")]
+mod explored;
 
 #[cfg(not(feature = "mutants"))]
 use std::process::ExitCode;

@@ -42,7 +42,17 @@ pub(crate) fn shrink_plan(
         shrunk.tried,
         shrunk.violation
     );
-    let text = shrunk.plan.to_string();
+    write_failing(&shrunk.plan, &head, out, replay)
+}
+
+/// Writes a plan that fails to a file, or prints it. `head` is a comment for its top.
+pub(crate) fn write_failing(
+    plan: &Plan,
+    head: &str,
+    out: Option<&std::path::Path>,
+    replay: &str,
+) -> Result<ExitCode, Failure> {
+    let text = plan.to_string();
     let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
     let text = format!("{first}\n{head}{rest}");
     match out {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::{METHODS, Product};
 
-/// Methods that only one product has: the product, the method, and the reason. The manual has the same table.
+/// Methods that only one product has: the product, the method, and the reason.
 pub const ALONE: &[(&str, &str, &str)] = &[
     (
         "mio",
@@ -19,6 +19,14 @@ pub const ALONE: &[(&str, &str, &str)] = &[
     ("smol", "Events::next", "the blocking one is an iterator, which has it from there"),
     ("smol", "Watcher::next", "as `Events::next`"),
     ("smol", "Campaign::next", "as `Events::next`"),
+    (
+        "smol",
+        "Node::sleep",
+        "async functions run in the simulator, which needs their timers; a thread sleeps by itself",
+    ),
+    ("smol", "Node::within", "as `Node::sleep`"),
+    ("smol", "Client::sleep", "as `Node::sleep`"),
+    ("smol", "Client::within", "as `Node::sleep`"),
     (
         "mio",
         "Driver::turn",

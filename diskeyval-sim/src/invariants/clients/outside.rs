@@ -9,7 +9,7 @@ use super::{Asked, Clients, Sent, Then, Told, is_without_effect};
 use crate::invariants::findings::Findings;
 
 /// The clients, by their numbers.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Outside {
     pending: BTreeMap<Ticket, Pending>,
     /// The latest state that each process has seen.
@@ -18,7 +18,7 @@ pub(super) struct Outside {
     unknown_outcomes: BTreeMap<u64, BTreeMap<u64, Bytes>>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(in crate::invariants) struct Pending {
     client: u64,
     /// The number of this request, and that of the oldest write of the client that was pending at the time, which may be this

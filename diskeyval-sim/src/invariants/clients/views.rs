@@ -20,7 +20,7 @@ pub(super) fn read_again(backup: &BackupStream) -> Option<Backup> {
 
 /// The scans that go on: the revision and the last key of the page before. They are found by the end of their range, so each
 /// needs one of its own.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Scans(BTreeMap<Bytes, (u64, Bytes)>);
 
 impl Clients {

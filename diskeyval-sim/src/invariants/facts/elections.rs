@@ -8,7 +8,7 @@ use super::{EMPTY, Facts};
 use crate::notes::name;
 
 /// The leadership of a node in one term.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Leadership {
     pub(super) node: usize,
     pub(super) storage: usize,

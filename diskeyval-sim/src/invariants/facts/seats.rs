@@ -15,7 +15,7 @@ use crate::notes::name;
 pub(super) type Seats = [(NodeId, Option<Incarnation>)];
 
 /// The members according to an entry.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Members<'t> {
     pub(super) seats: &'t Seats,
     outgoing: &'t Seats,

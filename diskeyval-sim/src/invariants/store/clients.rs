@@ -12,7 +12,7 @@ use super::Store;
 const WINDOW: u64 = 8192;
 
 /// The writes of a session that have taken effect, from the low-water mark on.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Written {
     floor: u64,
     numbers: BTreeSet<u64>,

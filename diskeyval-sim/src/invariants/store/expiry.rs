@@ -10,14 +10,14 @@ use super::Store;
 use super::clients::Written;
 
 /// When keys and leases end. Times are in milliseconds, by the clocks of the leaders.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Expiries {
     time: u64,
     keys: BTreeMap<Bytes, End>,
     leases: BTreeMap<LeaseId, Lease>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 enum End {
     /// At this time. The write with this value has asked for so much.
     At {
@@ -28,7 +28,7 @@ enum End {
     With(LeaseId),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Lease {
     ttl: u64,
     ends_at: u64,
@@ -39,7 +39,7 @@ pub(super) struct Lease {
 }
 
 /// A key that has expired: the value that it was set to, and how long it should have lived.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Expired {
     pub(crate) key: Bytes,
     pub(crate) value: Bytes,

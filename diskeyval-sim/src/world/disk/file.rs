@@ -1,10 +1,12 @@
 //! A file on a simulated disk: the medium, and the cache of what is not durable yet.
 
+use core::hash::{Hash, Hasher};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::choice::Choices;
 
@@ -17,9 +19,22 @@ const BLOCK: usize = 4096;
 const ZEROS: [u8; BLOCK] = [0; BLOCK];
 
 /// Sparse bytes: blocks of zeros take no memory, and copies share their blocks.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 struct Image {
-    blocks: BTreeMap<u64, Arc<[u8; BLOCK]>>,
+    blocks: BTreeMap<u64, Arc<Block>>,
+}
+
+#[derive(Clone, Debug)]
+struct Block {
+    bytes: [u8; BLOCK],
+    /// The hash of the bytes. The explorer asks for it again and again.
+    digest: OnceLock<u128>,
+}
+
+impl Hash for Block {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.digest.get_or_init(|| xxh3_128(&self.bytes)).hash(state);
+    }
 }
 
 /// Returns the block of an offset, and the offset in that block.
@@ -32,19 +47,16 @@ impl Image {
         while !bytes.is_empty() {
             let (block, place) = place_of(at);
             let (now, later) = bytes.split_at(bytes.len().min(BLOCK - place));
-            match self.blocks.entry(block) {
-                Entry::Occupied(mut block) => {
-                    Arc::make_mut(block.get_mut())[place..place + now.len()].copy_from_slice(now);
+            let block = match self.blocks.entry(block) {
+                Entry::Occupied(block) => Some(block.into_mut()),
+                Entry::Vacant(_) if *now == ZEROS[..now.len()] => None,
+                Entry::Vacant(free) => {
+                    Some(free.insert(Arc::new(Block { bytes: ZEROS, digest: OnceLock::new() })))
                 }
-                Entry::Vacant(_) if *now == ZEROS[..now.len()] => {}
-                Entry::Vacant(free) => match <[u8; BLOCK]>::try_from(now) {
-                    Ok(whole) => _ = free.insert(Arc::new(whole)),
-                    Err(_) => {
-                        let mut block = [0; BLOCK];
-                        block[place..place + now.len()].copy_from_slice(now);
-                        free.insert(Arc::new(block));
-                    }
-                },
+            };
+            if let Some(block) = block.map(Arc::make_mut) {
+                block.bytes[place..place + now.len()].copy_from_slice(now);
+                block.digest.take();
             }
             at += now.len() as u64;
             bytes = later;
@@ -56,14 +68,14 @@ impl Image {
         let end = at + len as u64;
         for (block, data) in self.blocks.range(at / BLOCK as u64..end.div_ceil(BLOCK as u64)) {
             let from = block * BLOCK as u64;
-            copy_common(from, &data[..], at, &mut bytes);
+            copy_common(from, &data.bytes, at, &mut bytes);
         }
         bytes
     }
 }
 
 /// How much of the unsynced data survives a crash, drawn anew for each crash.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Hash)]
 pub(super) enum Luck {
     /// Nothing.
     None,
@@ -110,7 +122,7 @@ impl Luck {
 }
 
 /// A file.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct File {
     /// Whether the directory entry is durable.
     pub(crate) is_entered: bool,

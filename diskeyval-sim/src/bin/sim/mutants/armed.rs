@@ -34,6 +34,9 @@ pub(crate) fn mutants(args: &MutantsArgs) -> Result<ExitCode, Failure> {
         Some(names) => names.split(',').map(find).collect::<Result<Vec<_>, _>>()?,
         None => ALL.to_vec(),
     };
+    if let Some(scopes) = &args.explore {
+        return super::explored::kill_all(&chosen, scopes, args);
+    }
     let look = args.look.trace.is_some()
         || args.look.html.is_some()
         || args.look.history.is_some()
