@@ -76,7 +76,8 @@ spec:
               done
               exec diskeyval node --id $HOSTNAME $how $others --data /data --certs /certs \
                 --listen 0.0.0.0:8050 --advertise $HOSTNAME.diskeyval-nodes:8050 --election-timeout-ms 1000 \
-                --proposal-timeout-ms 5000 --monitor 0.0.0.0:9100 --redis 0.0.0.0:6379 --redis-password-file /certs/password
+                --proposal-timeout-ms 5000 --rpc-timeout-ms 5000 \
+                --monitor 0.0.0.0:9100 --redis 0.0.0.0:6379 --redis-password-file /certs/password
           ports:
             - {name: nodes, containerPort: 8050}
             - {name: redis, containerPort: 6379}
