@@ -4,6 +4,7 @@
 //! Each run has few kinds of faults, with its own rates and strengths. If all runs had the same mixture, they
 //! would all find the same errors.
 
+mod budget;
 mod moments;
 mod scenarios;
 
@@ -30,13 +31,18 @@ pub struct Wishes {
     pub whole: bool,
 }
 
-/// Draws the plan of a seed. `wishes` must be possible: 1 to 7 nodes.
+/// Draws the plan of a seed, and keeps it cheap. `wishes` must be possible: 1 to 7 nodes.
 pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     let mut choices = Choices::from_seed(seed);
-    match (procedures::FIRST..2 * procedures::FIRST).contains(&seed) {
+    let mut plan = match (procedures::FIRST..2 * procedures::FIRST).contains(&seed) {
         true => procedures::adapt(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() })),
         false => draw(&mut choices, wishes),
+    };
+    budget::limit_leases(&mut plan);
+    if wishes.hostile.is_none() {
+        budget::shorten(&mut plan);
     }
+    plan
 }
 
 /// Draws a plan. `wishes` must be possible: 1 to 7 nodes.

@@ -13,7 +13,7 @@ use crate::procedures;
 use crate::run::{Ran, Wanted, run_without};
 
 /// Every n-th seed has a second run, with [`procedures`].
-const WITH_PROCEDURES: u64 = 4;
+const WITH_PROCEDURES: u64 = 8;
 
 /// The options of a hunt.
 #[derive(Clone, Debug)]

@@ -9,9 +9,9 @@ use std::fs;
 use std::path::PathBuf;
 
 use diskeyval_core::RoleName;
-use diskeyval_sim::draw::Wishes;
+use diskeyval_sim::choice::Choices;
+use diskeyval_sim::draw::{Wishes, draw};
 use diskeyval_sim::faults::Fault;
-use diskeyval_sim::hunt::run_seed;
 use diskeyval_sim::notes::{Note, What};
 use diskeyval_sim::observe::Time;
 use diskeyval_sim::plan::Plan;
@@ -252,7 +252,7 @@ fn seeds_that_once_failed_pass() {
         51_000_010_049,
         52_000_001_461,
     ] {
-        let ran = run_seed(seed, &Wishes::default(), Wanted::default(), &[]);
-        assert_eq!(ran.violation, None, "cargo sim run --seed {seed}");
+        let ran = run(&draw(&mut Choices::from_seed(seed), &Wishes::default()), Wanted::default());
+        assert_eq!(ran.violation, None, "seed {seed}, at its whole length");
     }
 }

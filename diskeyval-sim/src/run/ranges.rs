@@ -17,7 +17,7 @@ const AT_ONCE: usize = 600;
 const SCANS: usize = 100;
 
 /// One run in so many with clients outside the cluster has this phase.
-const ONE_OF: u64 = 4;
+const ONE_OF: u64 = 12;
 
 /// Lets a client read many keys in many scans.
 pub(super) fn end_together(world: &mut World<'_, '_, '_>, bounds: &Bounds) -> Result<(), Violation> {

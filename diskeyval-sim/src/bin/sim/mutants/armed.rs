@@ -8,6 +8,7 @@ use diskeyval_core::mutants::{ALL, Mutant, arm, hits};
 use diskeyval_sim::draw::{Wishes, plan_of};
 use diskeyval_sim::hunt::{Quarry, hunt};
 use diskeyval_sim::observe::Violation;
+use diskeyval_sim::procedures;
 use diskeyval_sim::run::{Wanted, run};
 
 use super::disk::{self, By};
@@ -160,7 +161,8 @@ fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> 
         }
         match kill(*mutant, &quarry) {
             (Some(killed), _) => {
-                seeds.push(killed.seed + 1);
+                // A run with programs belongs to the seed before it.
+                seeds.push(killed.seed % procedures::FIRST + 1);
                 let rule = killed.violation.rule;
                 say(format_args!(
                     "{:<30} {:>6} {rule:<7} ({} times wrong)",
