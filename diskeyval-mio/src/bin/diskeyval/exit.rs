@@ -141,3 +141,17 @@ fn without_pem(why: &str) -> String {
     let after = pem.rsplit_once("-----END ").and_then(|(_, end)| end.split_once("-----"));
     format!("{before}(PEM text, not shown){}", after.map_or("", |(_, after)| after))
 }
+
+#[cfg(test)]
+mod tests {
+    use diskeyval_core::Index;
+
+    use super::*;
+
+    #[test]
+    fn only_a_halt_that_no_restart_mends_has_a_code_of_its_own() {
+        let code = |fault: Fault| Failure::halted(&fault).code;
+        assert_eq!([Fault::Diverged { at: Index(1) }, Fault::Superseded].map(code), [7, 7]);
+        assert_eq!(code(Fault::Corrupted { at: Index(1) }), 1);
+    }
+}
