@@ -19,7 +19,7 @@ macro_rules! mutants {
     ($($variant:ident, $name:literal, $group:literal, $what:literal;)*) => {
         /// A deliberate bug.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        #[cfg_attr(not(feature = "host"), allow(dead_code, reason = "some are in `host/`"))]
+        #[cfg_attr(not(feature = "scripts"), allow(dead_code, reason = "some are in `host/`, one in its scripts"))]
         pub enum Mutant {
             $(#[doc = $what] $variant,)*
         }
