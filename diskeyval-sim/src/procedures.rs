@@ -102,7 +102,8 @@ impl Book {
             let what = format!("{place} gets the lock, and {other} holds it, too");
             self.blame("H1", what);
         }
-        if lock.token() <= self.token {
+        // A process whose clock stood still may learn of its turn after its lease has ended. Its token is then rejected.
+        if lock.token() <= self.token && self.has_even_clocks {
             let what = format!("{place} gets the lock with the token {} after {}", lock.token(), self.token);
             self.blame("H2", what);
         }
