@@ -114,8 +114,7 @@ impl RedisFiles {
     pub(super) fn reload(&self) -> Result<(), ConfigError> {
         let credentials = Credentials::read(&self.redis, self.policy.as_ref())?;
         if let Some(alarm) = self.alarm.upgrade() {
-            *lock(&alarm.credentials) = Some(credentials);
-            alarm.ring();
+            alarm.renew(credentials);
         }
         Ok(())
     }
@@ -166,7 +165,7 @@ impl RedisPort {
         let now = since_1970();
         // Cursors are no secrets: any start will do.
         let server = Server::new(settings, millis(config.proposal_timeout), now, now);
-        *lock(&socket.2.credentials) = Some(credentials);
+        socket.2.renew(credentials);
         let files = RedisFiles { redis: redis.clone(), policy, alarm: Arc::downgrade(&socket.2) };
         Ok(Some(RedisPort {
             files: Mutex::new(Some(files)),
@@ -223,8 +222,7 @@ impl RedisPort {
     fn stop(&self) -> Option<JoinHandle<()>> {
         let mut state = lock(&self.state);
         let State::Serving(thread) = core::mem::replace(&mut *state, State::Closed) else { return None };
-        self.alarm.is_closed.store(true, Ordering::Release);
-        self.alarm.ring();
+        self.alarm.close();
         Some(thread)
     }
 }

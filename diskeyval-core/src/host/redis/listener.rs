@@ -51,20 +51,36 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The bytes that a client whose connection ends may still have sent. They are read: otherwise it would not get its last answer.
 const MOST_LEFT: usize = 1 << 20;
 
-/// Wakes the thread when the node has answered, or when it is to end.
+/// Wakes the thread when the node has answered, when there are other credentials, or when it is to end.
 pub(super) struct Alarm {
     waker: mio::Waker,
+    /// Whether the thread is still to look for answers. It says nothing about the rest, which the thread has looked at before.
     has_rung: AtomicBool,
-    pub(super) is_closed: AtomicBool,
+    is_closed: AtomicBool,
     /// What the thread uses before it reads anything else.
-    pub(super) credentials: Mutex<Option<Credentials>>,
+    credentials: Mutex<Option<Credentials>>,
 }
 
 impl Alarm {
-    pub(super) fn ring(&self) {
-        if !self.has_rung.swap(true, Ordering::AcqRel)
-            && let Err(error) = self.waker.wake()
-        {
+    /// Reports an answer. One wake-up serves all that arrive until the thread looks for them.
+    fn ring(&self) {
+        if !self.has_rung.swap(true, Ordering::AcqRel) {
+            self.wake_thread();
+        }
+    }
+
+    pub(super) fn close(&self) {
+        self.is_closed.store(true, Ordering::Release);
+        self.wake_thread();
+    }
+
+    pub(super) fn renew(&self, credentials: Credentials) {
+        *lock(&self.credentials) = Some(credentials);
+        self.wake_thread();
+    }
+
+    fn wake_thread(&self) {
+        if let Err(error) = self.waker.wake() {
             warn!("a Redis client waits longer than necessary: {}", in_words(&error));
         }
     }
@@ -389,8 +405,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         }
         let Some(node) = (self.node)() else {
             // The node has ended, and closes this as well.
-            self.alarm.is_closed.store(true, Ordering::Release);
-            self.alarm.ring();
+            self.alarm.close();
             return;
         };
         for (number, ask) in asks {
@@ -432,5 +447,28 @@ pub(super) fn send(node: &impl ServeRedis, ask: Ask) -> Pending {
             let watched = node.submit_watch(after);
             Box::pin(async { Answer::Watched(watched.await) })
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The thread has woken for an answer, has found the port open, and has not looked for the answer yet.
+    #[test]
+    fn closing_wakes_a_thread_that_has_just_woken_for_an_answer() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let (mut poll, _listener, alarm) = register(listener).expect("descriptors");
+        let mut wakes = || {
+            let mut events = Events::with_capacity(4);
+            poll.poll(&mut events, Some(Duration::ZERO)).expect("it does not wait");
+            !events.is_empty()
+        };
+        alarm.ring();
+        assert!(wakes());
+        alarm.ring();
+        assert!(!wakes());
+        alarm.close();
+        assert!(wakes());
     }
 }
