@@ -232,6 +232,14 @@ impl Engine {
         self.raft.metrics().plus(self.transport.metrics).plus(self.requests.metrics).plus(disk)
     }
 
+    /// Returns consensus and the last applied entry, while the node takes part.
+    #[cfg(any(test, feature = "host"))]
+    pub(crate) fn consensus(&self) -> Option<(&Raft, crate::types::Index)> {
+        let takes_part =
+            self.has_begun && self.disk.opening.is_none() && !self.is_damaged() && !self.is_over();
+        takes_part.then(|| (&self.raft, self.state.kv.applied()))
+    }
+
     fn take_input(&mut self, input: Input) {
         if self.is_over() {
             // It has no connections, no disk and no changes.

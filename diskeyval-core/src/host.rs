@@ -32,6 +32,7 @@ mod monitor;
 mod news;
 mod notice;
 mod private;
+mod recorders;
 mod recover;
 mod redis;
 mod renewal;
@@ -68,6 +69,7 @@ pub use loopback::Loopback;
 pub use monitor::{Monitor, Observe, openmetrics};
 pub use news::{End, News};
 pub use notice::{Backlog, Notice, TooManyWatchers};
+pub use recorders::{Flight, Recorders, Unwritten};
 pub use recover::{RecoverError, Recoverable, Recovered};
 #[cfg(feature = "inspect")]
 pub use redis::{LocalRedis, SimulatedRedis};

@@ -168,44 +168,7 @@ pub enum Claim {
 
 impl Word {
     /// The names of all kinds of messages.
-    pub const KINDS: &'static [&'static str] = &[
-        "hello",
-        "welcome",
-        "confirm",
-        "goodbye",
-        "ping",
-        "append",
-        "commit",
-        "heartbeat",
-        "timeout-now",
-        "pre-vote-request",
-        "vote-request",
-        "pre-vote",
-        "vote",
-        "appended",
-        "conflict",
-        "confirmed",
-        "open-session",
-        "write",
-        "refused",
-        "read-index",
-        "read-at",
-        "read-refused",
-        "snapshot",
-        "received",
-        "transfer",
-        "not-transferred",
-        "offer",
-        "change-members",
-        "members-changed",
-        "members-not-changed",
-        "members",
-        "removed",
-        "room",
-        "too-new",
-        "client",
-        "watching",
-    ];
+    pub const KINDS: &'static [&'static str] = Frame::KINDS;
 
     /// Returns the name of the kind.
     pub fn kind(&self) -> &'static str {
@@ -214,50 +177,7 @@ impl Word {
 
     /// Returns the position of the kind in [`Word::KINDS`].
     pub fn index(&self) -> usize {
-        match &self.frame {
-            Frame::Hello(_) => 0,
-            Frame::Welcome { .. } => 1,
-            Frame::Confirm => 2,
-            Frame::Goodbye { .. } => 3,
-            Frame::Ping => 4,
-            Frame::Removed { .. } => 31,
-            Frame::Client(_) => 34,
-            Frame::Raft(Received::Directive(directive, _)) => match directive {
-                Directive::Append(_) => 5,
-                Directive::Commit { .. } => 6,
-                Directive::Heartbeat(_) => 7,
-                Directive::TimeoutNow { .. } => 8,
-                Directive::Snapshot(_) => 22,
-                Directive::Offer { .. } => 26,
-            },
-            Frame::Raft(Received::Pledge(pledge)) => match pledge {
-                Pledge::VoteRequest(request) if request.pre => 9,
-                Pledge::VoteRequest(_) => 10,
-                Pledge::VoteReply { pre: true, .. } => 11,
-                Pledge::VoteReply { .. } => 12,
-                Pledge::Appended { .. } => 13,
-                Pledge::Conflict { .. } => 14,
-                Pledge::Confirmed { .. } => 15,
-                Pledge::Received { .. } => 23,
-            },
-            Frame::Service(service, _) => match service {
-                Service::OpenSession => 16,
-                Service::Write { .. } => 17,
-                Service::Refused { .. } => 18,
-                Service::Read { .. } => 19,
-                Service::ReadAt { .. } => 20,
-                Service::ReadRefused { .. } => 21,
-                Service::Transfer { .. } => 24,
-                Service::NotTransferred { .. } => 25,
-                Service::ChangeMembers { .. } => 27,
-                Service::Changed { .. } => 28,
-                Service::NotReconfigured { .. } => 29,
-                Service::Members { .. } => 30,
-                Service::Room { .. } => 32,
-                Service::TooNew { .. } => 33,
-                Service::Watching { .. } => 35,
-            },
-        }
+        self.frame.kind()
     }
 
     /// Returns `true` for messages that are repeated all the time without new content.
@@ -272,6 +192,11 @@ impl Word {
             | Frame::Service(..)
             | Frame::Client(_) => false,
         }
+    }
+
+    /// Returns `true` if a node accepts a client by it.
+    pub fn welcomes_client(&self) -> bool {
+        matches!(self.frame, Frame::Client(crate::transport::ClientMessage::Welcome { .. }))
     }
 
     /// Returns the content.

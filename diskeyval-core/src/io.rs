@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 
 use crate::identity::Identity;
 use crate::kv::{Backup, BackupStream, Page, Scan, View};
@@ -88,7 +89,7 @@ pub enum Input {
 }
 
 /// The side that opened a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Origin {
     /// The peer dialled this node.
     Accepted,
@@ -290,7 +291,7 @@ impl Request {
 
 /// Consistency of a read.
 #[doc(alias = "consistency")]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Read {
     /// Reflects every write that was acknowledged anywhere before the read began (Raft's ReadIndex). Costs a
@@ -431,7 +432,7 @@ pub enum DiskOp {
 }
 
 /// Result of a successful [`DiskOp`].
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum DiskDone {
     /// Success of any operation other than the two below.
     Done,
@@ -443,7 +444,7 @@ pub enum DiskDone {
 }
 
 /// Reason why a [`DiskOp`] failed. Part of the operation may have been performed.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum DiskError {
     /// The disk is full.

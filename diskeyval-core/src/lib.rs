@@ -24,6 +24,8 @@ mod mutants;
 pub mod mutants;
 mod prng;
 mod raft;
+#[cfg(any(test, feature = "host"))]
+pub mod record;
 mod requests;
 #[cfg(test)]
 mod script;

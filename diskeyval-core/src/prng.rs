@@ -55,13 +55,13 @@ impl Prng {
     }
 
     /// Makes each time and each choice lie at the same point of its range, in per mille. Ids stay random.
-    #[cfg(feature = "inspect")]
+    #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn fix(&mut self, per_mille: u16) {
         self.fixed = Some(per_mille.min(999));
     }
 
     /// Returns by how much [`Prng::once_to_twice`] exceeds `span`, if that is fixed.
-    #[cfg(feature = "inspect")]
+    #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn fixed_jitter(&self, span: Duration) -> Option<Duration> {
         self.fixed.map(|per_mille| span * u32::from(per_mille) / 1000)
     }

@@ -14,12 +14,13 @@ use std::path::{Path, PathBuf};
 use std::string::String;
 use std::vec::Vec;
 
-use self::world::World;
+pub(crate) use self::world::World;
 use crate::io::Read;
 
 #[test]
 fn scripts_give_the_recorded_conversations() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scripts");
+    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scripts");
+    let root = std::env::var_os("SCRIPTS").map_or(own, PathBuf::from);
     let update = std::env::var_os("UPDATE").is_some();
     arm();
     let mut files = Vec::new();
@@ -110,7 +111,7 @@ fn play(file: &Path, text: &str) -> String {
 }
 
 /// The commands of the scripts.
-fn run_command(world: &mut World, line: &str) {
+pub(crate) fn run_command(world: &mut World, line: &str) {
     let words: Vec<&str> = line.split_whitespace().collect();
     match words.as_slice() {
         // Creates the nodes n1, n2, … without starting them. They know each other.
@@ -156,6 +157,11 @@ fn run_command(world: &mut World, line: &str) {
         ["release", from, to] => world.hold(from, to, false),
         ["advance", span] => world.advance(parse_span(span)),
         ["run"] => world.run(),
+        // Starts all nodes, and freezes all but this one. The next two commands play its peers and its timer.
+        ["alone", node] => world.alone(node),
+        ["tell", peer, message @ ..] => world.tell(peer, message),
+        ["time-out", node] => world.time_out(node),
+        ["write", node, count] => world.write_at_once(node, count.parse().expect("a number")),
         // Delivers the messages that are in transit, and runs one turn of each node.
         ["step"] => world.step(),
         ["elect", node] => world.elect(node),
@@ -207,10 +213,11 @@ fn run_command(world: &mut World, line: &str) {
 
 pub(super) fn parse_span(span: &str) -> core::time::Duration {
     let number = |unit: &str| span.strip_suffix(unit).and_then(|number| number.parse().ok());
-    match (number("ms"), number("s")) {
-        (Some(millis), _) => core::time::Duration::from_millis(millis),
-        (None, Some(seconds)) => core::time::Duration::from_secs(seconds),
-        (None, None) => panic!("{span} is no span of time"),
+    match (number("us"), number("ms"), number("s")) {
+        (Some(micros), ..) => core::time::Duration::from_micros(micros),
+        (_, Some(millis), _) => core::time::Duration::from_millis(millis),
+        (.., Some(seconds)) => core::time::Duration::from_secs(seconds),
+        (None, None, None) => panic!("{span} is no span of time"),
     }
 }
 

@@ -18,6 +18,8 @@ pub(crate) mod status;
 mod time;
 mod update;
 
+#[cfg(any(test, feature = "host"))]
+pub(crate) use batch::BatchParts;
 pub(crate) use batch::{
     Action, ClientKey, ClientNumber, ClientWrite, Condition, LeaseAction, Operations, WriteResult,
 };

@@ -105,12 +105,18 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
         &["engine", "identity", "io", "types"],
         "it replaces an adapter, and uses what adapters use",
     ),
+    ("record.rs", &["engine", "io", "types"], "recorders see what a driver sees"),
+    (
+        "record/",
+        &["engine", "identity", "io", "kv", "prng", "raft", "transport", "types"],
+        "it reads inputs, effects and messages, and no part of the engine knows of it",
+    ),
     ("host.rs", &[], "only re-exports"),
     (
         "host/",
         &[
-            "client", "engine", "explain", "identity", "inspect", "io", "kv", "prng", "storage", "text",
-            "tls", "turn", "types",
+            "client", "engine", "explain", "identity", "inspect", "io", "kv", "prng", "record", "storage",
+            "text", "tls", "turn", "types",
         ],
         "the turns of an engine, a clock, files, certificates and commands, for adapters; `inspect` for fuzzing",
     ),
@@ -153,6 +159,7 @@ const HANDLE: &str = "diskeyval-core/src/host/handle.rs";
 const CLOCK: &str = "diskeyval-core/src/host/clock.rs";
 const HANDLE_PARTS: &str = "diskeyval-core/src/host/handle/";
 const RESTORE: &str = "diskeyval-core/src/host/restore.rs";
+const RECORDERS: &str = "diskeyval-core/src/host/recorders.rs";
 const TURNS: &str = "diskeyval-core/src/host/turns.rs";
 const ADAPTERS: &[&str] = &["diskeyval-mio/src/", "diskeyval-smol/src/"];
 const RAFT: &[&str] = &["diskeyval-core/src/raft/"];
@@ -183,7 +190,7 @@ const ABSENT: &[Absent] = &[
     Absent {
         within: HOST,
         // A node that is restored has no connections and no program, so it needs no adapter.
-        but: &[TURNS, RESTORE],
+        but: &[TURNS, RECORDERS, RESTORE],
         words: &["Engine", "Effect", "Input"],
         why: "one place drives the engine and reads its clock, for all adapters",
     },
@@ -198,6 +205,7 @@ const ABSENT: &[Absent] = &[
             REDIS_SOCKETS,
             REDIS_STREAM,
             INBOX,
+            RECORDERS,
             HANDLE,
             HANDLE_PARTS,
             "diskeyval-core/src/host/cluster.rs",
@@ -229,6 +237,7 @@ const ABSENT: &[Absent] = &[
             REDIS,
             REDIS_SOCKETS,
             INBOX,
+            RECORDERS,
             CLOCK,
             HANDLE,
             HANDLE_PARTS,
@@ -316,6 +325,7 @@ const ABSENT: &[Absent] = &[
             "diskeyval-core/src/transport.rs",
             "diskeyval-core/src/transport/clients.rs",
             "diskeyval-core/src/transport/timers.rs",
+            "diskeyval-core/src/record/",
             "diskeyval-core/src/testkit/world.rs",
             TURNS,
         ],

@@ -107,6 +107,7 @@ impl Driving {
     pub(crate) fn finish(mut self, end: End) {
         let _ending = Ending { shared: self.own.shared.clone(), end: end.clone() };
         self.turns.finish(&mut self.own, &end);
+        let recordings = self.turns.finish_recordings(&end);
         let Own { mut net, mut disk, .. } = self.own;
         if let Some(disk) = &mut disk {
             disk.close();
@@ -115,6 +116,7 @@ impl Driving {
         if disk.is_some_and(|disk| !disk.finish(LAST_OPERATIONS)) {
             warn!(node = %self.node, "the disk does not answer: its directory stays in use until it does");
         }
+        recordings.wait();
         info!(node = %self.node, ?end, "the node has ended");
     }
 }

@@ -10,6 +10,7 @@ use diskeyval_core::host::command::Operate;
 use diskeyval_core::host::{
     Backlog, Monitor, News, Notice, RedisPort, StartError, TooManyWatchers, bind, wait,
 };
+use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{BackupStream, Config, Error, Fault, Metrics, NodeId, Peer, Read, Status, StorageFault};
 
 use crate::events::Events;
@@ -95,6 +96,20 @@ impl Node {
     #[doc(alias = "compact")]
     pub fn snapshot(&self) -> Result<u64, Error> {
         wait(self.handle.snapshot())
+    }
+
+    /// Returns what the flight recorder has kept of the last minutes, also after the node has ended. It has no key and no value,
+    /// and `diskeyval timeline` shows it. `None` if [`Limits::flight_bytes`](crate::Limits::flight_bytes) is 0.
+    ///
+    /// ```
+    /// # fn example(node: &diskeyval_mio::Node) -> std::io::Result<()> {
+    /// if let Some(recording) = node.record() {
+    ///     std::fs::write("node-1.flight", recording.to_bytes())?;
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub fn record(&self) -> Option<FlightRecording> {
+        self.handle.record()
     }
 
     /// Returns a backup of all keys at one revision, as an iterator of its bytes. Writes continue meanwhile.

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use diskeyval_core::host::{
     About, Blocking, ClientGround, Control, Directory, Files, Ground, Handle, Link, Loopback, Monitor,
-    Perform, Promise, RedisPort, Renewal, StartError, Turns, prepare, prepare_client, wait,
+    Perform, Promise, Recorders, RedisPort, Renewal, StartError, Turns, prepare, prepare_client, wait,
 };
 use diskeyval_core::{ClientConfig, ClientEngine, Config, Engine, Limits};
 use tracing::error;
@@ -70,7 +70,9 @@ fn make_with<P: Perform>(
     // If a later step fails, dropping this ends the disk thread.
     let disk = directory.map(start_disk).transpose().map_err(no_thread)?;
     let limits = settings.limits().clone();
+    let recorders = Recorders::open(&config, &settings, &seed)?;
     let turns = Turns::new(node, Engine::open(settings, seed), disk.is_some(), config.election_timeout);
+    let turns = turns.recorded_by(recorders);
     let budget = config.proposal_timeout;
     let about = About::node(&config);
     let (shared, threads, driving) = assemble(about, turns, net, disk, &limits, renewal)?;
@@ -123,7 +125,7 @@ fn assemble(
         }
     };
     let name = about.id.clone();
-    let link = Link::new(about, limits, Some(renewal), Blocking, wake);
+    let link = Link::new(about, limits, Some(renewal), Blocking, wake).with_flight(turns.flight());
     let shared = Arc::new(Shared { link: Arc::new(link), hub: Arc::default() });
     let hub = shared.hub.clone();
     let notifier = thread::Builder::new().name(format!("dkv-{name}-events"));

@@ -322,3 +322,41 @@ fn a_backup_is_where_its_caller_wants_it() {
     BufReader::new(&older).read_line(&mut answer).expect("an answer");
     assert!(answer.starts_with("ok ") && here.0.join("older.dkv").exists(), "{answer}");
 }
+
+#[test]
+fn a_node_is_recorded_in_both_ways_and_the_commands_read_the_recordings() {
+    let dir = Scratch::with_certs(&["n1"]);
+    let ([port], full) = (ports(), format!("{}/full", dir.path()));
+    let [flight, page, script] =
+        ["n1 now.flight", "page.html", "script.txt"].map(|name| format!("{}/{name}", dir.path()));
+    let mut node = Service::start(&dir, "n1", port, &["--record", &full]);
+    node.does(&["set", "k", "v"], "ok ");
+    node.does(&["record", &flight], "ok ");
+    fails(&["ctl", "--data", &node.data, "record", &flight], 1, ["exists already"]);
+    fails(&["ctl", "--data", &node.data, "record"], 2, ["`record FILE`"]);
+    node.quits();
+
+    let shown = text(&run(&["timeline", dir.path(), "--html", &page, "--at", "0"]).stdout);
+    assert!(
+        ["Elections\n", "write of key #", "At second 0.000\n"].iter().all(|part| shown.contains(part)),
+        "{shown}"
+    );
+    assert!(fs::read_to_string(&page).expect("the page").contains("<title>timeline of n1</title>"));
+    let replayed = run(&["replay", &full]);
+    assert!(
+        replayed.status.success() && text(&replayed.stdout).contains("match (replayed in"),
+        "{replayed:?}"
+    );
+    assert!(!text(&replayed.stdout).contains("ends before"));
+
+    fails(&["timeline", &flight, "--at", "99999"], 2, ["outside the recordings"]);
+    fails(&["timeline", &full], 2, ["no file that ends in .flight"]);
+    fails(&["timeline", &page], 2, ["is no recording"]);
+    fails(&["timeline", &script], 2, ["cannot read"]);
+    fails(&["replay", &flight], 2, ["use `diskeyval timeline`"]);
+    fails(&["replay", &full, "--to-script", &page], 2, ["exists already"]);
+    let alone = run(&["replay", &full, "--to-script", &script]);
+    assert!(
+        text(&alone.stderr).contains("not one of several voters") && !fs::exists(&script).expect("a name")
+    );
+}

@@ -216,6 +216,7 @@ impl Invariants {
         let before = facts.vitals(turn.node);
         if turn.vitals != before || !turn.records.is_empty() {
             facts.stands(turn.node, turn.vitals, findings);
+            facts.has_voted(turn.node, turn.engine.vote(), findings);
             facts.goes_by(turn.node, turn.engine.members_at(), || turn.engine.members(), findings);
         }
         for (to, word) in turn.words {
@@ -441,6 +442,11 @@ impl Checker for Invariants {
         let Cluster { clients, .. } = self.clusters.of_client(client);
         clients.client_answered(client, ticket, answer, &mut self.findings);
         self.findings.take()
+    }
+
+    fn client_welcomed(&mut self, _: Time, node: usize, client: u64) -> Result<(), Violation> {
+        self.clusters.welcomes(node, client);
+        Ok(())
     }
 
     fn client_turn(&mut self, turn: &ClientTurn<'_>) -> Result<(), Violation> {

@@ -32,11 +32,11 @@ pub mod hunt;
 pub mod images;
 #[cfg(feature = "simulator")]
 pub mod invariants;
-#[cfg(feature = "simulator")]
+#[cfg(feature = "timeline")]
 pub mod notes;
 #[cfg(feature = "simulator")]
 pub mod observe;
-#[cfg(feature = "simulator")]
+#[cfg(feature = "timeline")]
 pub mod picture;
 #[cfg(feature = "simulator")]
 pub mod plan;
@@ -48,6 +48,8 @@ pub mod processes;
 #[cfg(feature = "simulator")]
 pub mod program;
 #[cfg(feature = "simulator")]
+pub mod recordings;
+#[cfg(feature = "simulator")]
 pub mod run;
 #[cfg(feature = "simulator")]
 pub mod shrink;
@@ -57,6 +59,10 @@ pub mod strategies;
 mod tasks;
 #[cfg(feature = "simulator")]
 pub mod testing;
+#[cfg(feature = "timeline")]
+mod time;
+#[cfg(feature = "timeline")]
+pub mod timeline;
 #[cfg(feature = "simulator")]
 mod world;
 

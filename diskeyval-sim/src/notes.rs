@@ -4,7 +4,7 @@ use core::fmt;
 
 use diskeyval_core::{RoleName, Term};
 
-use crate::observe::Time;
+use crate::time::Time;
 
 /// An event.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,6 +75,13 @@ pub fn name(node: usize) -> String {
 /// Formats one line of a trace; `docs/src/simulator.md` explains the symbols.
 impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write(f, &name)
+    }
+}
+
+impl Note {
+    /// Writes its line, with other names of the nodes.
+    pub(crate) fn write(&self, f: &mut dyn fmt::Write, name: &dyn Fn(usize) -> String) -> fmt::Result {
         write!(f, "{:>12} ", self.at.to_string())?;
         match &self.what {
             What::Start { node, life } => write!(f, "{}    starts (run {life})", name(*node)),

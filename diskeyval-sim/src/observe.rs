@@ -4,38 +4,13 @@
 //! Checkers are outside the nodes, so a crash hides nothing from them.
 
 use core::fmt;
-use core::time::Duration;
 
 use diskeyval_core::inspect::{Vitals, Word};
 use diskeyval_core::{
     Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, Record, Request, Ticket,
 };
 
-/// A simulated time: nanoseconds since the beginning of the run. Nodes do not see it: each has its own clock.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Time(pub u64);
-
-impl Time {
-    /// Returns the time since an earlier one; zero if `earlier` is not earlier.
-    pub fn since(self, earlier: Time) -> Duration {
-        Duration::from_nanos(self.0.saturating_sub(earlier.0))
-    }
-}
-
-impl core::ops::Add<Duration> for Time {
-    type Output = Time;
-
-    fn add(self, span: Duration) -> Time {
-        Time(self.0.saturating_add(u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)))
-    }
-}
-
-/// Formats the time in seconds with six decimals, as in a trace.
-impl fmt::Display for Time {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{:06}", self.0 / 1_000_000_000, self.0 / 1000 % 1_000_000)
-    }
-}
+pub use crate::time::Time;
 
 /// What one node did in one turn, and its state afterwards.
 pub struct Turn<'w> {
@@ -192,6 +167,12 @@ pub trait Checker {
         answer: &Answer,
     ) -> Result<(), Violation> {
         let _ = (at, client, ticket, answer);
+        Ok(())
+    }
+
+    /// A node sends such a client its welcome. It may be in another cluster by the time that arrives.
+    fn client_welcomed(&mut self, at: Time, node: usize, client: u64) -> Result<(), Violation> {
+        let _ = (at, node, client);
         Ok(())
     }
 

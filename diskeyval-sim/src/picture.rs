@@ -4,11 +4,11 @@
 //! events as data. The scripts in the folder `picture`, which run in the browser, draw them.
 
 mod data;
-mod escape;
+pub(crate) mod escape;
 
 use core::fmt;
 
-use crate::notes::Note;
+use crate::notes::{Note, name};
 
 /// The heading of a picture.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Title {
 pub enum Verdict {
     /// No violation was found.
     Passed,
-    /// A violation was found, here as text: a [`Violation`](crate::observe::Violation), for example.
+    /// A violation was found, here as text: a `Violation`, for example.
     Failed(String),
 }
 
@@ -42,6 +42,7 @@ impl fmt::Display for Verdict {
 }
 
 const PAGE: &str = include_str!("picture/page.html");
+const HEADER: &str = include_str!("picture/header.html");
 const STYLE: &str = include_str!("picture/style.css");
 
 /// The parts of the script, in the order in which the page has them. They share one scope.
@@ -67,10 +68,8 @@ pub fn draw(title: &Title, nodes: usize, notes: &[Note]) -> String {
         Verdict::Passed => "no invariant was violated",
         Verdict::Failed(why) => why,
     };
-    let data = data::json(title, nodes, notes);
-    let script = SCRIPTS.concat();
-    fill(
-        PAGE,
+    let header = fill(
+        HEADER,
         &[
             ("seed", title.seed.to_string()),
             ("class", class.to_owned()),
@@ -78,9 +77,33 @@ pub fn draw(title: &Title, nodes: usize, notes: &[Note]) -> String {
             ("why", escape::html(why)),
             ("command", escape::html(&title.command)),
             ("settings", escape::html(&title.settings.join("\n"))),
+        ],
+    );
+    let names: Vec<String> = (0..nodes).map(name).collect();
+    let data = data::json(title.verdict != Verdict::Passed, &names, notes, &Note::to_string);
+    page(format!("{word}: seed {}", title.seed), header, data)
+}
+
+/// Returns a page with any heading. `title` and `header` are HTML, and `line` describes a note.
+pub(crate) fn draw_named(
+    title: String,
+    header: String,
+    names: &[String],
+    notes: &[Note],
+    line: &dyn Fn(&Note) -> String,
+) -> String {
+    page(title, header, data::json(false, names, notes, line))
+}
+
+fn page(title: String, header: String, data: String) -> String {
+    fill(
+        PAGE,
+        &[
+            ("title", title),
+            ("header", header),
             ("style", STYLE.to_owned()),
             ("data", data),
-            ("script", script),
+            ("script", SCRIPTS.concat()),
         ],
     )
 }

@@ -112,14 +112,17 @@ pub(crate) fn invariants(plan: &Plan) -> Invariants {
 
 /// Runs a plan with the standard clients, or with the programs that it says, observed by `checkers`.
 pub fn run_watched<'w>(plan: &Plan, checkers: Vec<&'w mut dyn Checker>, wanted: Wanted<'w>) -> Ran {
+    run_observed(plan, Watchers::new(checkers, wanted.notes), wanted.history)
+}
+
+pub(crate) fn run_observed(plan: &Plan, watchers: Watchers<'_>, with_history: bool) -> Ran {
     if procedures::are_in(&plan.setting) {
-        let noise = plan.setting.choices();
-        return run_program(plan, noise, &mut Procedures::new(plan), Watchers::new(checkers, wanted.notes));
+        return run_program(plan, plan.setting.choices(), &mut Procedures::new(plan), watchers);
     }
     let mut clients = Clients::new(&plan.setting);
-    clients.history = wanted.history.then(Vec::new);
+    clients.history = with_history.then(Vec::new);
     let noise = plan.setting.choices();
-    let mut ran = run_program(plan, noise, &mut clients, Watchers::new(checkers, wanted.notes));
+    let mut ran = run_program(plan, noise, &mut clients, watchers);
     clients.close();
     ran.asked = clients.asked;
     ran.unknown = clients.unknown;

@@ -37,6 +37,7 @@ use crate::notes::{Note, What};
 use crate::observe::{Checker, Time, Violation};
 use crate::plan::{Deed, Plan, Setting};
 use crate::program::{Program, Wish};
+use crate::recordings::Recorders;
 use byzantine::ByzantinePeer;
 pub(crate) use clients::Client;
 use clients::ClientDue;
@@ -55,6 +56,7 @@ pub(crate) struct Watchers<'w> {
     pub(crate) notes: Option<crate::run::Tell<'w>>,
     /// The current time. It is valid even if the run ends in a panic.
     pub(crate) now: Time,
+    pub(crate) recorders: Option<&'w mut Recorders>,
 }
 
 impl<'w> Watchers<'w> {
@@ -62,7 +64,7 @@ impl<'w> Watchers<'w> {
         checkers: Vec<&'w mut dyn Checker>,
         notes: Option<crate::run::Tell<'w>>,
     ) -> Watchers<'w> {
-        Watchers { checkers, notes, now: Time(0) }
+        Watchers { checkers, notes, now: Time(0), recorders: None }
     }
 
     /// Adds to the trace, if one is wanted.
@@ -177,6 +179,8 @@ pub(crate) struct Node {
     members: Option<diskeyval_core::inspect::Members>,
     members_at: EntryId,
     incarnation: Option<Incarnation>,
+    /// Which of its incarnations last asked for votes, and in which term.
+    campaigned: Option<(Incarnation, Term)>,
     /// The number of requests that it has not answered.
     waiting: usize,
     inbox: Vec<Input>,
@@ -408,6 +412,7 @@ impl<'w, 'k, 'c> World<'w, 'k, 'c> {
             members: None,
             members_at: EntryId::default(),
             incarnation: None,
+            campaigned: None,
             waiting: 0,
             inbox: Vec::new(),
             wakes_at: None,

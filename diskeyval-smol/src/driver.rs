@@ -190,6 +190,7 @@ impl<'e> Driving<'e> {
     /// Ends what is pending, and closes what is open.
     async fn finish(mut self, end: End) -> End {
         self.turns.finish(&mut self.own, &end);
+        let recordings = self.turns.finish_recordings(&end);
         let Own { mut net, disk, .. } = self.own;
         let disk = async {
             match disk {
@@ -200,6 +201,9 @@ impl<'e> Driving<'e> {
         let ((), disk_is_done) = futures_lite::future::zip(net.shut_down(&self.waker), disk).await;
         if !disk_is_done {
             warn!(node = %self.node, "the disk does not answer: its directory stays in use until it does");
+        }
+        if !recordings.is_written() {
+            smol::unblock(|| recordings.wait()).await;
         }
         info!(node = %self.node, ?end, "the node has ended");
         end

@@ -33,6 +33,7 @@ pub use diskeyval_core::host::{
 };
 #[cfg(feature = "dev-certs")]
 pub use diskeyval_core::host::{ClusterError, certs};
+pub use diskeyval_core::record::FlightRecording;
 pub use diskeyval_core::{
     Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause, CertificateStatus,
     Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command, Config, ConfigError, Damage,

@@ -8,6 +8,7 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use diskeyval_core::host::{Backlog, StartError, TooManyWatchers};
+use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{BackupStream, Config, Error, NodeId, Read};
 
 use crate::driver::Driver;
@@ -100,6 +101,20 @@ impl Node {
     #[doc(alias = "compact")]
     pub async fn snapshot(&self) -> Result<u64, Error> {
         self.handle.snapshot().await
+    }
+
+    /// Returns what the flight recorder has kept of the last minutes, also after the node has ended. It has no key and no value,
+    /// and `diskeyval timeline` shows it. `None` if [`Limits::flight_bytes`](crate::Limits::flight_bytes) is 0.
+    ///
+    /// ```
+    /// # async fn example(node: &diskeyval_smol::Node) -> std::io::Result<()> {
+    /// if let Some(recording) = node.record() {
+    ///     smol::unblock(move || std::fs::write("node-1.flight", recording.to_bytes())).await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub fn record(&self) -> Option<FlightRecording> {
+        self.handle.record()
     }
 
     /// Returns a backup of all keys at one revision, as an iterator of its bytes. Writes continue meanwhile.

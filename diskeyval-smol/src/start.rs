@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use diskeyval_core::host::{
     About, ClientGround, Control, Directory, Files, Ground, Handle, Link, Loopback, Monitor, Perform,
-    Promise, RedisPort, Renewal, Runtime, Sleep, StartError, Turns, bind, prepare, prepare_client,
+    Promise, Recorders, RedisPort, Renewal, Runtime, Sleep, StartError, Turns, bind, prepare, prepare_client,
 };
 use diskeyval_core::{ClientConfig, ClientEngine, Config, Engine, Limits};
 use smol::{Executor, Timer, unblock};
@@ -35,12 +35,13 @@ async fn start_with<P: Perform>(
     on: impl FnOnce(Directory) -> P,
 ) -> Result<(Node, Driver), StartError> {
     // Resolving names and opening directories may block.
-    let (listener, config, ground, control, monitor, redis) = unblock(move || {
+    let (listener, config, ground, control, monitor, redis, recorders) = unblock(move || {
         let listener = listener.map_or_else(|| bind(&config), Ok)?;
         let ground = prepare(&listener, &mut config)?;
         let (control, monitor) = (Control::bind(&config)?, Monitor::bind(&config)?);
         let redis = RedisPort::bind(&config)?;
-        Ok::<_, StartError>((listener, config, ground, control, monitor, redis))
+        let recorders = Recorders::open(&config, &ground.settings, &ground.seed)?;
+        Ok::<_, StartError>((listener, config, ground, control, monitor, redis, recorders))
     })
     .await?;
     let Ground { settings, policy, renewal, seed, local_addr, directory } = ground;
@@ -60,7 +61,8 @@ async fn start_with<P: Perform>(
     let disk = directory.map(|directory| Disk::start(node.clone(), on(directory), waker.clone(), &executor));
     let limits = settings.limits().clone();
     let turns =
-        Turns::new(node.clone(), Engine::open(settings, seed), disk.is_some(), config.election_timeout);
+        Turns::new(node.clone(), Engine::open(settings, seed), disk.is_some(), config.election_timeout)
+            .recorded_by(recorders);
     let about = About::node(&config);
     let (shared, driver) = assemble(about, turns, net, disk, &limits, renewal, (executor, waker));
     let inner = Inner { shared, local_addr, control, monitor, redis, is_own: true };
@@ -98,7 +100,7 @@ fn assemble(
     let driver = waker.clone();
     let wake = move || driver.wake();
     let node = about.id.clone();
-    let link = Arc::new(Link::new(about, limits, Some(renewal), Timers, wake));
+    let link = Arc::new(Link::new(about, limits, Some(renewal), Timers, wake).with_flight(turns.flight()));
     if let Some(span) = link.look_every() {
         executor.spawn(watch_files(Handle::new(link.clone(), span), span)).detach();
     }

@@ -14,6 +14,7 @@ pub mod frames;
 pub mod hello;
 pub mod history;
 pub mod machine;
+pub mod recording;
 pub mod recovery;
 pub mod redis;
 pub mod schedule;
@@ -36,6 +37,7 @@ pub const TARGETS: &[Target] = &[
     ("hello", hello::run),
     ("history", history::run),
     ("machine", machine::run),
+    ("recording", recording::run),
     ("recovery", recovery::run),
     ("redis", redis::run),
     ("schedule", schedule::run),

@@ -2,16 +2,12 @@
 
 use super::Engine;
 use crate::inspect::{Belief, Burden, Members, Told, Vitals, seats};
-#[cfg(feature = "inspect")]
 use crate::prng::{Prng, Seed};
 use crate::store::Record;
-use crate::types::{Configuration, EntryId};
-#[cfg(feature = "inspect")]
-use crate::types::{Instant, Settings};
+use crate::types::{Configuration, EntryId, Instant, Settings};
 
 impl Engine {
     /// Opens a node that draws no times: each lies at the same point of its range, in per mille.
-    #[cfg(feature = "inspect")]
     pub fn open_with_fixed_jitter(settings: Settings, seed: Seed, per_mille: u16) -> Engine {
         let mut prng = Prng::new(seed);
         prng.fix(per_mille);
@@ -19,13 +15,11 @@ impl Engine {
     }
 
     /// Returns `true` if the election timer of such a node is not due at `now`, but would be with less jitter.
-    #[cfg(feature = "inspect")]
     pub fn may_time_out(&self, now: Instant) -> bool {
         self.has_begun && self.disk.opening.is_none() && self.raft.may_time_out(now)
     }
 
     /// Makes the election timer due, if it [may be](Engine::may_time_out).
-    #[cfg(feature = "inspect")]
     pub fn time_out(&mut self, now: Instant) {
         if self.may_time_out(now) {
             self.raft.time_out(now);
@@ -48,6 +42,11 @@ impl Engine {
             applied: kv.applied(),
             hands_over: raft.is_handing_over() && !self.is_over(),
         }
+    }
+
+    /// Returns the node that it has voted for in its term.
+    pub fn vote(&self) -> Option<&crate::NodeId> {
+        self.raft.vote()
     }
 
     /// Returns the highest level of an entry in the log.

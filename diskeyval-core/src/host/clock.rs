@@ -68,6 +68,15 @@ impl Clock {
     }
 }
 
+/// Returns the time of day. No decision of a node depends on it.
+#[expect(
+    clippy::disallowed_types,
+    reason = "Redis commands and the names of recordings have the time of day"
+)]
+pub(super) fn since_1970() -> Duration {
+    std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default()
+}
+
 /// Where the procedures of a program get the time from.
 #[derive(Clone, Debug)]
 pub enum TimeSource {

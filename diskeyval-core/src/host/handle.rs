@@ -40,9 +40,10 @@ pub use wait::{Blocking, wait};
 pub use watcher::Watcher;
 
 use super::redis::RedisFiles;
-use super::{Ask, End, Inbox, News, Renewal, TimeSource};
+use super::{Ask, End, Flight, Inbox, News, Renewal, TimeSource};
 use crate::explain::explain;
 use crate::io::{Answer, Request};
+use crate::record::FlightRecording;
 use crate::types::{Config, Instant, Limits, NodeId, Peer};
 
 /// Returns a function that takes the result of a request out of its answer, and may change it.
@@ -101,6 +102,7 @@ pub struct Link {
     pub(super) redis: Mutex<Option<RedisFiles>>,
     /// The locks that commands have taken.
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
+    flight: Option<Flight>,
 }
 
 /// What does not change while a node or client runs.
@@ -154,7 +156,15 @@ impl Link {
             renewal: renewal.map(Mutex::new),
             locks: Mutex::default(),
             redis: Mutex::default(),
+            flight: None,
         }
+    }
+
+    /// Lets handles read the flight recorder of a node, and tells it how long requests wait for a turn.
+    #[must_use]
+    pub fn with_flight(self, flight: Option<Flight>) -> Link {
+        flight.iter().for_each(|flight| self.inbox.time_by(flight.clock()));
+        Link { flight, ..self }
     }
 
     /// Asks the engine to stop. Nobody waits for the answer: the end is published.
@@ -210,6 +220,11 @@ impl Handle {
     /// Returns a handle whose requests take `budget` at most.
     pub fn new(link: Arc<Link>, budget: Duration) -> Handle {
         Handle { link, budget }
+    }
+
+    /// Returns what the flight recorder has, also after the node has ended; `None` if there is none.
+    pub fn record(&self) -> Option<FlightRecording> {
+        self.link.flight.as_ref()?.recording("it was asked for")
     }
 
     /// Returns a handle with another time limit.

@@ -7,10 +7,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::vec::Vec;
 
-use super::{End, RenewalError};
+use super::{Clock, End, RenewalError};
 use crate::io::{Event, Request};
 use crate::tls::Policy;
-use crate::types::{Limits, Metrics, Refusal};
+use crate::types::{Instant, Limits, Metrics, Refusal};
 
 /// A message to the driver.
 #[derive(Debug)]
@@ -67,6 +67,9 @@ struct Inside<R> {
     end: Option<End>,
     /// How many leases were requested.
     leases: u64,
+    /// The clock of the flight recorder, and its reading when the first of `asks` came.
+    clock: Option<Clock>,
+    since: Option<Instant>,
 }
 
 impl<R: Requester> Inbox<R> {
@@ -80,6 +83,8 @@ impl<R: Requester> Inbox<R> {
             asleep: false,
             end: None,
             leases: 0,
+            clock: None,
+            since: None,
         };
         Inbox { inside: Mutex::new(inside), wake: Box::new(wake) }
     }
@@ -151,12 +156,18 @@ impl<R: Requester> Inbox<R> {
         inside.asleep
     }
 
-    /// Takes all messages. `room` is empty, and its memory is used for the next ones.
-    pub(super) fn take(&self, room: &mut Vec<Ask<R>>) {
+    /// Notes from now on when messages come.
+    pub(super) fn time_by(&self, clock: Clock) {
+        self.lock().clock = Some(clock);
+    }
+
+    /// Takes all messages, and returns when the first came. `room` is empty, and its memory is used for the next ones.
+    pub(super) fn take(&self, room: &mut Vec<Ask<R>>) -> Option<Instant> {
         let mut inside = self.lock();
         inside.asleep = false;
         inside.waiting.end();
         mem::swap(&mut inside.asks, room);
+        inside.since.take()
     }
 
     /// Adds the refused requests to the counters.
@@ -181,6 +192,9 @@ impl<R: Requester> Inbox<R> {
     }
 
     fn put(&self, mut inside: MutexGuard<'_, Inside<R>>, ask: Ask<R>) {
+        if inside.asks.is_empty() {
+            inside.since = inside.clock.as_ref().map(Clock::now);
+        }
         inside.asks.push(ask);
         let asleep = mem::take(&mut inside.asleep);
         drop(inside);

@@ -37,7 +37,6 @@ mod transaction;
 mod users;
 
 use core::future::Future;
-use core::sync::atomic::Ordering;
 use std::boxed::Box;
 use std::fmt;
 use std::format;

@@ -15,7 +15,10 @@ use std::vec::Vec;
 
 use tracing::{debug, error, warn};
 
-use super::{Ask, Clock, End, Expiries, Inbox, Journal, Loopback, News, Requester, TimeSource};
+use super::{
+    Ask, Clock, End, Expiries, Flight, Inbox, Journal, Loopback, News, Recorders, Requester, TimeSource,
+    Unwritten,
+};
 use crate::client::ClientEngine;
 use crate::engine::Engine;
 use crate::io::{Answer, DiskOp, Effect, Event, Input, Request};
@@ -101,6 +104,10 @@ impl Driven {
         }
     }
 
+    fn of_node(&self) -> Option<&Engine> {
+        if let Driven::Node(engine) = self { Some(engine) } else { None }
+    }
+
     fn deadline(&self) -> Option<Instant> {
         let deadline = match self {
             Driven::Node(engine) => engine.deadline(),
@@ -161,6 +168,7 @@ pub struct Turns<R> {
     expiries: Expiries,
     /// When to check next whether a certificate expires soon.
     check_expiry_at: Instant,
+    recorders: Recorders,
 }
 
 /// Whether the engine is still reading its directory.
@@ -186,6 +194,7 @@ impl<R: Requester> Turns<R> {
     ) -> Turns<R> {
         Turns {
             journal: Journal::new(node.clone()),
+            recorders: Recorders::none(node.clone()),
             node,
             engine: engine.into(),
             opening: if has_disk { Opening::MayBeDone } else { Opening::Done },
@@ -204,6 +213,17 @@ impl<R: Requester> Turns<R> {
         }
     }
 
+    /// Shows every turn to the recorders of a node. Call this before the first turn.
+    #[must_use]
+    pub fn recorded_by(self, recorders: Recorders) -> Turns<R> {
+        Turns { clock: recorders.clock(), recorders, ..self }
+    }
+
+    /// Returns the flight recorder, for [`Link::with_flight`](super::Link::with_flight).
+    pub fn flight(&self) -> Option<Flight> {
+        self.recorders.flight()
+    }
+
     /// Returns the clock of the engine.
     pub fn clock(&self) -> &Clock {
         &self.clock
@@ -215,19 +235,24 @@ impl<R: Requester> Turns<R> {
             return Duration::ZERO;
         }
         let engine = self.engine.deadline();
-        let others = engine.into_iter().chain(own).chain(self.stop_by);
+        let others = engine.into_iter().chain(own).chain(self.stop_by).chain(self.recorders.deadline());
         self.clock.until(others.fold(self.check_expiry_at, Instant::min))
     }
 
     /// Runs one turn of the engine and performs its effects. The adapter has collected everything that arrived.
     /// Returns why the node has ended, once it has.
     pub fn turn(&mut self, adapter: &mut impl Adapter<Reply = R>) -> Option<End> {
-        adapter.inbox().take(&mut self.asks);
+        let asked = adapter.inbox().take(&mut self.asks);
         // Everything of this turn has been received by now. This is the one place where the engine's
         // time is taken: a reading from before the reception could make an old lease look young.
         let now = self.clock.now();
         adapter.expire(now);
+        let mut recording = self.recorders.begin(now, asked);
         let mut turn = self.engine.turn(now);
+        let mut give = |input: Input| {
+            recording.input(&input);
+            turn.input(input);
+        };
         let mut disk_answered = false;
         for input in adapter.inputs().drain(..) {
             if let Input::Disk { op, .. } = &input {
@@ -236,14 +261,14 @@ impl<R: Requester> Turns<R> {
                     .extract_if(.., |(other, _)| other == op)
                     .for_each(|(_, begun)| self.latencies.end(&begun, now));
             }
-            turn.input(input);
+            give(input);
         }
         for ask in self.asks.drain(..) {
             let input = match ask {
                 Ask::Certificates { policy } => {
                     adapter.renew(&policy);
                     self.check_expiry_at = now;
-                    adapter.inputs().drain(..).for_each(|input| turn.input(input));
+                    adapter.inputs().drain(..).for_each(&mut give);
                     continue;
                 }
                 Ask::Tell { event } => {
@@ -266,14 +291,15 @@ impl<R: Requester> Turns<R> {
                     }
                 }
             };
-            turn.input(input);
+            give(input);
         }
         if self.opening != Opening::Done {
             self.opening = if disk_answered { Opening::MayBeDone } else { Opening::Reading };
-            turn.input(Input::Ask { ticket: Self::OWN, request: Request::Status, budget: Duration::ZERO });
+            give(Input::Ask { ticket: Self::OWN, request: Request::Status, budget: Duration::ZERO });
         }
         let mut end = None;
         for effect in turn.end() {
+            recording.effect(&effect);
             match effect {
                 Effect::Send { conn, bytes } => adapter.send(conn, bytes),
                 Effect::Dial { dial, peer, address, within } => {
@@ -327,6 +353,7 @@ impl<R: Requester> Turns<R> {
                 }
             }
         }
+        recording.end(self.engine.of_node());
         // Messages first: peers, and so the program, wait for them.
         adapter.flush();
         if self.check_expiry_at <= now {
@@ -334,6 +361,7 @@ impl<R: Requester> Turns<R> {
             self.events.append(&mut self.expiries.due(&adapter.certificates()));
         }
         self.report(adapter);
+        self.recorders.after_turn(self.opening == Opening::Done);
         if end.is_none() && self.stop_by.is_some_and(|at| at <= now) {
             warn!(node = %self.node, "the engine did not stop in time: closing all the same");
             end = Some(End::Stopped);
@@ -370,6 +398,11 @@ impl<R: Requester> Turns<R> {
             answers.push((reply, Err(error)));
         }
         adapter.deliver(&self.events, &mut answers);
+    }
+
+    /// Ends the recordings of a node that has ended.
+    pub fn finish_recordings(&mut self, end: &End) -> Unwritten {
+        self.recorders.finish(end, self.opening == Opening::Done)
     }
 }
 

@@ -662,6 +662,11 @@ impl Raft {
         self.common.open(opening, base)
     }
 
+    #[cfg(any(test, feature = "host", feature = "inspect"))]
+    pub(crate) fn vote(&self) -> Option<&NodeId> {
+        self.common.ballot.vote.as_ref()
+    }
+
     pub(crate) fn store(&self) -> &Store {
         &self.common.disk.store
     }

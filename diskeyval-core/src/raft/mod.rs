@@ -155,7 +155,7 @@ impl Raft {
     }
 
     /// Returns `true` if the election timer is not due, but would be without its fixed jitter.
-    #[cfg(feature = "inspect")]
+    #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn may_time_out(&self, now: Instant) -> bool {
         let Common { prng, settings, election, .. } = &self.common;
         let Some(jitter) = prng.fixed_jitter(settings.election_timeout) else { return false };
@@ -164,7 +164,7 @@ impl Raft {
     }
 
     /// Makes the election timer due.
-    #[cfg(feature = "inspect")]
+    #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn time_out(&mut self, now: Instant) {
         self.common.election.election_at = now;
     }

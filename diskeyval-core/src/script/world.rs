@@ -1,5 +1,6 @@
 //! A few nodes, the links between them, and a simulated clock.
 
+mod alone;
 mod links;
 mod process_runs;
 mod requests;
@@ -16,12 +17,14 @@ use super::print;
 use crate::engine::Engine;
 use crate::io::{Answer, Effect, Input};
 use crate::kv::View;
+use crate::record::rules::Rules;
+use crate::record::{FullRecorder, Recorder};
 use crate::testkit;
 use crate::types::{DialError, DialId, Instant, NodeId, Timer};
 pub(super) use requests::{compare_and_set, delete, set};
 
 #[derive(Default)]
-pub(super) struct World {
+pub(crate) struct World {
     nodes: BTreeMap<String, Node>,
     /// The engines of the nodes, and the messages in transit.
     engines: testkit::World,
@@ -38,6 +41,10 @@ pub(super) struct World {
     lines: Vec<String>,
     /// The last view of its data that a node has returned.
     view: Option<View>,
+    /// The node whose peers the script plays.
+    alone: Option<String>,
+    /// Whether it has to keep its rules: from the end of the command `alone` on.
+    checks_rules: bool,
 }
 
 #[derive(Default)]
@@ -54,6 +61,12 @@ struct Node {
     /// Whether the node stores its data on its disk, which remains after a crash.
     on_disk: bool,
     disk: Disk,
+    /// Where in their range its random times lie, in per mille; `None` if they are drawn.
+    jitter: Option<u16>,
+    /// The recorder of its latest process run, and the beginning of the file.
+    recorder: Option<(FullRecorder, Vec<u8>)>,
+    /// Only for a node that is alone.
+    rules: Option<Rules>,
 }
 
 /// The suffix of the second process with the same node id.
@@ -132,7 +145,7 @@ impl World {
         }
     }
 
-    pub(super) fn engine(&self, name: &str) -> Option<&Engine> {
+    pub(crate) fn engine(&self, name: &str) -> Option<&Engine> {
         self.engines.nodes[self.nodes.get(name)?.at].engine.as_ref()
     }
 
@@ -247,11 +260,18 @@ impl World {
     /// Runs one turn of a node with everything that has arrived.
     fn turn(&mut self, name: &str) {
         let at = self.node(name).at;
+        let inputs = self.engines.nodes[at].inbox.clone();
         let effects = self.engines.turn(at);
         if let Some(engine) = &self.engines.nodes[at].engine {
+            let Node { disk, recorder, rules, .. } = self.nodes.get_mut(name).expect("it has taken a turn");
             let (records, last) = engine.journal();
-            self.nodes.get_mut(name).expect("it has taken a turn").disk.note(records, last);
+            disk.note(records, last);
+            rules.turn(self.engines.now, &inputs, &effects, engine);
+            recorder
+                .iter_mut()
+                .for_each(|(recorder, _)| recorder.turn(self.engines.now, &inputs, &effects, engine));
         }
+        self.check_rules(name);
         for effect in effects {
             self.perform(name, effect);
         }

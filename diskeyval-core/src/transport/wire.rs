@@ -187,31 +187,47 @@ impl Frame {
         let frame = match head {
             Head::Directive(directive @ Directive::Append(_)) => {
                 let entries = read_batch(rest).map_err(|_| Malformed)?;
-                return Ok(Frame::Raft(Received::Directive(directive, entries)));
+                Frame::Raft(Received::Directive(directive, entries))
             }
             Head::Directive(Directive::Snapshot(chunk)) => {
                 let directive = Directive::Snapshot(SnapshotChunk { bytes: payload_of(body, rest), ..chunk });
-                return Ok(Frame::Raft(Received::Directive(directive, Vec::new())));
+                Frame::Raft(Received::Directive(directive, Vec::new()))
             }
-            Head::Service(service @ Service::Write { .. }) => {
-                return Ok(Frame::Service(service, payload_of(body, rest)));
+            Head::Service(service @ Service::Write { .. }) => Frame::Service(service, payload_of(body, rest)),
+            Head::Hello(hello) => Frame::Hello(with_renewals(hello, rest)?),
+            Head::Welcome { version, hello } => {
+                Frame::Welcome { version, hello: with_renewals(hello, rest)? }
             }
+            Head::Goodbye { reason } if reason.len() > MAX_REASON => return Err(Malformed),
+            head if rest.is_empty() => head.into(),
+            _ => return Err(Malformed),
+        };
+        Ok(frame)
+    }
+
+    /// Decodes the beginning of a body. The frame lacks what follows its header: entries, or a payload.
+    #[cfg(any(test, feature = "host"))]
+    pub(crate) fn parse_head(start: &[u8]) -> Option<Frame> {
+        postcard::from_bytes::<Head>(start).ok().map(Frame::from)
+    }
+}
+
+impl From<Head> for Frame {
+    #[inline]
+    fn from(head: Head) -> Frame {
+        match head {
             Head::Directive(directive) => Frame::Raft(Received::Directive(directive, Vec::new())),
             Head::Pledge(pledge) => Frame::Raft(Received::Pledge(pledge)),
             Head::Service(service) => Frame::Service(service, Bytes::new()),
-            Head::Hello(hello) => return Ok(Frame::Hello(with_renewals(hello, rest)?)),
-            Head::Welcome { version, hello } => {
-                return Ok(Frame::Welcome { version, hello: with_renewals(hello, rest)? });
-            }
+            Head::Hello(hello) => Frame::Hello(hello),
+            Head::Welcome { version, hello } => Frame::Welcome { version, hello },
             Head::Confirm => Frame::Confirm,
-            Head::Goodbye { reason } if reason.len() > MAX_REASON => return Err(Malformed),
             // The reason appears in logs, which have one event per line.
             Head::Goodbye { reason } => Frame::Goodbye { reason: reason.replace(char::is_control, " ") },
             Head::Ping => Frame::Ping,
             Head::Removed { by } => Frame::Removed { by },
             Head::Client(message) => Frame::Client(message),
-        };
-        if rest.is_empty() { Ok(frame) } else { Err(Malformed) }
+        }
     }
 }
 

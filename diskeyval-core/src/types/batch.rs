@@ -360,6 +360,21 @@ impl Batch {
     }
 }
 
+/// A batch as a recording has it: whether it is independent, the number and bytes of its operations, and its mistake.
+#[cfg(any(test, feature = "host"))]
+pub(crate) type BatchParts = (bool, u32, Bytes, Option<String>);
+
+#[cfg(any(test, feature = "host"))]
+impl Batch {
+    pub(crate) fn parts(&self) -> (bool, u32, &Bytes, &Option<String>) {
+        (self.operations.independent, self.operations.count, &self.operations.bytes, &self.mistake)
+    }
+
+    pub(crate) fn from_parts((independent, count, bytes, mistake): BatchParts) -> Batch {
+        Batch { operations: Operations { independent, count, time: 0, client: None, bytes }, mistake }
+    }
+}
+
 /// Says how large the batch is, not what is in it.
 impl fmt::Debug for Batch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{BatchResult, IntoBytes, Op, OpResult};
 
 /// A write: one change of the store.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Command {
     /// Sets a key to a value, whether or not it exists.
@@ -35,7 +35,7 @@ pub enum Command {
 }
 
 /// The state of a key that a compare-and-set expects.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Expect {
     /// The key does not exist.
     Absent,

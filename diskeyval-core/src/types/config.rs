@@ -130,6 +130,10 @@ pub struct Config {
     #[doc(alias = "downgrade")]
     #[serde(default, skip_serializing_if = "is_false")]
     pub hold_level: bool,
+    /// Directory for a full recording: each start writes a file there with every input of the engine, keys and values included.
+    /// `diskeyval replay` reads it. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<String>,
     /// Limits on memory, disk and connections.
     #[serde(default)]
     pub limits: Limits,
@@ -216,6 +220,9 @@ pub struct Limits {
     /// Connected clients, 1 to 65,536. There are fewer if `max_connections` leaves less room beside the members. Default: 256.
     #[serde(skip_serializing_if = "default::is_max_clients")]
     pub max_clients: usize,
+    /// Memory of the flight recorder, 64 KiB to 1 GiB, or 0 for none. Default: 8 MiB.
+    #[serde(skip_serializing_if = "default::is_flight_bytes")]
+    pub flight_bytes: usize,
 }
 
 impl Default for Limits {
@@ -236,6 +243,7 @@ impl Default for Limits {
             max_watchers: 1024,
             history_bytes: default::HISTORY_BYTES,
             max_clients: default::MAX_CLIENTS,
+            flight_bytes: default::FLIGHT_BYTES,
         }
     }
 }
@@ -245,6 +253,7 @@ mod default {
 
     pub(super) const HISTORY_BYTES: usize = 16 << 20;
     pub(super) const MAX_CLIENTS: usize = 256;
+    pub(super) const FLIGHT_BYTES: usize = 8 << 20;
 
     /// Older versions refuse options that they do not know: only another value than the default is written.
     pub(super) fn is_history_bytes(given: &usize) -> bool {
@@ -253,6 +262,10 @@ mod default {
 
     pub(super) fn is_max_clients(given: &usize) -> bool {
         *given == MAX_CLIENTS
+    }
+
+    pub(super) fn is_flight_bytes(given: &usize) -> bool {
+        *given == FLIGHT_BYTES
     }
 
     pub(super) fn host() -> String {
@@ -326,6 +339,7 @@ impl Config {
             redis: None,
             clients: Vec::new(),
             hold_level: false,
+            record: None,
             limits: Limits::default(),
         })
     }
@@ -341,6 +355,13 @@ impl Config {
     #[must_use]
     pub fn control(mut self, path: &str) -> Config {
         self.control = Some(path.to_string());
+        self
+    }
+
+    /// Writes a full recording to this directory ([`record`](Config::record)).
+    #[must_use]
+    pub fn record(mut self, dir: &str) -> Config {
+        self.record = Some(dir.to_string());
         self
     }
 
@@ -521,6 +542,7 @@ impl Limits {
 
     fn check(&self) -> Result<(), ConfigError> {
         const GIB: usize = 1 << 30;
+        let least_flight = if self.flight_bytes == 0 { 0 } else { 64 << 10 };
         let ranges = [
             ("maxKey", self.max_key, 1, MAX_KEY, "1 to 65,536 bytes"),
             ("maxValue", self.max_value, 1, MAX_VALUE, "1 byte to 16 MiB"),
@@ -531,6 +553,7 @@ impl Limits {
             ("maxWatchers", self.max_watchers, 1, 1 << 16, "1 to 65,536"),
             ("maxClients", self.max_clients, 1, 1 << 16, "1 to 65,536"),
             ("historyBytes", self.history_bytes, 0, 1 << 30, "at most 1 GiB"),
+            ("flightBytes", self.flight_bytes, least_flight, GIB, "64 KiB to 1 GiB, or 0"),
             ("logBytes", self.log_bytes, 1 << 16, usize::MAX, "at least 64 KiB"),
         ];
         for (limit, given, from, to, must) in ranges {

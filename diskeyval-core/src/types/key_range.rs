@@ -1,6 +1,7 @@
 //! Ranges of keys, for scans and watches.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use serde::{Deserialize, Serialize};
 
 use super::IntoBytes;
 
@@ -12,7 +13,7 @@ use super::IntoBytes;
 /// assert!(KeyRange::prefix("user/").contains(b"user/7"));
 /// assert!(!KeyRange::between("a", "c").contains(b"c"));
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct KeyRange {
     start: Bytes,
     /// The first key after the range, or `None` if the range has no upper bound.

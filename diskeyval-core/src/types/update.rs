@@ -64,6 +64,11 @@ impl Position {
         Position { cluster, revision }
     }
 
+    #[cfg(any(test, feature = "host"))]
+    pub(crate) fn parts(self) -> (Option<ClusterId>, u64) {
+        (self.cluster, self.revision)
+    }
+
     /// Returns the revision. Updates up to it, and itself, lie before the position.
     pub fn revision(&self) -> u64 {
         self.revision

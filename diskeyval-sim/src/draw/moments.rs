@@ -26,12 +26,23 @@ pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
     let may_be_replaced = setting.doomed || setting.ruin || deeds.iter().any(forces);
     let choices = Choices::from_seed(setting.noise ^ STREAM);
     let mut script = Script { choices, setting, deeds };
+    let reshape = setting.reshape.filter(|_| !setting.memory);
     match script.choices.below(24) {
         0..=7 if may_be_replaced => script.keep_leases_of_clients(),
         _ if setting.doomed || setting.ruin => {}
         0..=15 if setting.lease && setting.nodes == 3 && setting.late.is_empty() => {
             script.restart_a_voter_without_a_log()
         }
+        0..=2 if reshape.is_some_and(|reshape| reshape.spare > 0) => script.add_an_older_learner(),
+        0..=11 if reshape.is_some() && setting.founders() > 3 && setting.compact_every <= 256 << 10 => {
+            script.hold_half_a_change()
+        }
+        3..=15 if reshape.is_some_and(|reshape| reshape.least == 1) && setting.founders() > 2 => {
+            script.inherit_half_a_change()
+        }
+        5 if setting.reshape.is_none() && !setting.memory => script.damage_logs(),
+        6 | 7 if setting.reshape.is_none() && !setting.memory => script.replace_candidates(),
+        16..=19 if setting.lease => script.hand_over_too_late(),
         8..=19 if script.trip() < Duration::from_millis(2) => script.write_without_pause(),
         20 => script.let_leadership_return(),
         21 => script.read_pages(),
@@ -123,6 +134,126 @@ impl Script<'_> {
             Duration::from_millis(1),
             0,
         );
+    }
+
+    /// A node with the release before becomes a learner, and then the first batches come.
+    fn add_an_older_learner(&mut self) {
+        let (learner, second) = (Target::Node(self.setting.founders()), Duration::from_secs(1));
+        let added = self.span(second, second * 2);
+        self.fault(Duration::ZERO, Fault::OldProgram, learner, learner, added + second * 3, 0);
+        // This strength adds a learner with its address.
+        self.fault(added, Fault::Reshape, Target::Leader, learner, second * 2, 8);
+        for _ in 0..self.choices.between(1, 6) {
+            let (at, node) =
+                (added + self.span(Duration::ZERO, second * 2), self.choices.place(self.setting.nodes));
+            self.ask_for(at, 1, node, BATCHED_KEYS, Request::Batch, second);
+        }
+    }
+
+    /// Removes all faults up to this time.
+    fn keep_peace(&mut self, until: Duration) {
+        self.deeds.retain(|deed| matches!(deed.what, What::Ask(_)) || deed.at > until);
+    }
+
+    /// Asks a node to make these the voters.
+    fn reconfigure(&mut self, at: Duration, asked: Target, group: u64) {
+        let nodes = Targets { one: asked, other: asked, group };
+        let change =
+            Disturbance { fault: Fault::Reshape, nodes, lasting: Duration::from_secs(3), strength: 0 };
+        self.deeds.push(Deed { at, what: What::Disturb(change) });
+    }
+
+    /// A voter is removed while another one is down. The disks stall between the two steps of the change, the leader writes a
+    /// snapshot, and the node that was down gets that.
+    fn hold_half_a_change(&mut self) {
+        let (timeout, founders) = (self.setting.election_timeout, self.setting.founders());
+        let first = self.choices.place(founders);
+        let [leader, away, removed] = [0, 1, 2].map(|nth| (first + nth) % founders);
+        let (late, [to, down]) = (timeout / 6 + self.trip(), [leader, away].map(Target::Node));
+        let at = timeout * 3 + self.span(Duration::from_millis(500), Duration::from_secs(1));
+        let begun = at + self.trip() * 4 + timeout;
+        self.keep_peace(begun + timeout * 5);
+        self.fault(at, Fault::Transfer, Target::Leader, to, Duration::from_secs(1), 1);
+        // All messages are late, so there is time between the steps.
+        for (from, to) in all_links(self.setting) {
+            self.fault(begun, Fault::SlowLink, from, to, timeout * 5, micros(late) / 1_000);
+        }
+        self.fault(begun - timeout, Fault::PowerCut, down, down, timeout + late * 4, 0);
+        // More than a snapshot leaves of the log.
+        for _ in 0..3 {
+            self.ask(begun - timeout, 1, leader, Request::SetLarge(25_000), Duration::from_secs(2));
+        }
+        self.reconfigure(begun + late / 8, to, ((1 << founders) - 1) & !(1 << removed));
+        for node in (0..founders).filter(|node| ![leader, away].contains(node)).map(Target::Node) {
+            self.fault(begun + late * 11 / 4, Fault::StalledDisk, node, node, timeout * 8, 0);
+        }
+        self.fault(begun + late * 15 / 4, Fault::Snapshot, to, to, Duration::ZERO, 0);
+    }
+
+    /// A leader begins to make one node the only voter, and crashes. The messages of that node take longer than an election timeout:
+    /// it helps to elect the next leader, which then loses it before it acknowledges anything.
+    fn inherit_half_a_change(&mut self) {
+        let (timeout, only) = (self.setting.election_timeout, self.choices.place(self.setting.founders()));
+        let at = timeout * 3 + self.span(Duration::from_millis(500), Duration::from_secs(1));
+        self.keep_peace(at + timeout * 10);
+        let late = micros(self.span(timeout * 33 / 32, timeout * 9 / 8)) / 1_000;
+        for other in (0..self.setting.nodes).filter(|node| *node != only).map(Target::Node) {
+            self.fault(at, Fault::SlowLink, Target::Node(only), other, timeout * 15, late);
+        }
+        self.reconfigure(at, Target::Leader, 1 << only);
+        self.fault(
+            at + self.trip(),
+            Fault::Crash,
+            Target::Leader,
+            Target::Leader,
+            Duration::from_millis(1),
+            0,
+        );
+    }
+
+    /// A node is told to take over, but its requests for votes are held up. They arrive with those of its next election, for which
+    /// it has no such order, just after the voters have confirmed a round of the leader.
+    fn hand_over_too_late(&mut self) {
+        let (timeout, second) = (self.setting.election_timeout, Duration::from_secs(1));
+        let mut at = timeout * 3 + self.span(second / 2, second);
+        while at < self.setting.hostile {
+            let (place, held) =
+                (self.choices.place(self.setting.nodes), self.span(timeout * 17 / 8, timeout * 5 / 2));
+            let next = Target::Node(place);
+            self.fault(at, Fault::Mute, next, next, held, 0);
+            self.fault(at + Duration::from_millis(1), Fault::Transfer, Target::Leader, next, second, 1);
+            self.ask(at + held - timeout / 4, 1, (place + 1) % self.setting.nodes, Request::Get, second);
+            at += timeout * 8;
+        }
+    }
+
+    /// A sector of a log that has grown for a while is lost, and its node restarts before it has noticed that.
+    fn damage_logs(&mut self) {
+        let mut at = self.span(Duration::from_secs(2), Duration::from_secs(4));
+        while at < self.setting.hostile {
+            let (node, odd) =
+                (Target::Node(self.choices.place(self.setting.nodes)), self.choices.below(1 << 16) | 1);
+            self.fault(at, Fault::ZeroedSector, node, node, Duration::from_millis(1), odd);
+            at += self.span(Duration::from_secs(1), Duration::from_secs(2));
+        }
+    }
+
+    /// A candidate loses its disk while the votes for it wait for theirs. Its next process connects before they are sent.
+    fn replace_candidates(&mut self) {
+        let (trip, timeout) = (self.trip(), self.setting.election_timeout);
+        let mut at = self.span(Duration::from_secs(2), Duration::from_secs(3));
+        while at < self.setting.hostile {
+            let (place, stall) =
+                (self.choices.place(self.setting.nodes), trip * 8 + self.span(timeout / 2, timeout * 2));
+            for voter in (0..self.setting.nodes).filter(|node| *node != place).map(Target::Node) {
+                self.fault(at, Fault::StalledDisk, voter, voter, stall, 0);
+            }
+            let candidate = Target::Node(place);
+            self.fault(at, Fault::Transfer, Target::Leader, candidate, Duration::from_secs(1), 1);
+            let wiped = at + self.span(trip / 2, trip * 3);
+            self.fault(wiped, Fault::Wipe, candidate, candidate, Duration::from_millis(1), 0);
+            at += stall + timeout * 6;
+        }
     }
 
     /// Sends writes that reach the leader only after their time is over. Meanwhile another node leads for a moment, and takes a

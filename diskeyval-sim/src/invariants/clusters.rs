@@ -27,6 +27,8 @@ pub(super) struct Clusters {
     of: Vec<usize>,
     /// The same for clients outside, unless it is the first cluster.
     of_clients: BTreeMap<u64, usize>,
+    /// The same for each node when it last welcomed a client, unless it was the first cluster.
+    at_welcome: BTreeMap<(usize, u64), usize>,
     /// The nodes that were asked to force a new cluster.
     was_asked: Vec<bool>,
 }
@@ -39,6 +41,7 @@ impl Clusters {
             clusters: vec![Cluster { facts, clients, cluster: None }],
             of: vec![0; nodes],
             of_clients: BTreeMap::new(),
+            at_welcome: BTreeMap::new(),
             was_asked: vec![false; nodes],
         }
     }
@@ -53,9 +56,16 @@ impl Clusters {
         &mut self.clusters[self.of_clients.get(&client).copied().unwrap_or(0)]
     }
 
+    pub(super) fn welcomes(&mut self, node: usize, client: u64) {
+        match self.of[node] {
+            0 => self.at_welcome.remove(&(node, client)),
+            cluster => self.at_welcome.insert((node, client), cluster),
+        };
+    }
+
     /// Handles that a node serves a client from now on. Returns whether it belongs to another cluster than the last one.
     pub(super) fn serves(&mut self, node: usize, client: u64) -> bool {
-        let next = self.of[node];
+        let next = self.at_welcome.get(&(node, client)).copied().unwrap_or(0);
         let former = self.of_clients.insert(client, next).unwrap_or(0);
         if former != next {
             let requests = self.clusters[former].clients.client_leaves(client);

@@ -535,6 +535,17 @@ impl Facts {
         }
     }
 
+    /// Checks that a node has the vote in memory that it has recorded.
+    pub(crate) fn has_voted(&self, at: usize, vote: Option<&NodeId>, findings: &mut Findings) {
+        let (vote, now) = (vote.map(|vote| self.node_of(vote).unwrap_or(NOBODY)), self.nodes[at].now);
+        if vote != now.vote {
+            findings.broken("S4", || {
+                let (node, term, vote, recorded) = (name(at), now.term, voted(vote), voted(now.vote));
+                format!("{node} votes for {vote} in term {term}, but has recorded a vote for {recorded}")
+            });
+        }
+    }
+
     fn check_steps(&self, at: usize, before: &Vitals, vitals: &Vitals, findings: &mut Findings) {
         let steps = [
             ("term", before.term.0, vitals.term.0),

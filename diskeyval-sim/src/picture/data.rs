@@ -2,13 +2,14 @@
 
 use serde::Serialize;
 
-use super::{Title, Verdict, escape};
-use crate::notes::{Note, What};
+use super::escape;
+use crate::notes::{Note, What, name};
 
 /// The input of the script.
 #[derive(Serialize)]
 struct Data {
     nodes: usize,
+    names: Vec<String>,
     failed: bool,
     notes: Vec<Row>,
 }
@@ -38,17 +39,18 @@ struct Row {
     routine: bool,
 }
 
-pub(super) fn json(title: &Title, nodes: usize, notes: &[Note]) -> String {
-    let notes: Vec<Row> = notes.iter().map(row).collect();
+pub(super) fn json(failed: bool, names: &[String], notes: &[Note], line: &dyn Fn(&Note) -> String) -> String {
+    let notes: Vec<Row> = notes.iter().map(|note| row(note, line(note))).collect();
     let mentioned =
         |row: &Row| row.nodes.iter().copied().chain(row.node).chain(row.to).max().map_or(0, |last| last + 1);
-    let nodes = notes.iter().map(mentioned).max().unwrap_or(0).max(nodes);
-    let data = Data { nodes, failed: title.verdict != Verdict::Passed, notes };
+    let nodes = notes.iter().map(mentioned).max().unwrap_or(0).max(names.len());
+    let names = names.iter().cloned().chain((names.len()..nodes).map(name)).collect();
+    let data = Data { nodes, names, failed, notes };
     escape::json(&serde_json::to_string(&data).expect("numbers and strings have a JSON form"))
 }
 
-fn row(note: &Note) -> Row {
-    let row = Row { at: note.at.0, line: note.to_string(), ..Row::default() };
+fn row(note: &Note, line: String) -> Row {
+    let row = Row { at: note.at.0, line, ..Row::default() };
     let of = |is, node: &usize| (is, Some(*node));
     let (is, node) = match &note.what {
         What::Start { node, .. } => of("start", node),

@@ -1,7 +1,7 @@
 //! Escapes untrusted text: keys and values may contain anything.
 
 /// Escapes text for HTML, between tags and in quoted attributes.
-pub(super) fn html(text: &str) -> String {
+pub(crate) fn html(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for char in text.chars() {
         match char {

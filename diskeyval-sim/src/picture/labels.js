@@ -199,14 +199,15 @@ function paintHead() {
     pen.textAlign = "left";
     pen.fillStyle = colours.ink;
     pen.font = "bold 14px system-ui, sans-serif";
-    pen.fillText(nameOf(node) + (view.only.has(node) ? " (only)" : ""), x + 17, 13);
-    pen.font = FONT;
     const room = node + 1 < lanes.length ? laneX(node + 1) - laneX(node) - 30 : view.width - x - 20;
+    const name = nameOf(node) + (view.only.has(node) ? " (only)" : ""), taken = pen.measureText(name).width + 8;
+    pen.fillText(name, x + 17, 13, room + 10);
+    pen.font = FONT;
     pen.fillStyle = colours.dim;
     pen.fillText(shorten(state.text, room)[0], x + 17, 30);
-    if (lane.commits.length && at >= 0) {
+    if (lane.commits.length && at >= 0 && room - taken > 30) {
       const known = lastBefore(lane.commits, at);
-      pen.fillText(shorten(known >= 0 ? "✓" + notes[lane.commits[known]].number : "", room - 22)[0], x + 42 + (view.only.has(node) ? 44 : 0), 13);
+      pen.fillText(shorten(known >= 0 ? "✓" + notes[lane.commits[known]].number : "", room - taken)[0], x + 17 + taken, 13);
     }
   });
 }

@@ -148,6 +148,11 @@ document.getElementById("whole").onclick = whole;
 document.getElementById("first").onclick = toViolation;
 document.getElementById("first").hidden = !violations.length;
 
+// The tables of a timeline lead to their moments.
+for (const link of document.querySelectorAll("[data-at]")) {
+  link.onclick = () => choose(Math.min(end, lastBefore(notes, Number(link.dataset.at) - 1, note => note.at) + 1), "both");
+}
+
 const KEYS = {
   ArrowDown: () => pan(60), ArrowUp: () => pan(-60), PageDown: () => pan(view.height - 100), PageUp: () => pan(100 - view.height),
   " ": () => pan(view.height - 100), Home: () => pan(-1e12), End: () => pan(1e12),

@@ -37,7 +37,7 @@ const UNSEEN = /[\u0000-\u001f\u007f-\u009f\u061c\u200b-\u200f\u2028-\u202e\u206
 const clean = text => text.replace(UNSEEN, char => "\\u{" + char.codePointAt(0).toString(16) + "}");
 for (const note of notes) note.line = clean(note.line);
 
-const nameOf = node => "n" + (node + 1);
+const nameOf = node => data.names[node];
 const seconds = at => {
   const micros = Math.floor(at / 1000);
   return Math.floor(micros / 1e6) + "." + String(micros % 1e6).padStart(6, "0");
@@ -47,7 +47,7 @@ const span = nanos => nanos >= 1e9 ? (nanos / 1e9).toFixed(2) + " s" : nanos >= 
 
 // What a trace line says without the time, and without who says it where a picture shows that.
 const body = note => note.line.replace(/^\s*\S+ /, "");
-const said = note => body(note).replace(/^(n\d+->n\d+ |n\d+ {2,}|(\*\*|==|!!) +)/, "");
+const said = note => body(note).replace(/^(?!c\d+->)([\w.-]+->[\w.-]+ |[\w.-]+ {2,}|(\*\*|==|!!) +)/, "");
 
 const lanes = Array.from({ length: data.nodes }, () => ({ roles: [], dead: [], frozen: [], walls: [], ops: [], commits: [], slots: 0 }));
 const messages = [], cuts = [], violations = [], phases = [];

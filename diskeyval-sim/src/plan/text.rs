@@ -7,7 +7,7 @@
 //! at 2250ms crash leader n1 group 0 for 300ms strength 0
 //! ```
 //!
-//! `docs/src/simulator.md` explains every line.
+//! `docs/schedules.md` explains every line.
 
 use core::fmt::{self, Write as _};
 use core::time::Duration;

@@ -253,6 +253,7 @@ impl World<'_, '_, '_> {
     ) -> Vec<(u64, usize)> {
         let Some(this) = &mut self.conns[conn] else { return Vec::new() };
         let sign = if matches!(this.sides[side].party, Party::Client(_)) { "->" } else { "<-" };
+        let sender = this.sides[side].party;
         let ear = &mut this.sides[side].pipe.ear;
         ear.push(bytes.clone());
         let words: Vec<Word> = core::iter::from_fn(|| ear.next_word()).collect();
@@ -262,6 +263,10 @@ impl World<'_, '_, '_> {
             let number = self.words;
             numbers.push((number, word.index()));
             self.tell_of_client(client, || format!("{sign} {word} (w{number})"));
+            if let (Party::Node(node), true) = (sender, word.welcomes_client()) {
+                let (at, client) = (self.now, self.clients[client].number);
+                self.check(|checker| checker.client_welcomed(at, node, client));
+            }
         }
         numbers
     }

@@ -37,8 +37,7 @@ impl Clock {
     }
 
     fn nanos(&self, at: Time) -> u64 {
-        let passed = u128::from(at.0 - self.set_at.0) * u128::from(self.rate) / u128::from(PROPER);
-        self.shown.saturating_add(u64::try_from(passed).unwrap_or(u64::MAX))
+        self.shown.saturating_add((at.0 - self.set_at.0).saturating_mul(self.rate) / PROPER)
     }
 
     pub(super) fn runs(&self) -> bool {
@@ -51,8 +50,13 @@ impl Clock {
         if missing == 0 {
             return Some(self.set_at);
         }
-        let passed = (u128::from(missing) * u128::from(PROPER)).checked_div(u128::from(self.rate))? + 1;
-        Some(Time(self.set_at.0.saturating_add(u64::try_from(passed).unwrap_or(u64::MAX))))
+        // The product is exact for 200 days.
+        let passed = if self.rate == PROPER {
+            missing
+        } else {
+            missing.saturating_mul(PROPER).checked_div(self.rate)?
+        };
+        Some(Time(self.set_at.0.saturating_add(passed).saturating_add(1)))
     }
 
     /// Changes its rate, in per mille of the correct one.

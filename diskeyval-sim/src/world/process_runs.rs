@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Engine, Input, MAX_MEMBERS, Seed, Term, Timer};
+use diskeyval_core::{Engine, Input, Instant, MAX_MEMBERS, Seed, Term, Timer};
 
 use super::disk::Survived;
 use super::disks::Log;
@@ -77,6 +77,9 @@ impl World<'_, '_, '_> {
             settings.set_highest_protocol(2);
         }
         let is_old = this.is_old;
+        if let Some(recorders) = &mut self.watchers.recorders {
+            recorders.start(node, &settings, &seed, (now, this.clock.read(now)));
+        }
         this.engine = Some(match self.setting.is_exact() {
             true => {
                 let seed = Seed::from_u64((node as u64) << 32 | u64::from(life));
@@ -228,16 +231,20 @@ impl World<'_, '_, '_> {
     }
 
     pub(super) fn is_due(&self, node: usize) -> bool {
-        let this = &self.nodes[node];
-        let deadline = this.engine.as_ref().and_then(Engine::deadline);
-        deadline.is_some_and(|deadline| deadline.at <= this.clock.read(self.now))
+        self.deadline(node).is_some_and(|at| at <= self.nodes[node].clock.read(self.now))
+    }
+
+    /// Returns when the engine of a node, or its flight recorder, needs a turn.
+    fn deadline(&self, node: usize) -> Option<Instant> {
+        let at = self.nodes[node].engine.as_ref()?.deadline()?.at;
+        let of_recorder = self.watchers.recorders.as_ref().and_then(|recorders| recorders.deadline(node));
+        Some(of_recorder.map_or(at, |other| other.min(at)))
     }
 
     /// Schedules the next wake-up of a node, unless there is an earlier one.
     pub(super) fn set_alarm(&mut self, node: usize) {
         let this = &self.nodes[node];
-        let deadline = this.engine.as_ref().and_then(Engine::deadline);
-        let Some(at) = deadline.and_then(|deadline| this.clock.when(deadline.at)) else { return };
+        let Some(at) = self.deadline(node).and_then(|at| this.clock.when(at)) else { return };
         let at = at.max(Time(self.now.0 + 1));
         if this.wakes_at.is_none_or(|scheduled| scheduled > at) {
             self.nodes[node].wakes_at = Some(at);

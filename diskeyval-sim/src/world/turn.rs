@@ -29,12 +29,17 @@ impl World<'_, '_, '_> {
         let with_byzantine_peers =
             this.last.filter(|_| role == RoleName::Leader && !self.byzantine_peers.is_empty());
         let before = with_byzantine_peers.map(|vitals| (vitals, engine.metrics().quorum_lost));
-        let mut turn = engine.turn(this.clock.look(self.now));
+        let clock = this.clock.look(self.now);
+        let inputs = self.watchers.recorders.is_some().then(|| this.inbox.clone());
+        let mut turn = engine.turn(clock);
         self.coverage.count_inputs(this.inbox.len());
         for input in this.inbox.drain(..) {
             turn.input(input);
         }
         scratch.effects.extend(turn.end());
+        if let (Some(recorders), Some(inputs)) = (&mut self.watchers.recorders, inputs) {
+            recorders.turn(node, (self.now, clock), &inputs, &scratch.effects, engine);
+        }
         let mut halted = None;
         for effect in scratch.effects.drain(..) {
             match effect {

@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
-use diskeyval_core::inspect::Word;
+use diskeyval_core::inspect::{Claim, Word};
 use diskeyval_core::{Address, CloseReason, ConnId, DialError, DialId, Input, Origin};
 
 use super::net::{Conn, Party, Piece, conn_id, conn_of};
@@ -151,6 +151,7 @@ impl World<'_, '_, '_> {
                 return self.check_reply(peer, bytes);
             }
         };
+        let is_heard = this.sides[1 - side].open;
         let pipe = &mut this.sides[side].pipe;
         pipe.ear.push(bytes.clone());
         let mut numbers = Vec::new();
@@ -158,6 +159,9 @@ impl World<'_, '_, '_> {
             self.words += 1;
             numbers.push((self.words, word.index()));
             words.push((to, word));
+        }
+        for (_, word) in &words[words.len() - numbers.len()..] {
+            self.see_vote(node, Some(to).filter(|_| is_heard), &word.claim());
         }
         if self.watchers.notes.is_some() {
             let first = words.len() - numbers.len();
@@ -172,6 +176,30 @@ impl World<'_, '_, '_> {
         let length = bytes.len();
         self.put(conn, side, (node, to), bytes, numbers);
         self.give_credit(conn, side, length);
+    }
+
+    /// Checks that a vote goes to an incarnation that has asked for votes. `to` is the process that will read it, if there is one.
+    fn see_vote(&mut self, node: usize, to: Option<usize>, claim: &Claim) {
+        let incarnation =
+            |node: usize| self.nodes[node].engine.as_ref().map(|engine| engine.status().incarnation);
+        match (claim, to) {
+            (Claim::VoteRequest { term, pre: false, .. }, _) => {
+                self.nodes[node].campaigned = incarnation(node).map(|incarnation| (incarnation, *term));
+            }
+            // A Byzantine peer asks in the name of others, and a directory that is put back has an earlier term.
+            (Claim::VoteReply { term, pre: false, granted: true }, Some(to))
+                if self.byzantine_peers.is_empty() && !self.setting.ruin =>
+            {
+                let campaigned = self.nodes[to].campaigned;
+                if campaigned.is_none_or(|(asker, latest)| Some(asker) != incarnation(to) || latest < *term) {
+                    let (voter, to) = (name(node), name(to));
+                    let what =
+                        format!("{voter} votes in term {term} for an incarnation of {to} that has not asked");
+                    self.blame(Violation { rule: "S2", what });
+                }
+            }
+            _ => {}
+        }
     }
 
     /// Sends bytes, whole or in pieces.

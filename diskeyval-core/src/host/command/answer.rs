@@ -18,6 +18,7 @@ use crate::explain::explain;
 use crate::host::{Deleted, RenewalError, Swap};
 use crate::io::{Read, Watched};
 use crate::kv::{BackupStream, Page, Scan, View};
+use crate::record::FlightRecording;
 use crate::types::{
     Batch, BatchResult, Command, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
     Outcome, Peer, Position, Refusal, Standing, Status, Versioned,
@@ -95,6 +96,10 @@ pub trait Operate {
     fn watched(&self, range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
     /// Returns a linearizable backup.
     fn backup(&self) -> Result<BackupStream, Error>;
+    /// Returns what the flight recorder has; `None` if there is none.
+    fn record(&self) -> Option<FlightRecording> {
+        None
+    }
     fn peers(&self) -> Vec<Peer>;
     fn members(&self) -> Result<Vec<MemberStatus>, Error>;
     fn leader_id(&self) -> Option<NodeId>;

@@ -6,6 +6,7 @@
 //!   `unlock`, or until it leaves. If the lock cannot be kept, a line says so in time.
 //! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
 //!   followed by that many bytes, then the answer to `backup`.
+//! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
 
 use core::time::Duration;
 use std::boxed::Box;
@@ -62,9 +63,19 @@ impl<'s> Caller<'s> {
 
     /// Carries out a command that needs this connection. The node may end meanwhile.
     fn attached(&mut self, node: impl Operate, command: &[u8], is_there: Awaited<'_>) -> io::Result<()> {
+        if command.trim_ascii() == b"record" {
+            let recording = node.record();
+            drop(node);
+            return match recording.map(|recording| recording.to_bytes()) {
+                Some(bytes) => {
+                    self.send_chunk(&bytes).and_then(|()| self.say(&format!("ok {}", bytes.len())))
+                }
+                None => self.say("refused: this node has no flight recorder: `limits.flightBytes` is 0"),
+            };
+        }
         let request = match Request::parse(command) {
             Ok(Some(request @ (Request::Lock { .. } | Request::Backup { .. }))) => request,
-            Ok(_) => return self.say(&mistake("only `lock` and `backup` can be attached")),
+            Ok(_) => return self.say(&mistake("only `lock`, `backup` and `record` can be attached")),
             Err(why) => return self.say(&mistake(&why)),
         };
         if !wait_for_start(&node, &request, is_there) {
@@ -120,10 +131,7 @@ impl<'s> Caller<'s> {
         let revision = backup.revision();
         for piece in backup {
             match piece {
-                Ok(bytes) => {
-                    self.say(&format!("{}", bytes.len()))?;
-                    self.stream.write_all(&bytes)?;
-                }
+                Ok(bytes) => self.send_chunk(&bytes)?,
                 Err(fault) => {
                     let why = format!("refused: {}", BackupError::Memory(fault));
                     return self.say(&text::one_line(&why));
@@ -131,6 +139,11 @@ impl<'s> Caller<'s> {
             }
         }
         self.say(&format!("ok {revision}"))
+    }
+
+    fn send_chunk(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.say(&format!("{}", bytes.len()))?;
+        self.stream.write_all(bytes)
     }
 
     fn say(&mut self, line: &str) -> io::Result<()> {

@@ -12,6 +12,7 @@ use crate::host::command::{Awaited, COMMAND_GRACE, Held, Operate, not_for_client
 use crate::host::{Observe, RenewalError, ServeRedis};
 use crate::io::{Read, Watched};
 use crate::kv::{BackupStream, Page, Scan, View};
+use crate::record::FlightRecording;
 use crate::types::{
     Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId, Outcome, Peer,
     Position, Status, Versioned,
@@ -149,6 +150,10 @@ impl<N: AsRef<Handle>> Operate for N {
 
     fn backup(&self) -> Result<BackupStream, Error> {
         wait(self.as_ref().of_node()?.backup(Read::Linearizable))
+    }
+
+    fn record(&self) -> Option<FlightRecording> {
+        self.as_ref().record()
     }
 
     fn peers(&self) -> Vec<Peer> {

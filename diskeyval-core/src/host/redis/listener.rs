@@ -144,10 +144,8 @@ pub(super) fn register(listener: std::net::TcpListener) -> io::Result<Socket> {
 }
 
 /// Returns the milliseconds since 1970.
-#[expect(clippy::disallowed_types, reason = "some commands give the time of day at which a key expires")]
 pub(super) fn since_1970() -> u64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+    crate::types::millis(crate::host::clock::since_1970())
 }
 
 impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {

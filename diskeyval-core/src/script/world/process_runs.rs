@@ -2,9 +2,13 @@
 
 use std::format;
 
+use core::time::Duration;
+
 use super::{World, own_name};
 use crate::engine::Engine;
 use crate::prng::Seed;
+use crate::record::FullRecorder;
+use crate::record::rules::Rules;
 use crate::script::disk::Disk;
 use crate::types::Config;
 
@@ -32,6 +36,9 @@ impl World {
                 "max_clock_drift" => config.max_clock_drift = Some(u32::try_from(*value).expect("small")),
                 "max_key" => config.limits.max_key = *value,
                 "hold_level" => config.hold_level = *value > 0,
+                "election_timeout" => config.election_timeout = Duration::from_millis(*value as u64),
+                "heartbeat" => config.heartbeat = Duration::from_millis(*value as u64),
+                "rpc_timeout" => config.rpc_timeout = Duration::from_millis(*value as u64),
                 other => panic!("no such option: {other}"),
             }
         }
@@ -43,7 +50,12 @@ impl World {
         settings.compact_every = compact_every.unwrap_or(settings.compact_every);
         settings.highest_protocol = self.node(name).highest_protocol;
         let seed = Seed::from_u64(self.starts);
-        self.process(name).engine = Some(Engine::open(settings, seed));
+        self.node(name).recorder = Some(FullRecorder::new(&settings, &seed));
+        self.node(name).rules = (self.alone.as_deref() == Some(name)).then(|| Rules::new(&settings));
+        self.process(name).engine = Some(match self.node(name).jitter {
+            Some(jitter) => Engine::open_with_fixed_jitter(settings, seed, jitter),
+            None => Engine::open(settings, seed),
+        });
         self.node(name).frozen = false;
         self.turn(name);
         // The disk answers at once, so the node can complete its start.

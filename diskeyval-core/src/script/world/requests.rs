@@ -13,7 +13,7 @@ use crate::script::{parse_span, print};
 use crate::types::{Command, Expect, Expiry, LeaseId, MemberChange, MemberStatus, NodeId, Op};
 
 /// The timeout of all requests in scripts.
-const BUDGET: Duration = Duration::from_secs(2);
+pub(super) const BUDGET: Duration = Duration::from_secs(2);
 
 pub(crate) fn set(key: &str, value: &str) -> Command {
     Command::Set { key: key.to_string().into(), value: value.to_string().into() }

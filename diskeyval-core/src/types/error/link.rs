@@ -3,6 +3,8 @@
 use alloc::string::String;
 use core::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use crate::types::{ClusterId, Incarnation, Index, NodeId};
 
 /// End of the goodbye message to a node that has lost acknowledged entries. The receiver compares it, so this
@@ -10,7 +12,7 @@ use crate::types::{ClusterId, Incarnation, Index, NodeId};
 pub(crate) const PUT_BACK: &str = "and no longer holds it: its storage was put back or lost";
 
 /// Reason why a connection was closed or refused.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum CloseReason {
     /// The dialled address presented the certificate of another node.
@@ -211,7 +213,7 @@ impl fmt::Display for CloseReason {
 }
 
 /// Reason why a dial failed.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum DialError {
     /// The machine refused the connection: nothing listens on this port.

@@ -38,7 +38,9 @@ pub(crate) enum Command {
     Ctl(CtlArgs),
     Node(Box<NodeArgs>),
     Recover(RecoverArgs),
+    Replay(crate::replay::ReplayArgs),
     Restore(RestoreArgs),
+    Timeline(crate::timeline::TimelineArgs),
     #[command(subcommand)]
     Wal(WalCommand),
     #[cfg(unix)]
@@ -247,6 +249,10 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "BYTES")]
     pub(crate) compact_every: Option<u64>,
 
+    /// Write a full recording to a new file in this directory, for `diskeyval replay`. It has keys and values, and no size limit
+    #[arg(long, value_name = "DIR")]
+    pub(crate) record: Option<PathBuf>,
+
     /// A JSON file with options; the command line overrides it
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
@@ -363,7 +369,8 @@ pub(crate) struct ClientArgs {
 /// commands. Only the user that runs the node can do so.
 ///
 /// Each argument is a word of the command, and a key may hold spaces. Without COMMAND, commands are read from stdin, one a line.
-/// `backup FILE` writes FILE here, not where the node runs.
+/// `backup FILE` writes FILE here, not where the node runs. So does `record FILE`, which only `ctl` has: it takes the flight
+/// recording of the node, for `diskeyval timeline`.
 #[cfg(unix)]
 #[derive(Debug, clap::Args)]
 #[command(

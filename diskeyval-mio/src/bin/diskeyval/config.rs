@@ -45,6 +45,9 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
             None => config.persistence = Some(Persistence::in_dir(&dir)),
         }
     }
+    if let Some(dir) = &args.record {
+        config.record = Some(text_of(dir)?);
+    }
     if let Some(path) = &args.control {
         config.control = Some(text_of(path)?);
     }

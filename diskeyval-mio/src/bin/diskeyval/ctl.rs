@@ -113,6 +113,9 @@ impl<'a> Connection<'a> {
 
     /// Sends a command, and prints the answer.
     fn ask(&mut self, command: &[u8]) -> Result<(), Failure> {
+        if let Some(file @ ([] | [b' ' | b'\t', ..])) = command.trim_ascii().strip_prefix(b"record") {
+            return self.record(file.trim_ascii());
+        }
         match Request::parse(command) {
             Ok(Some(Request::Backup { file })) => self.backup(&file),
             _ => print(&self.request(command)?),

@@ -20,9 +20,11 @@ mod log;
 mod node;
 mod prompt;
 mod recover;
+mod replay;
 mod restore;
 mod session;
 mod terminal;
+mod timeline;
 mod wal;
 
 use std::process::ExitCode;
@@ -53,7 +55,9 @@ fn run(args: Args) -> Result<(), Failure> {
         Command::Ctl(ctl) => ctl::run(&ctl),
         Command::Node(node) => node::run(&node),
         Command::Recover(recover) => recover::run(&recover),
+        Command::Replay(replay) => replay::run(&replay),
         Command::Restore(restore) => restore::run(restore),
+        Command::Timeline(timeline) => timeline::run(&timeline),
         Command::Wal(command) => wal::run(&command),
         #[cfg(unix)]
         Command::Demo(demo) => demo::run(&demo),

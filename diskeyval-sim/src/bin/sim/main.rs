@@ -19,6 +19,10 @@ use clap::Parser;
 
 use args::{Args, Command};
 
+/// With that of glibc, a hunt spends an eighth of its time in it.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let ended = match Args::parse().command {
         Command::Run(args) => run::run(&args),

@@ -33,7 +33,7 @@ pub(crate) fn mutants(_: &MutantsArgs) -> Result<ExitCode, Failure> {
     );
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let status = Command::new(cargo)
-        .args(["run", "--release", "--manifest-path", manifest, "--bin", "sim"])
+        .args(["run", "--profile", "sim", "--manifest-path", manifest, "--bin", "sim"])
         .args(["--features", "mutants", "--target-dir"])
         .arg(target)
         .arg("--")

@@ -10,6 +10,7 @@ use diskeyval_core::host::{
     Added, Commit, Deleted, Notice, RecoverError, Recovered, RenewalError, Swap, TooManyWatchers, TypedPage,
     TypedUpdate, Watch, WatchEvent,
 };
+use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{
     Address, Backup, BackupStream, Batch, BatchResult, Command, Error, Expect, Expiry, Fault, KeyRange,
     LeaseId, Member, MemberChange, MemberStatus, Metrics, NodeId, Op, Outcome, Page, Peer, Position, Read,

@@ -13,6 +13,7 @@ mod leaders;
 mod lives;
 mod members;
 mod ranges;
+mod recordings;
 mod redis;
 mod start;
 
@@ -89,6 +90,16 @@ pub(super) const CASES: &[Case] = &[
         "rights-of-clients",
         "A client may do what the nodes allow it, and learns why it may not do the rest.",
         clients::rights,
+    ),
+    case(
+        "recordings",
+        "A node has a flight recording, writes it when it loses its leader, and writes a full one whose replay matches.",
+        recordings::both,
+    ),
+    case(
+        "no-recordings",
+        "The flight recorder can be turned off, and a node that cannot begin its full recording does not start.",
+        recordings::neither,
     ),
     case(
         "redis-clients",

@@ -13,6 +13,7 @@
 macro_rules! api_methods {
     (Node $then:ident $($with:tt)*) => { $crate::api_methods! { Store Node $then $($with)* { self Node
         async backup(&self, read: Read) -> Result<BackupStream, Error>;
+        fn record(&self) -> Option<FlightRecording>;
         async snapshot(&self) -> Result<u64, Error>;
         fn events(&self) -> Result<Events, TooManyWatchers>;
         fn events_without_changes(&self) -> Result<Events, TooManyWatchers>;

@@ -270,13 +270,11 @@ impl Facts {
         parts.any(|is_member| is_member) && parts.any(|is_member| !is_member)
     }
 
-    /// Returns whether an entry rolls back a change that its own leader has begun. The change then need not
-    /// be committed.
+    /// Returns whether an entry rolls back a change of the voters. The change then need not be committed.
     fn undoes(&self, place: Place) -> bool {
         let before = self.tree.entry(self.tree.parent(place)).configuration;
         let (Some(former), Some(now)) = (self.members(before), self.members(place)) else { return false };
-        let is_of_one_reign = self.tree.entry(before).term == self.tree.entry(place).term;
-        !former.outgoing.is_empty() && is_undone(former, now) && is_of_one_reign
+        !former.outgoing.is_empty() && is_undone(former, now)
     }
 
     /// Checks at the end of a turn that a leader proposes members only after a commit in its own term, and
@@ -287,7 +285,14 @@ impl Facts {
             .map(|leadership| leadership.first);
         for place in &self.proposed {
             let index = self.tree.index(*place);
-            let open = self.tree.index(self.tree.entry(self.tree.parent(*place)).configuration);
+            let before = self.tree.entry(self.tree.parent(*place)).configuration;
+            let open = self.tree.index(before);
+            // The former leader may have committed it.
+            if self.undoes(*place) && self.tree.entry(before).term != self.tree.entry(*place).term {
+                findings.broken("S12", || {
+                    format!("{} undoes the change of voters {open} of a former leader", name(at))
+                });
+            }
             if open > commit && !self.undoes(*place) {
                 findings.broken("S12", || {
                     format!(

@@ -34,6 +34,17 @@ pub(super) struct Case<'a> {
     pub(super) data: Option<&'a Path>,
     /// Whether the load comes through a client outside the cluster.
     pub(super) is_remote: bool,
+    pub(super) recorders: Recorders<'a>,
+}
+
+/// What the nodes record.
+#[derive(Clone, Copy)]
+pub(super) enum Recorders<'a> {
+    None,
+    /// As by default.
+    Flight,
+    /// That, and a full recording in this directory.
+    Full(&'a Path),
 }
 
 impl fmt::Display for Case<'_> {
@@ -48,6 +59,11 @@ impl Case<'_> {
     /// Returns the configuration of a node. `place` has the directories of durable ones.
     pub(super) fn configure(&self, mut config: Config, place: Option<&tempfile::TempDir>) -> Config {
         config.max_clock_drift = (self.op == Op::Lease).then_some(100);
+        match self.recorders {
+            Recorders::None => config.limits.flight_bytes = 0,
+            Recorders::Flight => {}
+            Recorders::Full(dir) => config = config.record(&dir.to_string_lossy()),
+        }
         match place {
             Some(place) => durable(config, place.path()),
             None => config,
@@ -211,7 +227,18 @@ mod tests {
     /// A case that takes a moment.
     fn small(op: Op, by: By) -> Case<'static> {
         let span = Duration::from_millis(100);
-        Case { op, in_flight: 4, by, nodes: 1, keys: 100, value: 10, span, data: None, is_remote: false }
+        Case {
+            op,
+            in_flight: 4,
+            by,
+            nodes: 1,
+            keys: 100,
+            value: 10,
+            span,
+            data: None,
+            is_remote: false,
+            recorders: Recorders::Flight,
+        }
     }
 
     #[test]

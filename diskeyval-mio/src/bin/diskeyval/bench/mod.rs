@@ -26,7 +26,7 @@ use std::time::Duration;
 use clap::{Subcommand, ValueEnum};
 
 use self::beside::Beside;
-use self::load::Case;
+use self::load::{Case, Recorders};
 use self::report::Report;
 use self::row::OURS;
 use self::storage::StorageArgs;
@@ -133,6 +133,10 @@ pub(crate) struct LoadArgs {
     #[arg(long)]
     smol: bool,
 
+    /// Also measure without the flight recorder, and with a full recording below DIR, in alternation, and compare
+    #[arg(long, value_name = "DIR")]
+    recorders: Option<PathBuf>,
+
     /// Run another benchmark command in each round, and compare; can be given several times
     #[arg(long, value_name = "NAME=COMMAND")]
     beside: Vec<Beside>,
@@ -207,10 +211,20 @@ fn run_load(args: &LoadArgs) -> Result<(), Failure> {
                     span: args.seconds,
                     data: args.data.as_deref(),
                     is_remote: args.client,
+                    recorders: Recorders::Flight,
                 };
                 progress(format_args!("round {} of {}: {case}", round + 1, args.rounds));
                 let rows = load::measure(&case)?.rows(OURS, &case, round);
                 report.add_ours(round, rows, args.json)?;
+                if let Some(dir) = &args.recorders {
+                    let dir = place::below(dir)?;
+                    for (name, recorders) in
+                        [("no-recorder", Recorders::None), ("full-recording", Recorders::Full(dir.path()))]
+                    {
+                        let case = Case { recorders, ..case };
+                        report.add(round, name, load::measure(&case)?.rows(name, &case, round), args.json)?;
+                    }
+                }
                 if args.smol {
                     report.add(
                         round,

@@ -1,4 +1,4 @@
-//! Commands that need the connection: a lock that is held while it exists, and a backup that comes through it.
+//! Commands that need the connection: a lock that is held while it exists, and backups and recordings that come through it.
 
 use std::fs;
 use std::io::{self, ErrorKind, Read};
@@ -40,14 +40,31 @@ impl Connection<'_> {
 
     /// Writes a backup to a new file here. The node may see other files.
     pub(super) fn backup(&mut self, file: &str) -> Result<(), Failure> {
-        if fs::symlink_metadata(file).is_ok() {
-            let source = ErrorKind::AlreadyExists.into();
-            return Err(BackupError::File { path: file.into(), source }.into());
-        }
+        refuse_existing(file)?;
         let first = self.request(format!("attached backup {file}").as_bytes())?;
         if first.starts_with(IS_OLDER) {
             return self.backup_by_node(file);
         }
+        self.save(first, file)
+    }
+
+    /// Writes the flight recording of the node to a new file here.
+    pub(super) fn record(&mut self, file: &[u8]) -> Result<(), Failure> {
+        let file = str::from_utf8(file).ok().filter(|file| !file.is_empty());
+        let file =
+            file.ok_or_else(|| Failure::input("the command is `record FILE`, with a name in UTF-8"))?;
+        refuse_existing(file)?;
+        let first = self.request(b"attached record")?;
+        if first.starts_with(IS_OLDER) || first.starts_with(br#"error: "record" is no command"#) {
+            return Err(Failure::failed(
+                "the node is of an older version, which has no flight recorder: update it",
+            ));
+        }
+        self.save(first, file)
+    }
+
+    /// Writes the chunks that follow the line `first` to a file, and prints the answer after them.
+    fn save(&mut self, first: Vec<u8>, file: &str) -> Result<(), Failure> {
         let mut chunks = Chunks { node: self, line: first };
         if chunks.length().is_some() {
             let saved = save_chunks(&mut chunks, file);
@@ -76,6 +93,13 @@ impl Connection<'_> {
             }
         }
         print(&answer)
+    }
+}
+
+fn refuse_existing(file: &str) -> Result<(), Failure> {
+    match fs::symlink_metadata(file) {
+        Ok(_) => Err(BackupError::File { path: file.into(), source: ErrorKind::AlreadyExists.into() }.into()),
+        Err(_) => Ok(()),
     }
 }
 
@@ -144,5 +168,5 @@ impl Iterator for Chunks<'_, '_> {
 }
 
 fn ended(error: io::Error) -> Failure {
-    Failure::failed(format!("the node ended before the backup was complete, so there is none: {error}"))
+    Failure::failed(format!("the node ended before the file was complete, so there is none: {error}"))
 }

@@ -22,6 +22,7 @@ Examples:
   diskeyval demo
   diskeyval demo --seconds 30 --history history.jsonl
   diskeyval demo --seconds 60 --data data          then read the log with `diskeyval wal dump data/node-1`
+  diskeyval demo --seconds 30 --record recorded    then open recorded/timeline.html
   diskeyval demo --nodes 5 --clients 64 --disturb-every 2 --json
   diskeyval demo --seconds 300 --kills --disturb-every 1 --disturb-for 300
   diskeyval demo --seconds 120 --memory --kills           a rolling restart of memory-only nodes
@@ -80,6 +81,10 @@ pub(crate) struct DemoArgs {
     /// Keep the data of the nodes in subdirectories of DIR, which must be missing or empty. `diskeyval wal` reads them
     #[arg(long, value_name = "DIR")]
     pub(super) data: Option<PathBuf>,
+
+    /// Record the nodes in both ways in DIR, which must be missing or empty. Then show the timeline, and replay each process
+    #[arg(long, value_name = "DIR", conflicts_with = "reshape")]
+    pub(super) record: Option<PathBuf>,
 
     /// Write the history of all operations and events to FILE, for `sim check`
     #[arg(long, value_name = "FILE")]

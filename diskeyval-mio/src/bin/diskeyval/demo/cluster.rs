@@ -72,6 +72,8 @@ pub(super) struct Beginning<'a> {
     pub(super) work: &'a dyn Fn(usize) -> Work,
     /// The directory of the nodes.
     pub(super) keep: Option<&'a Keep>,
+    /// The directory of their recordings.
+    pub(super) record: Option<&'a Keep>,
     /// Returns the adapter of a node.
     pub(super) adapter: &'a dyn Fn(usize) -> Adapter,
 }
@@ -165,6 +167,10 @@ impl Cluster {
             config.peers.retain(|peer| known.contains(&peer.node_id));
             if let Some(keep) = beginning.keep {
                 config = config.persist(&keep.of(number)?);
+            }
+            if let Some(record) = beginning.record {
+                config = config.record(record.root()?);
+                config.limits.flight_bytes = super::recorded::FLIGHT_BYTES;
             }
             let (mut work, adapter) = ((beginning.work)(number), (beginning.adapter)(number));
             if let Some(port) = ports.get(number) {
@@ -291,6 +297,16 @@ impl Cluster {
             given.len() == answers.len()
         })?;
         Ok(given)
+    }
+
+    /// Lets those of these nodes that run write their flight recordings, if the run is recorded.
+    pub(super) fn record(&mut self, numbers: &[usize]) -> Result<(), Halt> {
+        let is_recorded = |number: &usize| {
+            self.nodes[*number].child.is_some() && self.nodes[*number].setup.config.record.is_some()
+        };
+        let recorded: Vec<usize> = numbers.iter().copied().filter(is_recorded).collect();
+        let written = self.ask::<Result<(), String>>(&recorded, &Order::Record, "the flight recordings")?;
+        Ok(written.into_iter().collect::<Result<(), String>>()?)
     }
 
     /// Stops the clients, and waits for them.

@@ -1,7 +1,7 @@
 //! Faults: killed nodes, and leaders that are frozen or cut off for a while.
 
 use std::fmt;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use diskeyval_sim::choice::Choices;
 use diskeyval_sim::processes::Passage;
@@ -93,7 +93,16 @@ pub(super) struct Disturber {
     end: Instant,
     active: Option<Active>,
     /// The faults so far.
-    pub(super) done: Vec<Disturbance>,
+    pub(super) done: Vec<Hit>,
+}
+
+/// A fault that was caused.
+pub(super) struct Hit {
+    pub(super) what: Disturbance,
+    pub(super) nodes: Vec<usize>,
+    pub(super) at: SystemTime,
+    /// Zero until it has ended.
+    pub(super) lasting: Duration,
 }
 
 struct Active {
@@ -161,10 +170,17 @@ impl Disturber {
             [node] => format!("the follower {} is {what}", name(node)),
             _ => format!("all nodes are {what}"),
         };
+        // A killed process cannot write its flight recording.
+        if matches!(what, Disturbance::Killed(_)) {
+            cluster.record(&nodes)?;
+        }
+        let now = Instant::now();
         // From here on the fault has to be undone, even if a later step fails.
         self.active = Some(Active { what, nodes: nodes.clone(), until: now + self.span });
         self.next = self.every.map(|every| now + every.max(self.span + PEACE));
-        self.done.push(what);
+        #[expect(clippy::disallowed_methods, reason = "a timeline has the time of day")]
+        let at = SystemTime::now();
+        self.done.push(Hit { what, nodes: nodes.clone(), at, lasting: Duration::ZERO });
         for node in nodes {
             match what {
                 Disturbance::Frozen => cluster
@@ -181,6 +197,9 @@ impl Disturber {
     /// Ends the current fault if it is due, and returns its description.
     pub(super) fn heal(&mut self, cluster: &mut Cluster) -> Result<Option<String>, Halt> {
         let Some(Active { what, nodes, .. }) = self.active.take() else { return Ok(None) };
+        if let Some(hit) = self.done.last_mut() {
+            hit.lasting = hit.at.elapsed().unwrap_or_default();
+        }
         for &node in &nodes {
             match what {
                 Disturbance::Frozen => cluster

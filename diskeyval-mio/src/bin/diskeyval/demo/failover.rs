@@ -107,6 +107,7 @@ fn round(interrupt: &Interrupt, memory: bool) -> Result<Round, Halt> {
         is_remote: false,
         work: &|_| work.clone(),
         keep: keep.as_ref(),
+        record: None,
         adapter: &|_| Adapter::Mio,
     };
     let mut cluster = Cluster::start(&beginning, interrupt.clone())?;

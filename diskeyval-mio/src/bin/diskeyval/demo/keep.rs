@@ -24,7 +24,8 @@ impl Keep {
         }
     }
 
-    fn at(dir: &Path) -> Result<Keep, String> {
+    /// Uses a directory that is missing or empty.
+    pub(super) fn at(dir: &Path) -> Result<Keep, String> {
         let cannot = |error| format!("cannot use the directory {}: {error}", dir.display());
         fs::create_dir_all(dir).map_err(cannot)?;
         // The nodes would find existing data, for which there is no history.
@@ -35,6 +36,13 @@ impl Keep {
             ));
         }
         Ok(Keep { root: dir.to_owned(), _temporary: None })
+    }
+
+    /// Returns its path.
+    pub(super) fn root(&self) -> Result<&str, String> {
+        self.root
+            .to_str()
+            .ok_or_else(|| format!("the name of the directory {} has to be UTF-8", self.root.display()))
     }
 
     fn temporary() -> Result<Keep, String> {

@@ -54,6 +54,8 @@ pub(super) enum Order {
     Change(MemberChange),
     /// Return the number of elections that the node has started. Answer: `u64`.
     Elections,
+    /// Write the flight recording beside the full one. Answer: `Result<(), String>`.
+    Record,
     /// Stop the node, then the process. There is no answer.
     End,
 }

@@ -17,6 +17,7 @@ mod keep;
 mod messages;
 mod node;
 mod progress;
+mod recorded;
 mod redis;
 mod report;
 mod reshape;
@@ -77,11 +78,13 @@ pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
     // It is deleted after the nodes have stopped.
     let keep = Keep::chosen(args.memory, args.data.as_deref()).map_err(Failure::failed)?;
 
+    let record = args.record.as_deref().map(Keep::at).transpose().map_err(Failure::failed)?;
+
     let mut progress = Progress::new();
     progress.announce(&announcement(args));
     let storage = if keep.is_some() { "durable" } else { "memory-only" };
     progress.event(&format!("starting {} {storage} nodes with mutual TLS", args.nodes));
-    let started = start(args, keep.as_ref(), interrupt);
+    let started = start(args, keep.as_ref(), record.as_ref(), interrupt);
     progress.clear();
     let mut cluster = started.map_err(|halt| Failure::failed(halt.why()))?;
 
@@ -101,7 +104,8 @@ pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
     let played = play(&mut cluster, &mut disturber, reshaper.as_mut(), &progress, end);
     let stopped = clock::now();
     // Leadership moves again while the nodes stop, which does not count.
-    let leaders = cluster.leaders().values().copied().collect();
+    let terms = cluster.leaders().clone();
+    let leaders = terms.values().copied().collect();
     let finished = match played {
         Ok(()) | Err(Halt::Interrupted) => finish(&mut cluster, &mut disturber, reshaper.as_mut(), &progress),
         trouble @ Err(_) => trouble,
@@ -117,6 +121,8 @@ pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
         write_history(file, &records)
             .map_err(|error| Failure::failed(format!("cannot write {}: {error}", path.display())))?;
     }
+    let recorded = args.record.as_deref().filter(|_| finished.is_ok());
+    let recorded = recorded.map_or(Ok(()), |dir| recorded::check(dir, &disturber.done, &terms));
     let adapters = args.mixed.then(|| cluster.adapters());
     let run = Run {
         nodes: args.nodes.into(),
@@ -125,7 +131,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
         end: stopped,
         leaders,
         adapters,
-        disturbances: disturber.done,
+        disturbances: disturber.done.iter().map(|hit| hit.what).collect(),
         reshaped: reshaper.map(|reshaper| reshaper.done),
         trouble: finished.err().map(Halt::why),
     };
@@ -133,7 +139,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
     report
         .print(args.json, &mut io::stdout().lock())
         .map_err(|error| Failure::failed(format!("cannot write the report to stdout: {error}")))?;
-    report.result().map_err(Failure::failed)
+    report.result().map_err(Failure::failed).and(recorded)
 }
 
 /// Returns the first line of output: what runs, for how long, and what is checked.
@@ -151,7 +157,12 @@ fn announcement(args: &DemoArgs) -> String {
 }
 
 /// Starts the nodes, and prints the first lines.
-fn start(args: &DemoArgs, keep: Option<&Keep>, interrupt: Interrupt) -> Result<Cluster, Halt> {
+fn start(
+    args: &DemoArgs,
+    keep: Option<&Keep>,
+    record: Option<&Keep>,
+    interrupt: Interrupt,
+) -> Result<Cluster, Halt> {
     let founders = usize::from(args.nodes);
     let nodes = founders + if args.reshape { NEWCOMERS } else { 0 };
     let seed = clock::now();
@@ -174,6 +185,7 @@ fn start(args: &DemoArgs, keep: Option<&Keep>, interrupt: Interrupt) -> Result<C
         is_remote: args.remote,
         work: &work,
         keep,
+        record,
         adapter: &|node| Adapter::of(node, args.mixed),
     };
     let mut cluster = Cluster::start(&beginning, interrupt)?;
@@ -251,6 +263,7 @@ fn finish(
     cluster.stop()?;
     cluster.mark()?;
     cluster.compare_states()?;
+    cluster.record(&cluster.members())?;
     progress.event("stopping the nodes");
     cluster.end()
 }

@@ -1,7 +1,9 @@
 //! The child process: a node with clients. It follows the orders of its parent, and ends with it.
 
+use std::fs;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -41,7 +43,7 @@ fn live(at: Option<SocketAddr>) -> Result<(), String> {
     let (setup, requests) = requests::<Setup, Order>()?;
     let at = at.unwrap_or((Ipv4Addr::LOCALHOST, 0).into());
     let listener = TcpListener::bind(at).map_err(|error| format!("cannot listen on {at}: {error}"))?;
-    let node = setup.adapter.start_on(listener, setup.config).map_err(|error| error.to_string())?;
+    let node = setup.adapter.start_on(listener, setup.config.clone()).map_err(|error| error.to_string())?;
     // The subscription starts before anything can be written.
     let events = node.events().map_err(|error| error.to_string())?;
     let (teller, run, removed) = (node.clone(), setup.run, Arc::new(AtomicBool::new(false)));
@@ -82,6 +84,7 @@ fn live(at: Option<SocketAddr>) -> Result<(), String> {
                 });
             }
             Order::Elections => answer(number, &node.handle().metrics().elections_started),
+            Order::Record => answer(number, &record(&node, &setup)),
             Order::End => break,
         }
     }
@@ -151,4 +154,12 @@ fn tell_events(events: Events, node: &Node, run: u64, removed: &AtomicBool) {
             _ => {}
         }
     }
+}
+
+/// Writes the flight recording of this process beside its full recording.
+fn record(node: &Node, setup: &Setup) -> Result<(), String> {
+    let (Some(dir), Some(recording)) = (&setup.config.record, node.handle().record()) else { return Ok(()) };
+    let path = Path::new(dir).join(format!("{}-run-{}.flight", setup.config.node_id, setup.run));
+    fs::write(&path, recording.to_bytes())
+        .map_err(|error| format!("cannot write {}: {error}", path.display()))
 }

@@ -1,0 +1,194 @@
+//! A flight recording, and its file.
+
+use alloc::collections::BTreeMap;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt;
+use core::time::Duration;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use x509_cert::der::DateTime;
+
+use super::file::{Format, Unpacker};
+use super::{BadRecording, Note, pack, put, ring};
+use crate::types::NodeId;
+
+/// No clock of a machine gets so far: 4,000 years, in microseconds. Readers can add and subtract times.
+const LATEST: u64 = 1 << 57;
+
+/// One process run of a node. Times are in microseconds, by the clock of its machine, which begins anywhere.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Run {
+    /// The id of the node.
+    pub node: NodeId,
+    /// A random number.
+    pub id: u64,
+    /// The version of the program.
+    pub program: String,
+    /// When it started.
+    pub started: u64,
+    /// Its election timeout.
+    pub election_timeout: u64,
+    /// Its heartbeat interval.
+    pub heartbeat: u64,
+}
+
+/// What a node did lately. It has the names and addresses of nodes, and no key or value, so it can be sent to others.
+/// `diskeyval timeline` reads [its bytes](FlightRecording::to_bytes).
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FlightRecording {
+    pub(super) run: Run,
+    pub(super) why: String,
+    pub(super) at: u64,
+    pub(super) since_1970: u64,
+    pub(super) peers: Vec<NodeId>,
+    /// The chunks of both rings, by their numbers.
+    pub(super) detail: BTreeMap<u64, Bytes>,
+    pub(super) history: BTreeMap<u64, Bytes>,
+    /// What had not ended.
+    pub(super) waiting: Vec<Note>,
+}
+
+impl FlightRecording {
+    /// Returns the content of its file. Compressing takes some milliseconds.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let (mut plain, mut file) = (Vec::new(), Format::Flight.start());
+        put(&mut plain, self);
+        pack(&plain, &mut file);
+        file
+    }
+
+    /// Reads the content of a file.
+    ///
+    /// # Errors
+    /// It is no flight recording of this version, or it is damaged.
+    pub fn from_bytes(file: &[u8]) -> Result<FlightRecording, BadRecording> {
+        let (mut unpacker, mut plain) = (Unpacker::new(Format::Flight), Vec::new());
+        unpacker.push(file);
+        while let Some(block) = unpacker.next()? {
+            plain.extend(block);
+        }
+        match postcard::from_bytes::<FlightRecording>(&plain) {
+            Ok(recording) if recording.is_valid() => Ok(recording),
+            Err(postcard::Error::DeserializeUnexpectedEnd) => Err(unpacker.too_short()),
+            _ => Err(BadRecording::content()),
+        }
+    }
+
+    fn is_valid(&self) -> bool {
+        let Run { started, election_timeout, heartbeat, .. } = self.run;
+        let fits = |note: &Note| match note {
+            Note::Received(message) | Note::Sent(message) => usize::from(message.peer) < self.peers.len(),
+            Note::Requests(requests) => requests.took() < LATEST,
+            Note::Disk(done) => done.took < LATEST,
+            Note::Stalled(span) => *span < LATEST,
+            Note::Status(note) => note.period.max(note.busy) < LATEST,
+            _ => true,
+        };
+        let is_chunk = |chunk: &Bytes| {
+            let notes = ring::read(chunk);
+            notes.is_some_and(|notes| {
+                notes.iter().all(|(at, note)| (started..=self.at).contains(at) && fits(note))
+            })
+        };
+        [self.at, self.since_1970, election_timeout, heartbeat].iter().all(|time| *time < LATEST)
+            && started <= self.at
+            && self.waiting.iter().all(fits)
+            && self.detail.values().chain(self.history.values()).all(is_chunk)
+    }
+
+    /// Returns the process run that it is of.
+    pub fn run(&self) -> &Run {
+        &self.run
+    }
+
+    /// Returns why it was taken.
+    pub fn why(&self) -> &str {
+        &self.why
+    }
+
+    /// Returns when it was taken, in microseconds: by the clock of its notes, and since 1970.
+    pub fn taken(&self) -> (u64, u64) {
+        (self.at, self.since_1970)
+    }
+
+    /// Returns the nodes that its messages name by number.
+    pub fn peers(&self) -> &[NodeId] {
+        &self.peers
+    }
+
+    /// Adds another recording of the same process run.
+    ///
+    /// # Errors
+    /// Returns it if it is of another run.
+    #[expect(clippy::result_large_err, reason = "the caller keeps it")]
+    pub fn merge(&mut self, mut other: FlightRecording) -> Result<(), FlightRecording> {
+        let is_prefix = self.peers.iter().zip(&other.peers).all(|(ours, theirs)| ours == theirs);
+        if self.run != other.run || !is_prefix {
+            return Err(other);
+        }
+        if (other.at, other.peers.len()) > (self.at, self.peers.len()) {
+            core::mem::swap(self, &mut other);
+        }
+        self.peers.extend(other.peers.into_iter().skip(self.peers.len()));
+        for (later, earlier) in [(&mut self.detail, other.detail), (&mut self.history, other.history)] {
+            for (number, chunk) in earlier {
+                // The last chunk of each recording has grown since.
+                let known = later.entry(number).or_default();
+                if known.len() < chunk.len() {
+                    *known = chunk;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns all notes with their times, in order. Within a turn, received messages come first.
+    pub fn notes(&self) -> Vec<(u64, Note)> {
+        let chunks = self.history.values().chain(self.detail.values());
+        let mut notes: Vec<(u64, Note)> = chunks.filter_map(|chunk| ring::read(chunk)).flatten().collect();
+        notes.extend(self.waiting.iter().map(|note| (self.at, note.clone())));
+        let rank = |note: &Note| match note {
+            Note::Stalled(_) => 0,
+            Note::Received(_) => 1,
+            Note::Ended(_) => 3,
+            _ => 2,
+        };
+        notes.sort_by_key(|(at, note)| (*at, rank(note)));
+        notes
+    }
+
+    /// Returns the periods of which it has all messages, requests and disk operations. Of other times it has what is rare.
+    pub fn detailed(&self) -> Vec<(u64, u64)> {
+        let mut periods: Vec<(u64, u64)> = Vec::new();
+        let mut before = None;
+        for (number, chunk) in &self.detail {
+            let notes = ring::read(chunk).unwrap_or_default();
+            let (Some((first, _)), Some((last, _))) = (notes.first(), notes.last()) else { continue };
+            match periods.last_mut() {
+                Some((_, to)) if before == number.checked_sub(1) => *to = *last,
+                _ => periods.push((if *number == 0 { self.run.started } else { *first }, *last)),
+            }
+            before = Some(*number);
+        }
+        periods.last_mut().into_iter().for_each(|(_, to)| *to = self.at);
+        periods
+    }
+}
+
+impl fmt::Debug for FlightRecording {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("FlightRecording")
+            .field("run", &self.run)
+            .field("why", &self.why)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Formats a time since 1970 to the second: `2026-01-31T23:59:59Z`.
+pub fn utc(since_1970: Duration) -> String {
+    DateTime::from_unix_duration(since_1970)
+        .map_or_else(|_| "an unknown time".into(), |date| date.to_string())
+}

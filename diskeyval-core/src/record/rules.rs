@@ -1,0 +1,406 @@
+//! The rules that one node alone can be seen to break. They have the names of the simulator's rules, of which they are a part.
+//!
+//! What is durable is taken from the operations of the disk, not from the node: everything that the node had when it asked for an
+//! fsync counts once that has ended. So the rules may miss a fault, but accuse no correct node.
+
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+use super::Recorder;
+use super::streams::Streams;
+use crate::engine::Engine;
+use crate::identity::Identity;
+use crate::io::{DiskOp, Effect, Input};
+use crate::raft::{Directive, Pledge, Raft, Received};
+use crate::transport::Frame;
+use crate::types::{
+    ClusterId, Configuration, EntryId, Index, Instant, NodeId, OpId, RoleName, Seat, Settings, StorageKind,
+    Term, Ticket,
+};
+
+/// The rules, each with its name.
+pub const RULES: &[(&str, &str)] = &[
+    ("S1", "a node leads only after a majority has voted for it"),
+    ("S2", "a node votes once in a term"),
+    ("S3", "term, commit index and applied index never decrease"),
+    ("S4", "nothing is promised before it is durable"),
+    ("S6", "a leader only appends"),
+    ("S7", "a follower commits only what a leader has, and a committed entry stays"),
+    ("S8", "a vote goes only to a candidate whose log is as complete as the voter's"),
+    ("S9", "a leader commits by an entry of its own term that a majority has acknowledged"),
+    ("S13", "applied, committed and last index are in this order"),
+    ("V2", "a request gets one answer at most"),
+];
+
+/// A rule was broken.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Broken {
+    /// Its name in [`RULES`].
+    pub rule: &'static str,
+    /// What the node did.
+    pub what: String,
+}
+
+impl fmt::Display for Broken {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = RULES.iter().find(|(name, _)| *name == self.rule).map_or("", |(_, text)| text);
+        write!(f, "rule {} ({text}): {}", self.rule, self.what)
+    }
+}
+
+/// The state of a node between two turns.
+#[derive(Clone, Debug)]
+struct State {
+    cluster: Option<ClusterId>,
+    role: RoleName,
+    term: Term,
+    vote: Option<NodeId>,
+    last: EntryId,
+    commit: Index,
+    /// The term of that entry, if it is in the log.
+    commit_term: Option<Term>,
+    applied: Index,
+    /// The entry of its members.
+    members: EntryId,
+}
+
+/// What is known of a node since it has opened its storage in its present cluster.
+#[derive(Clone, Debug)]
+struct Known {
+    state: State,
+    /// The voters: two sets during a change.
+    voters: Vec<Vec<NodeId>>,
+    /// The latest durable term and vote, and the highest index that ever was durable.
+    durable: (Term, Option<NodeId>, Index),
+    /// The fsyncs under way, with the state at their beginning.
+    syncs: VecDeque<(OpId, State)>,
+    /// Its latest vote that was sent.
+    voted: Option<(Term, NodeId)>,
+    /// For each peer: the latest term of its vote for this node, and its latest acknowledgement.
+    votes: BTreeMap<NodeId, Term>,
+    acknowledged: BTreeMap<NodeId, (Term, Index)>,
+    /// The highest commit index that a leader has told.
+    told: Index,
+    /// For each peer: the term of a request for a vote that must be refused, and why.
+    unworthy: BTreeMap<NodeId, (Term, EntryId, EntryId)>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Rules {
+    own: NodeId,
+    has_disk: bool,
+    streams: Streams<NodeId>,
+    asked: BTreeSet<Ticket>,
+    known: Option<Known>,
+    /// Of this turn: consensus messages that came, promises that went, and fsyncs that began.
+    received: Vec<(NodeId, Received)>,
+    sent: Vec<(NodeId, Pledge)>,
+    syncs: Vec<OpId>,
+    broken: Option<Broken>,
+}
+
+/// Returns from a check with a broken rule.
+macro_rules! require {
+    ($holds:expr, $rule:literal, $($what:tt)*) => {
+        let holds: bool = $holds;
+        if !holds {
+            return Err(Broken { rule: $rule, what: format!($($what)*) });
+        }
+    };
+}
+
+impl Rules {
+    pub(crate) fn new(settings: &Settings) -> Rules {
+        Rules {
+            own: settings.node_id.clone(),
+            has_disk: settings.storage == StorageKind::Disk,
+            streams: Streams::new(),
+            asked: BTreeSet::new(),
+            known: None,
+            received: Vec::new(),
+            sent: Vec::new(),
+            syncs: Vec::new(),
+            broken: None,
+        }
+    }
+
+    /// Returns the first rule that was broken since the last call.
+    pub(crate) fn take_broken(&mut self) -> Option<Broken> {
+        self.broken.take()
+    }
+
+    fn check(&mut self, raft: &Raft, now: State) -> Result<(), Broken> {
+        let known = match &mut self.known {
+            Some(known) if known.state.cluster == now.cluster => known,
+            // What it has done in the turn of its start, or of a new cluster, is taken for granted.
+            former => {
+                let (votes, acknowledged) =
+                    former.take().map(|known| (known.votes, known.acknowledged)).unwrap_or_default();
+                let known = former.insert(Known { votes, acknowledged, ..Known::new(raft, now) });
+                self.received.iter().for_each(|(peer, message)| known.hear(peer, message));
+                return Ok(());
+            }
+        };
+        let before = core::mem::replace(&mut known.state, now.clone());
+        known.syncs.extend(self.syncs.iter().map(|op| (*op, now.clone())));
+        if !self.has_disk {
+            known.make_durable(&now);
+        }
+        known.durable.2 = known.durable.2.max(raft.log().base().index);
+        for (peer, message) in &self.received {
+            known.hear(peer, message);
+            known.weigh(peer, message, &before);
+        }
+        let former_voters =
+            (before.members != now.members).then(|| core::mem::replace(&mut known.voters, voters(raft)));
+        check_steps(raft, &before, &now)?;
+        self.sent.iter().try_for_each(|(peer, pledge)| known.check_promise(&self.own, peer, pledge))?;
+
+        let has_majority = |is_among: &dyn Fn(&NodeId) -> bool| {
+            let is_enough =
+                |half: &Vec<NodeId>| half.iter().filter(|id| is_among(id)).count() > half.len() / 2;
+            // Members can change more than once in a turn. Then any of the sets will do.
+            match &former_voters {
+                None => known.voters.iter().all(is_enough),
+                Some(former) => former.iter().chain(&known.voters).any(is_enough),
+            }
+        };
+        let (term, commit) = (now.term, now.commit);
+        let led = before.role == RoleName::Leader;
+        if now.role == RoleName::Leader && !(led && before.term == term) {
+            let has_voted = |id: &NodeId| *id == self.own || known.votes.get(id) == Some(&term);
+            require!(
+                has_majority(&has_voted),
+                "S1",
+                "it leads in term {term} without the votes of a majority"
+            );
+        } else if now.role == RoleName::Leader && commit > before.commit {
+            let is_own = now.commit_term.is_none_or(|of_entry| of_entry == term);
+            require!(
+                is_own,
+                "S9",
+                "it commits {commit} in term {term}, which is an entry of an earlier term"
+            );
+            let has_it = |id: &NodeId| match *id == self.own {
+                true => known.durable.2 >= commit,
+                false => known.acknowledged.get(id).is_some_and(|latest| *latest >= (term, commit)),
+            };
+            require!(
+                has_majority(&has_it),
+                "S9",
+                "it commits {commit} in term {term}, which no majority has durably"
+            );
+        } else if !led && now.role != RoleName::Leader && commit > before.commit {
+            require!(commit <= known.told, "S7", "it commits {commit}, and leaders have told {}", known.told);
+        }
+        Ok(())
+    }
+}
+
+fn check_steps(raft: &Raft, before: &State, now: &State) -> Result<(), Broken> {
+    for (what, from, to) in [
+        ("term", before.term.0, now.term.0),
+        ("commit index", before.commit.0, now.commit.0),
+        ("applied index", before.applied.0, now.applied.0),
+    ] {
+        require!(from <= to, "S3", "its {what} decreases from {from} to {to}");
+    }
+    let State { applied, commit, last, term, .. } = *now;
+    require!(
+        applied <= commit && commit <= last.index,
+        "S13",
+        "it has applied {applied} and committed {commit}, but its log ends at {last}"
+    );
+    let is_kept = |index, term| index < raft.log().base().index || raft.log().term(index) == Some(term);
+    let is_committed_kept = before.commit_term.is_none_or(|term| is_kept(before.commit, term));
+    require!(is_committed_kept, "S7", "it replaces the committed entry {}", before.commit);
+    if before.role == RoleName::Leader && before.term == term {
+        require!(
+            is_kept(before.last.index, before.last.term),
+            "S6",
+            "it loses the entry {} in its own term",
+            before.last
+        );
+    }
+    let keeps_vote = before.term != term || before.vote.is_none() || before.vote == now.vote;
+    require!(keeps_vote, "S2", "it takes back its vote of term {term}");
+    Ok(())
+}
+
+/// Returns the sets of voters, read without the code under test.
+pub(super) fn voters(raft: &Raft) -> Vec<Vec<NodeId>> {
+    let ids = |seats: &Vec<Seat>| seats.iter().map(|seat| seat.id.clone()).collect();
+    match raft.configuration() {
+        Configuration::ByName(names) => alloc::vec![names.to_vec()],
+        Configuration::Seats(_, members) => [&members.seats, &members.outgoing]
+            .into_iter()
+            .filter(|seats| !seats.is_empty())
+            .map(ids)
+            .collect(),
+    }
+}
+
+impl Known {
+    fn new(raft: &Raft, state: State) -> Known {
+        Known {
+            voters: voters(raft),
+            durable: (state.term, state.vote.clone(), state.last.index),
+            syncs: VecDeque::new(),
+            voted: None,
+            votes: BTreeMap::new(),
+            acknowledged: BTreeMap::new(),
+            told: state.commit,
+            unworthy: BTreeMap::new(),
+            state,
+        }
+    }
+
+    fn make_durable(&mut self, state: &State) {
+        self.durable = (state.term, state.vote.clone(), self.durable.2.max(state.last.index));
+    }
+
+    fn hear(&mut self, peer: &NodeId, message: &Received) {
+        match message {
+            Received::Directive(directive, _) => {
+                self.told = self.told.max(match directive {
+                    Directive::Append(append) => append.commit,
+                    Directive::Commit { commit, .. } => *commit,
+                    Directive::Heartbeat(heartbeat) => heartbeat.commit,
+                    Directive::Snapshot(chunk) => chunk.last.index,
+                    Directive::TimeoutNow { .. } | Directive::Offer { .. } => Index(0),
+                });
+            }
+            Received::Pledge(Pledge::VoteReply { term, pre: false, granted: true })
+                if *term <= self.state.term =>
+            {
+                let latest = self.votes.entry(peer.clone()).or_default();
+                *latest = (*term).max(*latest);
+            }
+            Received::Pledge(Pledge::Appended { term, matched }) if *term <= self.state.term => {
+                let latest = self.acknowledged.entry(peer.clone()).or_default();
+                *latest = (*term, *matched).max(*latest);
+            }
+            Received::Pledge(_) => {}
+        }
+    }
+
+    /// Notes whether a candidate is behind this node, both before and after the turn of its first request.
+    fn weigh(&mut self, peer: &NodeId, message: &Received, before: &State) {
+        let Received::Pledge(Pledge::VoteRequest(request)) = message else { return };
+        let rank = |entry: EntryId| (entry.term, entry.index);
+        let is_behind = rank(request.last) < rank(before.last).min(rank(self.state.last));
+        let has_vote = before.term == request.term && before.vote.is_some();
+        if request.pre || has_vote || request.term != self.state.term {
+            return;
+        }
+        if is_behind {
+            self.unworthy.entry(peer.clone()).or_insert((request.term, request.last, before.last));
+        } else {
+            self.unworthy.remove(peer);
+        }
+    }
+
+    fn check_promise(&mut self, own: &NodeId, peer: &NodeId, pledge: &Pledge) -> Result<(), Broken> {
+        let (durable_term, durable_vote, durable_index) = &self.durable;
+        let (term, candidate) = match pledge {
+            Pledge::Appended { term, matched } => {
+                let is_durable = term <= durable_term && matched <= durable_index;
+                require!(
+                    is_durable,
+                    "S4",
+                    "it acknowledges {matched} in term {term} to {peer}, and its disk has {durable_index} in term {durable_term}"
+                );
+                return Ok(());
+            }
+            Pledge::VoteRequest(request) if !request.pre => (request.term, own),
+            Pledge::VoteReply { term, pre: false, granted: true } => (*term, peer),
+            _ => return Ok(()),
+        };
+        if let Some((_, other)) =
+            self.voted.replace((term, candidate.clone())).filter(|(former, _)| *former == term)
+        {
+            require!(other == *candidate, "S2", "it votes for {other} and for {candidate} in term {term}");
+        }
+        let is_durable =
+            term < *durable_term || (term, Some(candidate)) == (*durable_term, durable_vote.as_ref());
+        require!(is_durable, "S4", "it votes for {candidate} in term {term} before its disk has that vote");
+        if let Some((_, theirs, ours)) = self.unworthy.get(candidate).filter(|(asked, ..)| *asked == term) {
+            let what = format!(
+                "it votes for {candidate} in term {term}, whose log ends at {theirs}, and its own at {ours}"
+            );
+            return Err(Broken { rule: "S8", what });
+        }
+        Ok(())
+    }
+}
+
+impl Recorder for Rules {
+    fn begin(&mut self, _: Instant) {
+        self.received.clear();
+        self.sent.clear();
+        self.syncs.clear();
+    }
+
+    fn input(&mut self, input: &Input) {
+        match input {
+            Input::Opened { conn, who: Identity::Node(peer), .. } => self.streams.open(*conn, peer.clone()),
+            Input::Ask { ticket, .. } => _ = self.asked.insert(*ticket),
+            Input::Disk { op, result } => {
+                if let Some(known) = &mut self.known
+                    && let Some((_, state)) = known.syncs.pop_front_if(|(sync, _)| sync == op)
+                    && result.is_ok()
+                {
+                    known.make_durable(&state);
+                }
+            }
+            _ => self.streams.input(input, |peer, seen| {
+                if let Some(Frame::Raft(message)) = Frame::parse_head(seen.head) {
+                    self.received.push((peer.clone(), message));
+                }
+            }),
+        }
+    }
+
+    fn effect(&mut self, effect: &Effect) {
+        match effect {
+            Effect::Disk { op, what: DiskOp::Sync { .. } } => self.syncs.push(*op),
+            Effect::Answer { ticket, .. } if !self.asked.remove(ticket) => {
+                let what = format!("it answers {ticket}, which does not wait for an answer");
+                self.broken.get_or_insert(Broken { rule: "V2", what });
+            }
+            _ => self.streams.effect(effect, |peer, seen| {
+                if let Some(Frame::Raft(Received::Pledge(pledge))) = Frame::parse_head(seen.head) {
+                    self.sent.push((peer.clone(), pledge));
+                }
+            }),
+        }
+    }
+
+    fn end(&mut self, engine: &Engine) {
+        let Some((raft, applied)) = engine.consensus() else {
+            self.known = None;
+            return;
+        };
+        let state = State {
+            cluster: raft.log().genesis().map(|genesis| genesis.cluster),
+            role: raft.role(),
+            term: raft.term(),
+            vote: raft.vote().cloned(),
+            last: raft.log().last(),
+            commit: raft.commit(),
+            commit_term: raft.log().term(raft.commit()),
+            applied,
+            members: raft.configuration().entry(),
+        };
+        if let Err(broken) = self.check(raft, state) {
+            self.broken.get_or_insert(broken);
+        }
+        if let Some(known) = &mut self.known {
+            known.unworthy.retain(|_, (term, ..)| *term == known.state.term);
+        }
+    }
+}

@@ -1,0 +1,321 @@
+//! Turns the end of a full recording into a conversation script (`tests/scripts.md`).
+//!
+//! The script has the consensus of one node and nothing else. The node is `n1` and the other voters are `n2` and so on; terms and
+//! indexes begin anew; entries are empty, and writes set `k` to `v`. First, messages bring a fresh node to the state before those
+//! turns. Then it gets what the recorded node got.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::rules::voters;
+use super::{BadRecording, Recorder, Replay, Step, micros};
+use crate::engine::Engine;
+use crate::identity::Identity;
+use crate::io::{DiskOp, Effect, Input};
+use crate::raft::{Directive, Pledge, Raft, Received};
+use crate::transport::{Frame, FrameDecoder};
+use crate::types::{ConnId, EntryId, Index, Instant, MAX_FRAME, NodeId, OpId, RoleName, StorageKind, Term};
+
+/// The command `alone` leaves a node with a log up to this index, in term 1.
+pub(crate) const ALONE_UP_TO: u64 = 100;
+
+/// The term in the script of the first entry that it has of the recorded log. The term before it is needed for an election.
+const FIRST_TERM: u64 = 3;
+
+/// How many committed entries the script has of that log.
+const COMMITTED: u64 = 8;
+
+/// Returns the commands of a script with `turns` turns, up to the turn `last`. `replay` has not begun.
+///
+/// # Errors
+/// The file is damaged, or the node was no voter among others in those turns.
+pub fn to_script(mut replay: Replay<'_>, last: u64, turns: u64) -> Result<String, BadRecording> {
+    let mut writer = Writer::default();
+    let mut broken = None;
+    while replay.turns() < last {
+        if writer.script.is_none() && replay.turns() >= last.saturating_sub(turns) {
+            let silence = writer.now.since(writer.heard_at[usize::from(replay.engine().is_leader())]);
+            writer.script = Script::begin(&replay, silence);
+        }
+        match replay.step_with(&mut writer)? {
+            Step::Over { .. } => break,
+            Step::Broken(rule) => broken = Some(rule.rule),
+            Step::Matches | Step::Differs(_) => {}
+        }
+    }
+    let why =
+        "in its last turns the node was not one of several voters, and a script has only their consensus";
+    let mut script = writer.script.ok_or_else(|| BadRecording::new(why))?;
+    script.pass_time();
+    let about = match broken {
+        Some(rule) => format!("# The last turns of a recorded node, which broke rule {rule}."),
+        None => "# The last turns of a recorded node.".into(),
+    };
+    Ok(format!("{about}\n\n{}\n---\n", script.lines.join("\n")))
+}
+
+/// Follows the turns of a replay.
+#[derive(Default)]
+struct Writer {
+    conns: BTreeMap<ConnId, (NodeId, FrameDecoder)>,
+    syncs: BTreeSet<OpId>,
+    now: Instant,
+    /// When a leader last sent something, and when a follower did.
+    heard_at: [Instant; 2],
+    script: Option<Script>,
+}
+
+struct Script {
+    lines: Vec<String>,
+    /// The other voters.
+    peers: Vec<NodeId>,
+    /// The recorded entry that follows the log of `alone`.
+    base: EntryId,
+    /// Time that has passed since the last line.
+    passed: Duration,
+    /// After the last turn: the last entry, and the number of pre-votes.
+    last: EntryId,
+    pre_votes: u64,
+    /// The disk is held while the recorded one syncs.
+    is_held: bool,
+    /// The number of lines before this turn.
+    before_turn: usize,
+}
+
+impl Script {
+    fn begin(replay: &Replay<'_>, silence: Duration) -> Option<Script> {
+        let (engine, settings) = (replay.engine(), replay.settings());
+        let (raft, _) = engine.consensus().filter(|_| engine.is_member())?;
+        let mut peers = voters(raft).into_iter().next()?;
+        peers.remove(peers.iter().position(|id| *id == settings.node_id)?);
+        let index = Index(raft.commit().0.saturating_sub(COMMITTED).max(1)).max(raft.log().base().index);
+        let base = EntryId { index, term: raft.log().term(index).filter(|_| !peers.is_empty())? };
+        let lines = alloc::vec![
+            format!("cluster {}", peers.len() + 1),
+            format!("option election_timeout {}", settings.election_timeout.as_millis()),
+            format!("option heartbeat {}", settings.heartbeat.as_millis()),
+        ];
+        let (last, pre_votes) = (raft.log().last(), engine.metrics().pre_votes_started);
+        let mut script = Script {
+            lines,
+            peers,
+            base,
+            passed: Duration::ZERO,
+            last,
+            pre_votes,
+            is_held: false,
+            before_turn: 0,
+        };
+        let has_disk = settings.storage == StorageKind::Disk;
+        script.lines.extend(has_disk.then(|| "disk".into()));
+        script.say("alone n1".into());
+        script.reach(raft, &settings.node_id);
+        match raft.role() {
+            RoleName::Follower | RoleName::Leader => script.passed = silence.min(settings.election_timeout),
+            RoleName::PreCandidate => {
+                script.passed = settings.election_timeout;
+                script.say("time-out n1".into());
+            }
+            RoleName::Candidate => {}
+        }
+        script.pass_time();
+        script.say("---\n".into());
+        Some(script)
+    }
+
+    /// Brings the node to the log, term, vote and role of the recorded one.
+    fn reach(&mut self, raft: &Raft, own: &NodeId) {
+        let (term, commit, log) = (self.term(raft.term()), self.index(raft.commit()), raft.log());
+        let terms = (self.base.index.0..=log.last().index.0).filter_map(|index| log.term(Index(index)));
+        let (earlier, current): (Vec<u64>, Vec<u64>) =
+            terms.map(|of| self.term(of)).partition(|of| *of < term);
+        let end = ALONE_UP_TO + earlier.len() as u64;
+        let prev = format!("{end}@{}", earlier.last().unwrap_or(&1));
+        if let Some(last) = earlier.last() {
+            let (commit, entries) = (commit.min(end), entries(&earlier));
+            self.say(format!(
+                "tell n2 append t{last} prev={ALONE_UP_TO}@1 commit={commit} entries={entries}"
+            ));
+        }
+        let leader = raft.leader().and_then(|leader| self.name(leader));
+        match raft.vote().map(|vote| (vote == own, self.name(vote))) {
+            Some((true, _)) => {
+                self.say(format!("tell n2 heartbeat t{} commit={} round=0", term - 1, commit.min(end)));
+                self.say(format!("tell n2 timeout-now t{}", term - 1));
+            }
+            Some((_, Some(candidate))) => {
+                self.say(format!("tell {candidate} vote-request t{term} last={prev} handed over"))
+            }
+            _ => self.say(format!("tell n2 vote t{term} refused")),
+        }
+        if raft.is_leader() {
+            (0..self.peers.len().div_ceil(2))
+                .for_each(|place| self.say(format!("tell n{} vote t{term} granted", place + 2)));
+            self.write(current.len().saturating_sub(1) as u64);
+            for (place, peer) in self.peers.clone().iter().enumerate() {
+                let matched = raft.progress(peer).map_or(0, |progress| self.index(progress.matched));
+                if matched > ALONE_UP_TO {
+                    self.say(format!("tell n{} appended t{term} matched={matched}", place + 2));
+                }
+            }
+        } else if leader.is_some() || !current.is_empty() {
+            let (leader, entries) = (leader.as_deref().unwrap_or("n2"), entries(&current));
+            self.say(format!("tell {leader} append t{term} prev={prev} commit={commit} entries={entries}"));
+        }
+    }
+
+    fn name(&self, peer: &NodeId) -> Option<String> {
+        self.peers.iter().position(|other| other == peer).map(|place| format!("n{}", place + 2))
+    }
+
+    fn term(&self, term: Term) -> u64 {
+        term.0.saturating_add(FIRST_TERM).saturating_sub(self.base.term.0).max(1)
+    }
+
+    fn index(&self, index: Index) -> u64 {
+        index.0.saturating_add(ALONE_UP_TO + 1).saturating_sub(self.base.index.0)
+    }
+
+    fn entry(&self, entry: EntryId) -> String {
+        format!("{}@{}", self.index(entry.index), self.term(entry.term))
+    }
+
+    fn pass_time(&mut self) {
+        let passed = micros(self.passed);
+        self.passed -= Duration::from_micros(passed);
+        self.lines.extend((passed > 0).then(|| format!("advance {passed}us")));
+    }
+
+    fn say(&mut self, line: String) {
+        self.pass_time();
+        self.lines.push(line);
+    }
+
+    fn write(&mut self, count: u64) {
+        if count > 0 {
+            self.say(format!("write n1 {count}"));
+        }
+    }
+
+    fn tell(&mut self, peer: &NodeId, message: &Received) {
+        let (Some(name), term) = (self.name(peer), self.term(message.term())) else { return };
+        let text = match message {
+            Received::Directive(Directive::Append(append), all) => {
+                // The script has no entries before its base.
+                let skipped = usize::try_from(self.base.index.0.saturating_sub(append.prev.index.0))
+                    .unwrap_or(usize::MAX);
+                let prev = self.entry(if skipped > 0 { self.base } else { append.prev });
+                let terms: Vec<u64> = all.iter().skip(skipped).map(|entry| self.term(entry.term)).collect();
+                format!(
+                    "append t{term} prev={prev} commit={} entries={}",
+                    self.index(append.commit),
+                    entries(&terms)
+                )
+            }
+            Received::Directive(Directive::Commit { commit, .. }, _) => {
+                format!("commit t{term} {}", self.index(*commit))
+            }
+            Received::Directive(Directive::Heartbeat(heartbeat), _) => {
+                format!("heartbeat t{term} commit={} round={}", self.index(heartbeat.commit), heartbeat.round)
+            }
+            Received::Directive(Directive::TimeoutNow { .. }, _) => format!("timeout-now t{term}"),
+            Received::Pledge(Pledge::VoteRequest(request)) => {
+                let (pre, handed) = (
+                    if request.pre { "pre-" } else { "" },
+                    if request.handed_over { " handed over" } else { "" },
+                );
+                format!("{pre}vote-request t{term} last={}{handed}", self.entry(request.last))
+            }
+            Received::Pledge(Pledge::VoteReply { pre, granted, .. }) => {
+                format!(
+                    "{}vote t{term} {}",
+                    if *pre { "pre-" } else { "" },
+                    if *granted { "granted" } else { "refused" }
+                )
+            }
+            Received::Pledge(Pledge::Appended { matched, .. }) => {
+                format!("appended t{term} matched={}", self.index(*matched))
+            }
+            Received::Pledge(Pledge::Conflict { probed, hint, .. }) => {
+                format!("conflict t{term} probed={} hint={}", self.index(*probed), self.entry(*hint))
+            }
+            // The script has no reads, and so no rounds.
+            Received::Pledge(Pledge::Confirmed { .. }) => format!("confirmed t{term} round=0"),
+            Received::Directive(Directive::Snapshot(_) | Directive::Offer { .. }, _)
+            | Received::Pledge(Pledge::Received { .. }) => {
+                return self.say(format!("# Left out: a message of {name} about a snapshot or a reset."));
+            }
+        };
+        self.say(format!("tell {name} {text}"));
+    }
+}
+
+/// Returns the terms of entries as `2*t3,1*t4`, or `-` for none.
+fn entries(terms: &[u64]) -> String {
+    let runs: Vec<String> = terms.chunk_by(u64::eq).map(|run| format!("{}*t{}", run.len(), run[0])).collect();
+    if runs.is_empty() { "-".to_string() } else { runs.join(",") }
+}
+
+impl Recorder for Writer {
+    fn begin(&mut self, now: Instant) {
+        let passed = now.since(core::mem::replace(&mut self.now, now));
+        if let Some(script) = &mut self.script {
+            script.passed += passed;
+            script.before_turn = script.lines.len();
+        }
+    }
+
+    fn input(&mut self, input: &Input) {
+        match input {
+            Input::Opened { conn, who: Identity::Node(peer), .. } => {
+                self.conns.insert(*conn, (peer.clone(), FrameDecoder::new(MAX_FRAME)));
+            }
+            Input::Closed { conn, .. } => _ = self.conns.remove(conn),
+            Input::Received { conn, bytes } => {
+                let Some((peer, decoder)) = self.conns.get_mut(conn) else { return };
+                decoder.push(bytes.clone());
+                while let Ok(Some(body)) = decoder.next() {
+                    let Ok(Frame::Raft(message)) = Frame::parse(&body) else { continue };
+                    self.heard_at[usize::from(matches!(message, Received::Pledge(_)))] = self.now;
+                    self.script.iter_mut().for_each(|script| script.tell(peer, &message));
+                }
+            }
+            Input::Disk { op, .. } if self.syncs.remove(op) => {
+                if let Some(script) = self.script.as_mut().filter(|script| script.is_held) {
+                    script.say("release-disk n1".into());
+                    (script.is_held, script.before_turn) = (false, script.lines.len());
+                    script.say("run".into());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn effect(&mut self, effect: &Effect) {
+        match effect {
+            Effect::Disk { op, what: DiskOp::Sync { .. } } => _ = self.syncs.insert(*op),
+            Effect::Close { conn, .. } => _ = self.conns.remove(conn),
+            _ => {}
+        }
+    }
+
+    fn end(&mut self, engine: &Engine) {
+        let (Some(script), Some((raft, _))) = (&mut self.script, engine.consensus()) else { return };
+        let (last, pre_votes) = (raft.log().last(), engine.metrics().pre_votes_started);
+        if core::mem::replace(&mut script.pre_votes, pre_votes) < pre_votes {
+            script.say("time-out n1".into());
+        }
+        let before = core::mem::replace(&mut script.last, last);
+        if raft.is_leader() {
+            // A new leader appends its first entry by itself.
+            script.write(last.index.0.saturating_sub(before.index.0 + u64::from(before.term != last.term)));
+        }
+        if !self.syncs.is_empty() && !core::mem::replace(&mut script.is_held, true) {
+            let waits = script.lines.get(script.before_turn).is_some_and(|line| line.starts_with("advance"));
+            script.lines.insert(script.before_turn + usize::from(waits), "hold-disk n1".into());
+        }
+    }
+}

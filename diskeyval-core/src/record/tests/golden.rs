@@ -1,0 +1,143 @@
+//! Files of each version of both formats. If a test here fails, the format has changed: give it a new version.
+
+use std::boxed::Box;
+
+use super::super::inputs::Record;
+use super::*;
+use crate::identity::Identity;
+use crate::io::{Answer, DiskDone, DiskError, DiskOp, Event, Origin, Read, Request};
+use crate::kv::{BackupReader, Scan};
+use crate::testkit::id;
+use crate::types::{
+    Batch, CloseReason, ClusterId, Command, ConnId, DialError, DialId, Expect, Fault, FileName, KeyRange,
+    MemberChange, Op, OpId, Outcome, Position, Ticket,
+};
+
+/// Returns an input of each kind, and a request of each kind.
+fn inputs() -> Vec<Input> {
+    let (conn, dial, op, key, read) = (ConnId(1), DialId(2), OpId(3), Bytes::from("key"), Read::Lease);
+    let hex = include_str!("../../../tests/golden/backup.hex").lines().map(|line| &line[10..49]);
+    let digits: Vec<u32> = hex.flat_map(str::chars).filter_map(|digit| digit.to_digit(16)).collect();
+    let bytes: Vec<u8> =
+        digits.chunks(2).map(|pair| u8::try_from(pair[0] * 16 + pair[1]).expect("a byte")).collect();
+    let mut backup = BackupReader::default();
+    backup.push(&bytes).expect("a backup");
+    let requests = [
+        Request::Write(Command::set("key", "value")),
+        Request::Write(Command::delete("key")),
+        Request::Write(Command::compare_and_set("key", Expect::Revision(7), "value")),
+        Request::Batch(Batch::from([Op::add("n", -5), Op::check("key", Expect::Absent)]).independent()),
+        Request::Batch(Vec::new().into()),
+        Request::Lease { handle: 4, ttl: Duration::from_millis(1500) },
+        Request::EndLease { handle: 4 },
+        Request::Get { key: key.clone(), read: Read::Local },
+        Request::View,
+        Request::ViewWith { read: Read::Linearizable },
+        Request::ViewOf { range: KeyRange::all(), read },
+        Request::Scan {
+            scan: Box::new(Scan::from(KeyRange::prefix("k")).reversed().count_only().limit(9)),
+            read,
+        },
+        Request::Backup { read },
+        Request::Restore { backup: Box::new(backup.finish().expect("a whole one")), above: 8 },
+        Request::Watch {
+            range: KeyRange::one("key"),
+            after: Position::new(Some(ClusterId(5)), 6),
+            with_keys: true,
+        },
+        Request::Status,
+        Request::Snapshot,
+        Request::TransferLeadership { to: Some(id("n2")) },
+        Request::ChangeMembers { change: MemberChange::Promote { node: id("n3") } },
+        Request::Recover,
+        Request::RenewLinks,
+        Request::Stop,
+    ];
+    let listed = DiskDone::Listed(vec![
+        (FileName::Superblock, 1),
+        (FileName::Segment(2), 3),
+        (FileName::Snapshot(4), 5),
+    ]);
+    let others = [
+        Input::Opened { conn, who: Identity::Node(id("n2")), origin: Origin::Dialled(dial) },
+        Input::Opened { conn, who: Identity::Client("web".into()), origin: Origin::Accepted },
+        Input::DialFailed { dial, why: DialError::Other("why".into()) },
+        Input::Received { conn, bytes: key.clone() },
+        Input::Drained { conn, bytes: 300 },
+        // The last variants: one that is added before them changes their numbers.
+        Input::Closed { conn, why: CloseReason::Broken("why".into()) },
+        Input::Disk { op, result: Err(DiskError::Failed("why".into())) },
+        Input::Disk { op, result: Ok(DiskDone::Read(key)) },
+        Input::Disk { op, result: Ok(listed) },
+        Input::Listen { changes: true },
+    ];
+    let ask =
+        |(ticket, request)| Input::Ask { ticket: Ticket(ticket), request, budget: Duration::from_secs(2) };
+    others.into_iter().chain((1..).zip(requests).map(ask)).collect()
+}
+
+#[test]
+fn full_recordings_of_version_1_are_written_and_read_as_ever() {
+    let (conn, file, bytes) = (ConnId(1), FileName::Segment(1), Bytes::from("bytes"));
+    let effects = [
+        Effect::Send { conn, bytes: bytes.clone() },
+        Effect::Disk { op: OpId(1), what: DiskOp::Write { file, at: 4096, parts: vec![bytes] } },
+        Effect::Disk { op: OpId(2), what: DiskOp::Remove { file } },
+        Effect::Answer { ticket: Ticket(1), answer: Answer::Written(Ok(Outcome::Set { revision: 5 })) },
+        Effect::Event(Event::Admitted),
+        Effect::Halt { fault: Fault::Superseded },
+    ];
+    let (mut recorder, mut present) = FullRecorder::new(&settings(), &Seed::from_u64(1));
+    recorder.turn(
+        Instant::from_nanos(1_234_567),
+        &inputs(),
+        &effects,
+        &Engine::open(settings(), Seed::from_u64(1)),
+    );
+    let turn = recorder.finish();
+    pack(&turn, &mut present);
+    let file = golden(&format!("recording-{FULL_VERSION}.full"), || present);
+
+    let bytes = plain(Format::Full, &file);
+    let (start, mut rest) = postcard::take_from_bytes::<Record<'_>>(&bytes).expect("a record");
+    assert!(matches!(start, Record::Start(_)));
+    assert_eq!(rest, turn);
+    assert_eq!(format!("{:?}", open(&file).expect("a recording").settings()), format!("{:?}", settings()));
+    let records = core::iter::from_fn(|| {
+        let (record, after) = postcard::take_from_bytes::<Record<'_>>(rest).ok()?;
+        rest = after;
+        Some(record)
+    });
+    let read: Vec<Input> = records.filter_map(Record::into_input).collect();
+    assert_eq!(format!("{read:?}"), format!("{:?}", inputs()));
+}
+
+#[test]
+fn flight_recordings_of_version_1_are_written_and_read_as_ever() {
+    let present = || {
+        let (mut recorder, _) = flown(&played(STORY).recording("n2"));
+        recorder.begin(Instant::from_nanos(9_000_000_000));
+        recorder.ended(Some("a fault".into()));
+        taken(&recorder).to_bytes()
+    };
+    let file = golden(&format!("recording-{FLIGHT_VERSION}.flight"), present);
+    let recording = FlightRecording::from_bytes(&file).expect("a recording");
+    assert_eq!(plain(Format::Flight, &recording.to_bytes()), plain(Format::Flight, &file));
+
+    // The first note of each kind, and of each kind of message.
+    let (mut seen, mut text) =
+        (Vec::new(), format!("{recording:?} {:?} {:?}\n", recording.taken(), recording.peers()));
+    for (at, note) in recording.notes() {
+        let (kind, line) = match &note {
+            Note::Sent(message) | Note::Received(message) => (message.kind(), format!("{message} {note:?}")),
+            Note::Status(note) if note.status.leader.is_none() => continue,
+            _ => ("", format!("{note:?}")),
+        };
+        if !seen.contains(&(core::mem::discriminant(&note), kind)) {
+            seen.push((core::mem::discriminant(&note), kind));
+            text += &format!("{at} {line}\n");
+        }
+    }
+    let expected = golden(&format!("recording-{FLIGHT_VERSION}.flight.txt"), || text.clone().into_bytes());
+    assert_eq!(text, String::from_utf8_lossy(&expected));
+}
