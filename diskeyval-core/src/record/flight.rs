@@ -90,7 +90,7 @@ pub struct FlightRecorder {
     has_ended: bool,
 }
 
-/// Who is at the other end of a connection.
+/// The other end of a connection.
 #[derive(Clone, Debug)]
 enum Party {
     Node(u8),

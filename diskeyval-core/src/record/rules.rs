@@ -288,7 +288,7 @@ impl Known {
         }
     }
 
-    /// Notes whether a candidate is behind this node, both before and after the turn of its first request.
+    /// Notes whether a candidate has an older log than this node, both before and after the turn of its first request.
     fn weigh(&mut self, peer: &NodeId, message: &Received, before: &State) {
         let Received::Pledge(Pledge::VoteRequest(request)) = message else { return };
         let rank = |entry: EntryId| (entry.term, entry.index);

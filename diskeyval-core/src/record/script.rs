@@ -1,7 +1,7 @@
 //! Turns the end of a full recording into a conversation script (`tests/scripts.md`).
 //!
 //! The script has the consensus of one node and nothing else. The node is `n1` and the other voters are `n2` and so on; terms and
-//! indexes begin anew; entries are empty, and writes set `k` to `v`. First, messages bring a fresh node to the state before those
+//! indexes are renumbered; entries are empty, and writes set `k` to `v`. First, messages bring a fresh node to the state before those
 //! turns. Then it gets what the recorded node got.
 
 use alloc::collections::{BTreeMap, BTreeSet};

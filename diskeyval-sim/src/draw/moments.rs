@@ -211,8 +211,8 @@ impl Script<'_> {
         );
     }
 
-    /// A node is told to take over, but its requests for votes are held up. They arrive with those of its next election, for which
-    /// it has no such order, just after the voters have confirmed a round of the leader.
+    /// Leadership is transferred to a node whose vote requests are delayed. They arrive with those of its next election, for which
+    /// there is no transfer, just after the voters have confirmed a round of the leader.
     fn hand_over_too_late(&mut self) {
         let (timeout, second) = (self.setting.election_timeout, Duration::from_secs(1));
         let mut at = timeout * 3 + self.span(second / 2, second);

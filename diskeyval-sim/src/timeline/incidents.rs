@@ -31,7 +31,7 @@ pub struct Incident {
     pub cause: Cause,
     /// The node that it hit. After it, for a cut: the nodes on the other side.
     pub nodes: Vec<NodeId>,
-    /// By how many entries that node was behind its leader at most, as far as a status of the leader shows.
+    /// The largest lag of that node in entries, as far as a status of the leader shows.
     pub lag: u64,
 }
 

@@ -100,7 +100,7 @@ pub(crate) fn run(args: &TimelineArgs) -> Result<(), Failure> {
     if let Some(at) = at {
         text += &format!("\nAt second {:.3}\n{}\n", at.as_secs_f64(), timeline.explain(at));
     }
-    // Whoever closed stdout may still want the page.
+    // The page is written even if stdout is closed.
     let _ = io::stdout().write_all(text.as_bytes());
     write_page(&timeline, at, &args.html)
 }
