@@ -44,6 +44,7 @@ pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
         6 | 7 if setting.reshape.is_none() && !setting.memory => script.replace_candidates(),
         16..=19 if setting.lease => script.hand_over_too_late(),
         8..=19 if script.trip() < Duration::from_millis(2) => script.write_without_pause(),
+        3 | 4 if setting.founders() >= 5 => script.read_during_a_late_round(),
         20 => script.let_leadership_return(),
         21 => script.read_pages(),
         22 => script.restart_clients(),
@@ -224,6 +225,31 @@ impl Script<'_> {
             self.fault(at + Duration::from_millis(1), Fault::Transfer, Target::Leader, next, second, 1);
             self.ask(at + held - timeout / 4, 1, (place + 1) % self.setting.nodes, Request::Get, second);
             at += timeout * 8;
+        }
+    }
+
+    /// The confirmations of a round are late, and meanwhile another node takes over and commits a write. A follower that has not
+    /// heard of that node yet asks the former leader for a read index.
+    fn read_during_a_late_round(&mut self) {
+        let (timeout, founders) = (self.setting.election_timeout, self.setting.founders());
+        let (trip, second) = (self.trip(), Duration::from_secs(1));
+        let mut at = timeout * 3 + self.span(second / 2, second);
+        while at < self.setting.hostile {
+            let first = self.choices.place(founders);
+            let [leader, next, reader] = [0, 1, 2].map(|nth| (first + nth) % founders);
+            let [former, later] = [leader, next].map(Target::Node);
+            self.fault(at, Fault::Transfer, Target::Leader, former, second, 1);
+            at += trip * 4 + timeout;
+            let late = self.span(timeout / 4, timeout / 2).min(Duration::from_millis(190));
+            for voter in (0..founders).filter(|node| ![leader, reader].contains(node)).map(Target::Node) {
+                self.fault(at, Fault::SlowLink, voter, former, timeout, micros(late) / 1_000);
+            }
+            self.fault(at, Fault::SlowLink, later, Target::Node(reader), timeout, micros(late) / 500);
+            self.ask_for(at + Duration::from_micros(10), 1, leader, 0, Request::Get, second);
+            self.fault(at + trip / 2, Fault::Transfer, Target::Leader, later, second, 1);
+            self.ask_for(at + trip, 2, next, 0, Request::Set, second);
+            self.ask_for(at + late.saturating_sub(trip / 2), 3, reader, 0, Request::Get, second);
+            at += timeout * 6;
         }
     }
 
