@@ -14,6 +14,9 @@ const KEY: &str = "outside";
 /// How long a client may stay with a node that cannot serve it, with the time to notice that and to dial the next one.
 const PER_NODE: Duration = Duration::from_secs(6);
 
+/// How much longer than its timeout a watch may wait for the keys after a gap.
+const PAGE_AFTER_GAP: Duration = Duration::from_secs(10);
+
 /// Returns how long a client may take to write, if so many nodes cannot serve it.
 pub(super) fn time_to_be_served(others: usize, bounds: &Bounds) -> Duration {
     bounds.leader + bounds.request + PER_NODE * (1 + u32::try_from(others).unwrap_or(0))
@@ -34,7 +37,7 @@ pub(super) fn clients_go_on(
         must(
             world,
             "V2",
-            LONGEST_BUDGET,
+            LONGEST_BUDGET + PAGE_AFTER_GAP,
             "a client has an unanswered request",
             World::clients_have_answered,
         )?;
