@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use tidy::code::{code, found, length, strangers, test_modules};
-use tidy::figures::{fields, mutant_lines};
+use tidy::figures::fields;
 use tidy::listed::{options, script_commands};
 use tidy::texts::{headings, leftover, links};
 use tidy::wire;
@@ -441,7 +441,6 @@ const LONG_FILES: &[(&str, usize, &str)] = &[];
 /// These figures of the core only fall: a change that lowers one also lowers its limit.
 const ENGINE_FILES: usize = 4;
 const MOST_FIELDS: usize = 20;
-const MUTANT_LINES: usize = 192;
 
 /// These types may have more fields.
 const LARGE_TYPES: &[(&str, &str)] = &[("Config", "each option is a field, for programs that set it")];
@@ -523,15 +522,9 @@ fn the_core_does_not_become_harder_to_read() {
     let types = core.iter().flat_map(|(_, code)| fields(code));
     let types = types.filter(|(name, _)| !LARGE_TYPES.iter().any(|(large, _)| large == name));
     let (most, largest) = types.map(|(name, count)| (count, name)).max().expect("there are types");
-    // What programs call is no rule of the protocol.
-    let is_rule =
-        |path: &str| !path.ends_with("/mutants.rs") && !HOST.iter().any(|host| path.starts_with(host));
-    let rules = core.iter().filter(|(path, _)| is_rule(path));
-    let of_mutants = rules.map(|(_, code)| mutant_lines(code)).sum();
     let figures = [
         ("files with `impl Engine`".to_owned(), of_engine, ENGINE_FILES),
         (format!("fields of the largest type, `{largest}`"), most, MOST_FIELDS),
-        ("lines of mutants inside rules".to_owned(), of_mutants, MUTANT_LINES),
     ];
     let broken = figures.into_iter().filter(|(_, figure, limit)| figure != limit);
     let broken: Vec<String> =

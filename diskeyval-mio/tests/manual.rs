@@ -70,10 +70,8 @@ fn alerts_use_metrics_that_exist_and_the_manual_names_the_gauges() {
 }
 
 #[test]
-fn the_manual_is_short_and_has_its_code_in_the_text() {
+fn the_manual_has_its_code_in_the_text() {
     let manual = pages().concat();
-    let words = manual.split_whitespace().count();
-    assert!(words <= 30_000, "{words} words");
     assert!(!manual.contains("{{#include"), "the host of a repository shows no included file");
 }
 

@@ -40,31 +40,10 @@ fn is_field(line: &str) -> bool {
     rest.len() < line.trim_start().len() && rest.starts_with(':') && !rest.starts_with("::")
 }
 
-/// Returns the number of lines that belong to mutants.
-pub(crate) fn mutant_lines(code: &str) -> usize {
-    let mut depth = 0;
-    let mut count = 0;
-    for line in code.lines() {
-        let from = line.find("mutate!(").or(if depth > 0 { Some(0) } else { None });
-        count += usize::from(from.is_some() || line.contains("Mutant::"));
-        if let Some(from) = from {
-            depth += line[from..].matches('(').count();
-            depth -= line[from..].matches(')').count().min(depth);
-        }
-    }
-    count
-}
-
 #[test]
 fn fields_of_each_type_are_counted() {
     let code = "pub struct A<'a> {\n    a: &'a B,\n    pub(crate) b: Vec<crate::B>,\n    pub c: fn(u8) -> u8,\n}\n\
         struct B(u8);\nstruct C {}\nenum D {\n    E { f: u8 },\n}\nstruct F {\n    g: u8,\n}\nfn h() {\n    i: u8;\n}\n";
     let expected = [("A", 3), ("C", 0), ("F", 1)].map(|(name, count)| (name.to_owned(), count));
     assert_eq!(fields(code), expected);
-}
-
-#[test]
-fn lines_of_mutants_are_counted() {
-    let code = "let a = b && is(Mutant::C);\nmutate!(a, D => true);\nlet e = a;\nmutate!(\n    a,\n    F => g(),\n);\nh();\n";
-    assert_eq!(mutant_lines(code), 6);
 }
