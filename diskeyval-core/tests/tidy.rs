@@ -608,7 +608,8 @@ fn copied_files_and_lists_are_identical() {
             "diskeyval-core/tests/scripts.md does not explain `{command}`"
         );
     }
-    let config = read("diskeyval-core/src/types/config.rs");
+    let config =
+        read("diskeyval-core/src/types/config.rs") + &read("diskeyval-core/src/types/config/limits.rs");
     let chapter = read("docs/src/configuration.md");
     for option in options(&config) {
         assert!(chapter.contains(&format!("| `{option}` |")), "docs/src/configuration.md lacks `{option}`");

@@ -1,0 +1,188 @@
+//! Limits on memory, disk and connections, and their checks.
+
+use serde::{Deserialize, Serialize};
+
+use crate::types::ConfigError;
+
+/// Limits on memory, disk and connections. A request over a limit is refused with an error; nothing is
+/// dropped silently.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Limits {
+    /// Longest key in bytes, 1 B to 64 KiB. Default: 4 KiB.
+    pub max_key: usize,
+    /// Longest value in bytes, 1 B to 16 MiB. Default: 1 MiB.
+    pub max_value: usize,
+    /// Pending writes of this node, 1 to 1,048,576. Default: 4096.
+    pub max_writes: usize,
+    /// Bytes of keys and values in the pending writes of this node, at most 1 GiB. Default: 64 MiB.
+    pub max_write_bytes: usize,
+    /// Pending reads of this node, 1 to 16,777,216. Default: 65,536.
+    pub max_reads: usize,
+    /// Bytes of uncommitted log entries on a leader, at most 1 GiB. Default: 64 MiB.
+    pub max_uncommitted: usize,
+    /// Bytes of the whole log, at least 64 KiB. At this size writes are refused, and reads continue. At half
+    /// of it the node writes a snapshot to shorten the log. Default: 1 GiB.
+    pub log_bytes: usize,
+    /// Bytes of log entries in flight to one follower, at most 1 GiB. Default: 4 MiB.
+    pub append_window: usize,
+    /// Unsent bytes of one connection, from four times `append_window` to 4 GiB. A connection over the limit
+    /// is closed. Default: 16 MiB.
+    pub send_buffer: usize,
+    /// Inbound connections in the TLS handshake, and as many after it that have not sent their hello, 1 to
+    /// 65,536. Default: 64.
+    #[doc(alias = "unauthenticated")]
+    pub max_strangers: usize,
+    /// Inbound connections in any state, from `2 * max_strangers + 64` to 262,144. Default: 512.
+    pub max_connections: usize,
+    /// Inbound connections from one node, 4 to 65,536. Default: 8.
+    pub max_per_identity: usize,
+    /// Event readers and event callbacks of this node, 1 to 65,536. Default: 1024.
+    pub max_watchers: usize,
+    /// Memory for the latest updates, from which watches continue, at most 1 GiB. A watch that begins further back gets a gap.
+    /// Default: 16 MiB.
+    #[serde(skip_serializing_if = "default::is_history_bytes")]
+    pub history_bytes: usize,
+    /// Connected clients, 1 to 65,536. There are fewer if `max_connections` leaves less room beside the members. Default: 256.
+    #[serde(skip_serializing_if = "default::is_max_clients")]
+    pub max_clients: usize,
+    /// Memory of the flight recorder, 64 KiB to 1 GiB, or 0 for none. Default: 8 MiB.
+    #[serde(skip_serializing_if = "default::is_flight_bytes")]
+    pub flight_bytes: usize,
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits {
+            max_key: 4 << 10,
+            max_value: 1 << 20,
+            max_writes: 4096,
+            max_write_bytes: 64 << 20,
+            max_reads: 1 << 16,
+            max_uncommitted: 64 << 20,
+            log_bytes: 1 << 30,
+            append_window: 4 << 20,
+            send_buffer: 16 << 20,
+            max_strangers: 64,
+            max_connections: 512,
+            max_per_identity: 8,
+            max_watchers: 1024,
+            history_bytes: default::HISTORY_BYTES,
+            max_clients: default::MAX_CLIENTS,
+            flight_bytes: default::FLIGHT_BYTES,
+        }
+    }
+}
+
+mod default {
+    pub(super) const HISTORY_BYTES: usize = 16 << 20;
+    pub(super) const MAX_CLIENTS: usize = 256;
+    pub(super) const FLIGHT_BYTES: usize = 8 << 20;
+
+    /// Older versions refuse options that they do not know: only another value than the default is written.
+    pub(super) fn is_history_bytes(given: &usize) -> bool {
+        *given == HISTORY_BYTES
+    }
+
+    pub(super) fn is_max_clients(given: &usize) -> bool {
+        *given == MAX_CLIENTS
+    }
+
+    pub(super) fn is_flight_bytes(given: &usize) -> bool {
+        *given == FLIGHT_BYTES
+    }
+}
+
+impl Limits {
+    /// Returns how many clients may be connected. Members, and connections without a certificate, keep their room.
+    pub(crate) fn clients(&self) -> usize {
+        self.max_clients.min(self.max_connections.saturating_sub(2 * self.max_strangers + ROOM_FOR_MEMBERS))
+    }
+
+    /// Returns limits that allow all keys and values that any node can allow.
+    pub(crate) fn largest() -> Limits {
+        Limits { max_key: MAX_KEY, max_value: MAX_VALUE, ..Limits::default() }
+    }
+
+    /// Returns the size of the largest message with a write that this node accepts.
+    pub(crate) fn largest_write(&self) -> usize {
+        self.max_key + 2 * self.max_value + ENTRY_ROOM
+    }
+
+    pub(super) fn check(&self) -> Result<(), ConfigError> {
+        const GIB: usize = 1 << 30;
+        let least_flight = if self.flight_bytes == 0 { 0 } else { 64 << 10 };
+        let ranges = [
+            ("maxKey", self.max_key, 1, MAX_KEY, "1 to 65,536 bytes"),
+            ("maxValue", self.max_value, 1, MAX_VALUE, "1 byte to 16 MiB"),
+            ("maxWrites", self.max_writes, 1, 1 << 20, "1 to 1,048,576"),
+            ("maxReads", self.max_reads, 1, 1 << 24, "1 to 16,777,216"),
+            ("maxStrangers", self.max_strangers, 1, 1 << 16, "1 to 65,536"),
+            ("maxPerIdentity", self.max_per_identity, 4, 1 << 16, "4 to 65,536"),
+            ("maxWatchers", self.max_watchers, 1, 1 << 16, "1 to 65,536"),
+            ("maxClients", self.max_clients, 1, 1 << 16, "1 to 65,536"),
+            ("historyBytes", self.history_bytes, 0, 1 << 30, "at most 1 GiB"),
+            ("flightBytes", self.flight_bytes, least_flight, GIB, "64 KiB to 1 GiB, or 0"),
+            ("logBytes", self.log_bytes, 1 << 16, usize::MAX, "at least 64 KiB"),
+        ];
+        for (limit, given, from, to, must) in ranges {
+            if given < from || given > to {
+                return Err(ConfigError::BadLimit { limit, given, must });
+            }
+        }
+        // One write of the largest size (a compare-and-set that expects a value) must fit, or it could never
+        // succeed.
+        let largest = self.largest_write();
+        for (limit, given) in [
+            ("maxWriteBytes", self.max_write_bytes),
+            ("maxUncommitted", self.max_uncommitted),
+            ("appendWindow", self.append_window),
+        ] {
+            if given < largest || given > GIB {
+                return Err(ConfigError::BadLimit {
+                    limit,
+                    given,
+                    must: "at least maxKey + 2 maxValue + 1 KiB, at most 1 GiB",
+                });
+            }
+        }
+        // Refused connections take a while to close and must not keep members from connecting.
+        if self.max_connections < 2 * self.max_strangers + ROOM_FOR_MEMBERS || self.max_connections > 1 << 18
+        {
+            return Err(ConfigError::BadLimit {
+                limit: "maxConnections",
+                given: self.max_connections,
+                must: "at least twice maxStrangers and 64 more, at most 262,144",
+            });
+        }
+        // The window can be exceeded by one batch, and a probe of another batch can follow. A lagging
+        // follower must not be disconnected for that.
+        if self.send_buffer < 4 * self.append_window || self.send_buffer > 4 * GIB {
+            let (limit, given) = ("sendBuffer", self.send_buffer);
+            return Err(ConfigError::BadLimit {
+                limit,
+                given,
+                must: "at least four times appendWindow, at most 4 GiB",
+            });
+        }
+        Ok(())
+    }
+}
+
+/// Largest key and value that any member can be configured to accept.
+const MAX_KEY: usize = 1 << 16;
+const MAX_VALUE: usize = 16 << 20;
+
+/// Upper bound of the bytes of an entry other than its key and values.
+const ENTRY_ROOM: usize = 1024;
+
+/// The connections that are left for members in any case.
+const ROOM_FOR_MEMBERS: usize = 64;
+
+/// Largest frame that a member may send. It does not depend on the limits of the receiver: members can have
+/// different limits, and every log entry of a leader must reach all of them.
+pub(crate) const MAX_FRAME: usize = MAX_KEY + 2 * MAX_VALUE + MAX_BATCH + 4096;
+
+/// Largest size of a batch of entries in one frame, unless a single entry is larger.
+pub(crate) const MAX_BATCH: usize = 256 << 10;
