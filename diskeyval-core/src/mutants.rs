@@ -194,6 +194,9 @@ mutants! {
     PendingUnbounded, "pending-unbounded", "80d", "The number of pending writes has no limit.";
     UncommittedUnbounded, "uncommitted-unbounded", "80d", "The uncommitted part of the log has no limit.";
     LongLogIsLeft, "long-log-is-left", "80d", "A long log does not trigger a snapshot.";
+    ReleasedEntriesStay, "released-entries-stay", "80e", "Released log entries stay in memory until 1024 of them are released.";
+    LogReleasedUnderCatchUp, "log-released-under-catch-up", "80e", "A leader releases the log that a follower needs after its snapshot.";
+    QuotaIgnored, "quota-ignored", "80e", "A leader appends writes that take the state above the quota.";
     LogUnbounded, "log-unbounded", "80d", "The log has no limit.";
 
     // The disk.
@@ -256,6 +259,7 @@ mutants! {
     RenewalIgnored, "renewal-ignored", "T1", "A lease ends though it was renewed.";
     SleepAges, "sleep-ages", "T1", "A jump of a leader's clock lets keys expire.";
     OutageAges, "outage-ages", "T1", "The time without a leader counts in full.";
+    OneTickAtATime, "one-tick-at-a-time", "T2", "A leader lets 4096 keys expire in each round, however many are due.";
     NoTickWhenIdle, "no-tick-when-idle", "T2", "Keys expire only when something is written.";
     LeaseForgetsKey, "lease-forgets-key", "T2", "One key of a lease stays when the lease ends.";
     NewLeaderBeginsAtZero, "new-leader-begins-at-zero", "T3", "A new leader counts the time from its own election.";

@@ -37,7 +37,7 @@ pub(crate) struct Log {
     level_two: Option<Index>,
 }
 
-#[derive(Clone, Debug, Hash)]
+#[derive(Clone, Debug, Default, Hash)]
 struct Stored {
     term: Term,
     bytes: Bytes,

@@ -4,6 +4,8 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use crate::mutants::{Mutant, is};
+
 /// The number of elements in a segment.
 const ROOM: usize = 1024;
 
@@ -12,7 +14,7 @@ const ROOM: usize = 1024;
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Segments<T> {
     segments: VecDeque<Vec<T>>,
-    /// The number of released elements in the first segment. Their memory is freed with the segment.
+    /// The number of released elements in the first segment. Empty elements have taken their places.
     gone: usize,
     len: usize,
 }
@@ -23,7 +25,7 @@ impl<T> Default for Segments<T> {
     }
 }
 
-impl<T> Segments<T> {
+impl<T: Default> Segments<T> {
     pub(super) fn push(&mut self, element: T) {
         if (self.gone + self.len).is_multiple_of(ROOM) {
             self.segments.push_back(Vec::with_capacity(ROOM));
@@ -64,6 +66,15 @@ impl<T> Segments<T> {
         while self.gone >= ROOM {
             self.segments.pop_front().iter().for_each(|segment| prepare(segment));
             self.gone -= ROOM;
+        }
+        // Elements can be large, so they do not wait for the rest of their segment.
+        let first = self.segments.front_mut();
+        if let Some(released) =
+            first.and_then(|first| first.get_mut(self.gone.saturating_sub(count)..self.gone))
+            && !is(Mutant::ReleasedEntriesStay)
+        {
+            prepare(released);
+            released.fill_with(T::default);
         }
     }
 
@@ -141,6 +152,17 @@ mod tests {
             assert_eq!(segments.len(), vector.len());
         }
         assert_eq!((segments.pop(), segments.len()), (None, 0));
+    }
+
+    #[test]
+    fn a_released_element_is_dropped_at_once() {
+        let element = alloc::rc::Rc::new(());
+        let mut segments = Segments::default();
+        (0..3 * ROOM).for_each(|_| segments.push(Some(element.clone())));
+        for count in [1, 7, ROOM, ROOM - 8, ROOM - 1] {
+            segments.release(count, |_| {});
+            assert_eq!(alloc::rc::Rc::strong_count(&element) - 1, segments.len());
+        }
     }
 
     #[test]
