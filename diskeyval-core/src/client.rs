@@ -280,6 +280,9 @@ impl ClientEngine {
             ClientMessage::ReadBack { seq, attempt, result, value } if is_up => {
                 self.written(seq, attempt, Ok(BatchResult { value: Some(value), ..result }));
             }
+            ClientMessage::OutOfMemory { seq, attempt, used, quota, member } if is_up => {
+                self.requests.refused_with(seq, attempt, Some(Refusal::OutOfMemory { used, quota, member }));
+            }
             ClientMessage::Answer { question, applied, answer } if is_up => {
                 match &answer {
                     Ok(_) => self.was_served(),

@@ -12,6 +12,7 @@ mod lifecycle;
 mod messages;
 mod opening;
 mod own;
+mod quota;
 mod recovery;
 mod reported;
 mod scans;
@@ -380,7 +381,8 @@ impl Engine {
     fn admit_clients(&mut self) {
         let knows_leader = self.raft.leader().is_some();
         let has_leader = self.clients.have_leader(knows_leader, self.settings.election_timeout, self.now);
-        self.clients.expire(self.now);
+        let most_pinned = self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
+        self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
             Phase::Running if self.disk.opening.is_none() && self.seat.admitted && has_leader => None,
             Phase::Running => Some(CloseReason::NotServing),
@@ -418,6 +420,13 @@ impl Engine {
                     self.introduce_to(&peer);
                 }
                 self.announced.tell(&peer, &mut self.transport);
+                self.state.quota.link_up(
+                    &peer,
+                    self.now,
+                    self.settings.election_timeout,
+                    &mut self.transport,
+                );
+                self.state.clock.note_link();
             }
             Delivery::UpDamaged(peer) => {
                 self.check_bootstrap();
@@ -522,6 +531,7 @@ impl Engine {
     fn pass(&mut self) -> Pass {
         self.send_requests();
         self.forward_admin_requests();
+        self.state.clock.pass_time_on(&self.settings, &mut self.raft, &self.state.kv);
         let before = self.raft.position();
         let moved = self.raft.settle();
         let applied = self.apply_committed();
@@ -646,6 +656,11 @@ impl Engine {
             self.report_resync();
         }
         self.note_cluster();
+        if self.seat.admitted {
+            let raised = self.state.quota.choose(&self.raft, &self.state.kv, &mut self.transport);
+            self.effects.extend(raised.map(Effect::Event));
+        }
+        self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
         advance
     }
 

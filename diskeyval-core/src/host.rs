@@ -28,6 +28,7 @@ mod inbox;
 mod journal;
 mod lock;
 mod loopback;
+mod memory;
 mod monitor;
 mod news;
 mod notice;

@@ -239,9 +239,9 @@ impl Word {
             },
             Frame::Service(service, _) => match *service {
                 Service::Write { seq, attempt } => Claim::Write { seq, attempt },
-                Service::Refused { seq, attempt, .. } | Service::TooNew { seq, attempt, .. } => {
-                    Claim::Refused { seq, attempt }
-                }
+                Service::Refused { seq, attempt, .. }
+                | Service::TooNew { seq, attempt, .. }
+                | Service::OutOfMemory { seq, attempt, .. } => Claim::Refused { seq, attempt },
                 Service::Read { question, .. } => Claim::Read { question },
                 Service::ReadAt { question, index } => Claim::ReadAt { question, index },
                 Service::OpenSession
@@ -253,6 +253,7 @@ impl Word {
                 | Service::Members { .. }
                 | Service::Room { .. }
                 | Service::Watching { .. }
+                | Service::Limits { .. }
                 | Service::NotReconfigured { .. } => Claim::Other,
             },
             Frame::Hello(_)

@@ -653,6 +653,17 @@ pub enum Event {
         /// What has happened, and what to do.
         why: String,
     },
+    /// This node has started with more data than its default quota, so it refuses writes only near the limit of its memory. Give
+    /// it more memory: a snapshot may not fit.
+    #[non_exhaustive]
+    QuotaRaised {
+        /// Size of the state in bytes.
+        used: usize,
+        /// The default quota in bytes.
+        default: usize,
+        /// The quota that the node uses instead.
+        quota: usize,
+    },
 }
 
 /// A committed update of one key.

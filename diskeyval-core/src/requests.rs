@@ -9,8 +9,10 @@ mod clients;
 mod ending;
 mod kept_results;
 mod leases;
+mod overload;
 mod reads;
 mod send_queue;
+mod session;
 mod settling;
 mod sizes;
 mod watches;
@@ -33,6 +35,7 @@ pub(crate) use admin::{AdminAction, AdminError, AdminRequests, check_voters};
 pub(crate) use kept_results::FOR_LEASES;
 use kept_results::{KeptResults, window};
 use leases::{LeaseWrite, Leases};
+use overload::SendWindow;
 pub(crate) use reads::Wanted;
 use reads::{PendingRead, Reads};
 use send_queue::SendQueue;
@@ -54,6 +57,7 @@ pub(crate) struct PendingRequests {
     pending_bytes: usize,
     /// While it pauses, no session is requested either.
     to_send: SendQueue,
+    window: SendWindow,
     now: Instant,
     leases: Leases,
     reads: Reads,
@@ -91,6 +95,10 @@ struct PendingWrite {
     purpose: Purpose,
     content: Content,
     deadline: Instant,
+    /// When the write was requested, or sent last.
+    since: Instant,
+    /// What was in flight once it was sent, as the window counts it.
+    ahead: usize,
     attempt: u32,
     /// The current attempt was sent to a leader.
     sent: bool,
@@ -117,9 +125,17 @@ impl Purpose {
     }
 }
 
+/// Returns the pending write with a number, among the writes from `floor` on.
+fn find(writes: &mut VecDeque<Option<PendingWrite>>, floor: u64, seq: u64) -> Option<&mut PendingWrite> {
+    writes.get_mut(usize::try_from(seq.checked_sub(floor)?).ok()?)?.as_mut()
+}
+
 impl PendingRequests {
     pub(crate) fn new(settings: &Settings) -> PendingRequests {
-        PendingRequests::with(settings.limits.clone(), settings.heartbeat, settings.node_id.clone())
+        PendingRequests {
+            window: SendWindow::new(&settings.limits, settings.election_timeout),
+            ..PendingRequests::with(settings.limits.clone(), settings.heartbeat, settings.node_id.clone())
+        }
     }
 
     /// Creates the requests of a node or client. What was rejected is sent again after a pause.
@@ -135,6 +151,7 @@ impl PendingRequests {
             pending_writes: 0,
             pending_bytes: 0,
             to_send: SendQueue::new(pause),
+            window: SendWindow::unlimited(),
             now: Instant::ZERO,
             leases: Leases::default(),
             reads: Reads::default(),
@@ -166,16 +183,18 @@ impl PendingRequests {
         self.metrics.proposals_received += 1;
         let seq = self.floor + self.writes.len() as u64;
         if purpose.is_limited() {
-            if let Err(refusal) = self.admit(&content) {
+            if let Err(refusal) = self.admit(&content, deadline) {
                 self.metrics.writes_refused += 1;
                 return self.report_end(purpose, &content, Err(refusal.into()));
             }
             self.pending_writes += 1;
             self.pending_bytes += content.payload();
-            self.to_send.next.push_back(seq);
-        } else {
+        }
+        if !purpose.is_limited() || self.window.is_full() && content.renews_leases() {
             // Leases end if this waits for the writes of the program.
             self.to_send.next.push_front(seq);
+        } else {
+            self.to_send.next.push_back(seq);
         }
         self.kept_results.add(seq, &content);
         self.note_deadline(deadline);
@@ -183,23 +202,28 @@ impl PendingRequests {
             purpose,
             content,
             deadline,
+            since: self.now,
+            ahead: 0,
             attempt: 0,
             sent: false,
             in_doubt: false,
         }));
     }
 
-    fn admit(&self, content: &Content) -> Result<(), Refusal> {
+    fn admit(&self, content: &Content, deadline: Instant) -> Result<(), Refusal> {
         check_size(content, &self.limits)?;
         // The window of sequence numbers also includes completed writes after the first pending one.
         let full = self.pending_writes >= self.limits.max_writes && !is(Mutant::PendingUnbounded);
-        if full || self.writes.len() >= window(&self.limits) || !self.kept_results.have_room_for(content) {
+        if full || self.writes.len() >= window(&self.limits) {
             return Err(Refusal::Overloaded { limit: "maxWrites" });
+        }
+        if !self.kept_results.have_room_for(content, &self.limits) {
+            return Err(Refusal::Overloaded { limit: "maxOperations" });
         }
         if self.pending_bytes + content.payload() > self.limits.max_write_bytes {
             return Err(Refusal::Overloaded { limit: "maxWriteBytes" });
         }
-        Ok(())
+        self.check_queue(content, deadline)
     }
 
     pub(crate) fn read(&mut self, ticket: Asker, what: Wanted, by_lease: bool, deadline: Instant) {
@@ -226,6 +250,7 @@ impl PendingRequests {
         self.route = route;
         self.to_send.clear();
         self.to_send.end_pause();
+        self.window.open(self.now);
         for (seq, write) in (self.floor..).zip(&mut self.writes) {
             if let Some(write) = write {
                 write.in_doubt |= write.sent && !is(Mutant::InDoubtForgotten);
@@ -241,95 +266,6 @@ impl PendingRequests {
 
     pub(crate) fn route(&self) -> Option<&Route> {
         self.route.as_ref()
-    }
-
-    /// Requests a session, once this node is admitted.
-    pub(crate) fn want_session(&mut self) {
-        if self.session == Session::Closed {
-            self.session = Session::Wanted { asked: false };
-        }
-    }
-
-    /// Returns `true` if a session has to be requested now, and marks it as requested.
-    pub(crate) fn take_session_request(&mut self) -> bool {
-        let due = self.session == Session::Wanted { asked: false }
-            && self.route.is_some()
-            && self.to_send.pause_until().is_none();
-        if due {
-            self.session = Session::Wanted { asked: true };
-        }
-        due
-    }
-
-    /// The leader cannot open a session now. If the log or a disk is full, the writes that wait for the
-    /// session are refused as well.
-    pub(crate) fn session_rejected(&mut self, why: WriteRejection) {
-        if !matches!(self.session, Session::Wanted { .. }) {
-            // An earlier request has opened the session, and writes were already sent in it.
-            return;
-        }
-        self.pause();
-        if matches!(why, WriteRejection::LogFull | WriteRejection::DiskFull) {
-            let waiting: Vec<u64> = (self.floor..)
-                .zip(&self.writes)
-                // Writes in doubt cannot be refused, so they keep waiting.
-                .filter(|(_, write)| write.as_ref().is_some_and(|write| !write.in_doubt))
-                .map(|(seq, _)| seq)
-                .collect();
-            waiting.into_iter().for_each(|seq| self.reject(seq, why));
-        }
-    }
-
-    fn pause(&mut self) {
-        self.to_send.begin_pause(self.now);
-    }
-
-    /// The log entry that opens a session was applied.
-    pub(crate) fn session_opened(&mut self, id: Option<SessionId>) {
-        match (self.session, id) {
-            (Session::Open(_), _) => {}
-            (_, Some(id)) => self.session = Session::Open(id),
-            (_, None) => self.session = Session::Closed,
-        }
-    }
-
-    /// A session was opened for another process with this node id. A delayed request of a former process
-    /// can cause this after this process got its own session, which has then ended. So a new one is
-    /// requested.
-    pub(crate) fn session_replaced(&mut self) {
-        if matches!(self.session, Session::Open(_)) {
-            self.session_ended();
-            self.want_session();
-        }
-    }
-
-    /// The session of this process has ended, so writes in it no longer take effect: the node was removed,
-    /// or another process with its id got a session. Writes that were applied in it are already answered.
-    /// The others wait for the next session.
-    pub(crate) fn session_ended(&mut self) {
-        if is(Mutant::EndedSessionKept) {
-            return;
-        }
-        self.session = Session::Closed;
-        self.to_send.clear();
-        for (seq, write) in (self.floor..).zip(&mut self.writes) {
-            if let Some(write) = write {
-                write.sent = false;
-                self.to_send.next.push_back(seq);
-            }
-        }
-    }
-
-    /// The session has ended, and nobody knows which of the writes that were sent have had an effect before. The others wait
-    /// for the next session.
-    pub(crate) fn session_lost(&mut self) {
-        for seq in self.sequence_numbers() {
-            let is_in_doubt = self.pending(seq).is_some_and(|write| write.sent || write.in_doubt);
-            if is_in_doubt && !is(Mutant::DoubtMovesSession) {
-                self.end_write(seq, Err(Error::Unknown(Doubt::SessionEnded)));
-            }
-        }
-        self.session_ended();
     }
 
     /// Returns `true` if there is no write, read or session request to send to the leader now.
@@ -350,10 +286,14 @@ impl PendingRequests {
                 continue;
             }
             let floor = if self.floor < seq && is(Mutant::FloorTooHigh) { seq } else { self.floor };
+            let is_full = self.window.is_full();
             let Some(write) = self.pending(seq) else {
                 self.to_send.next.pop_front();
                 continue;
             };
+            if is_full && !write.is_urgent() {
+                return None;
+            }
             return Some((Write { session, seq, floor, content: write.content.clone() }, write.attempt + 1));
         }
     }
@@ -361,7 +301,10 @@ impl PendingRequests {
     /// Marks the write that `next_to_send` returned as sent.
     pub(crate) fn was_sent(&mut self) {
         let Some(seq) = self.to_send.next.pop_front() else { return };
-        if let Some(write) = self.pending(seq) {
+        if let Some(write) = find(&mut self.writes, self.floor, seq) {
+            if !write.sent {
+                self.window.sent(write, self.now);
+            }
             write.sent = true;
             write.attempt += 1;
             if write.attempt > 1 {
@@ -379,8 +322,13 @@ impl PendingRequests {
 
     /// The write that `next_to_send` returned is of a level that the cluster does not take yet.
     pub(crate) fn was_too_new(&mut self, why: String) {
+        self.was_refused(Refusal::NotYet { why });
+    }
+
+    /// The write that `next_to_send` returned was refused before it was in any log.
+    pub(crate) fn was_refused(&mut self, refusal: Refusal) {
         if let Some(seq) = self.to_send.next.pop_front() {
-            self.reject_with(seq, Some(Refusal::NotYet { why }));
+            self.reject_with(seq, Some(refusal));
         }
     }
 
@@ -404,9 +352,10 @@ impl PendingRequests {
     /// Returns whether a reply belongs to the current attempt, which is over then. If it belongs to an earlier one, the
     /// current one may still take effect.
     fn is_current(&mut self, seq: u64, attempt: u32) -> bool {
-        match self.pending(seq) {
+        match find(&mut self.writes, self.floor, seq) {
             Some(write) if write.sent && write.attempt == attempt => {
                 write.sent = false;
+                self.window.rejected(write);
                 true
             }
             Some(_) | None => false,
@@ -531,8 +480,7 @@ impl PendingRequests {
     }
 
     fn pending(&mut self, seq: u64) -> Option<&mut PendingWrite> {
-        let place = usize::try_from(seq.checked_sub(self.floor)?).ok()?;
-        self.writes.get_mut(place)?.as_mut()
+        find(&mut self.writes, self.floor, seq)
     }
 
     fn end_write(&mut self, seq: u64, result: Result<WriteResult, Error>) {
@@ -541,6 +489,9 @@ impl PendingRequests {
         };
         let Some(write) = self.writes.get_mut(place).and_then(Option::take) else { return };
         self.note_end(seq, &write, &result);
+        if write.sent {
+            self.window.ended(&write, self.now);
+        }
         if write.purpose.is_limited() {
             self.pending_writes -= 1;
             if result.is_ok() || !is(Mutant::PendingBytesLeak) {

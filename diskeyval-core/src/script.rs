@@ -175,6 +175,10 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         // Sends a batch: `a=1` sets, `a=1~5s` lets it expire, `a=1~#7` gives it the lease 7, `n+5` adds, `-b` deletes, `!c`
         // checks that there is no `c`.
         ["batch", node, operations @ ..] => world.batch(node, operations),
+        // Sets so many keys with this time to live, in one turn.
+        ["expiring", node, count, ttl] => {
+            world.set_expiring(node, count.parse().expect("a number"), parse_span(ttl))
+        }
         // Requests a lease, or ends it. The number is that of the program.
         ["lease", node, number, ttl] => {
             world.lease(node, number.parse().expect("a number"), parse_span(ttl));

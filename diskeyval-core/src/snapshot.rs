@@ -4,6 +4,7 @@
 //! A received snapshot replaces state and log only after it is complete, verified and durable, and only if
 //! it is newer than what is committed here.
 
+mod catch_up;
 mod compaction;
 mod incoming;
 mod outgoing;
@@ -15,6 +16,7 @@ use crate::kv::{Machine, Snapshot};
 use crate::raft::{Base, Raft, SnapshotMessage};
 use crate::requests::PendingRequests;
 use crate::types::{Asker, CloseReason, Deadline, Instant, Refusal, Settings, Timer};
+use catch_up::CatchUps;
 use compaction::Compaction;
 use incoming::Incoming;
 use outgoing::Transfers;
@@ -25,6 +27,7 @@ pub(crate) struct Snapshots {
     now: Instant,
     compaction: Compaction,
     transfers: Transfers,
+    catch_ups: CatchUps,
     incoming: Option<Incoming>,
     /// A verified snapshot that is not durable yet.
     installing: Option<Snapshot>,
@@ -50,6 +53,7 @@ impl Snapshots {
             now: Instant::ZERO,
             compaction: Compaction::new(settings),
             transfers: Transfers::new(settings),
+            catch_ups: CatchUps::new(settings),
             incoming: None,
             installing: None,
         }
@@ -175,8 +179,10 @@ impl Snapshots {
     }
 
     /// Compacts the log, and answers expired requests for snapshots.
-    pub(crate) fn finish(&mut self, raft: &mut Raft, requests: &mut PendingRequests) {
-        self.compaction.release_log(self.transfers.oldest_in_transfer(), raft);
+    pub(crate) fn finish(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
+        let (wanted, worth) = (self.compaction.releasable(), self.compaction.worth(kv));
+        let up_to = self.catch_ups.limit(wanted, worth, self.now, &self.transfers, raft);
+        self.compaction.release_log(up_to, raft);
         self.compaction.expire(self.now, requests);
     }
 
@@ -200,7 +206,7 @@ impl Snapshots {
         let checkpoint = machine.checkpoint();
         let level = machine.level();
         raft.install(Base { last, level, genesis, configuration, members }, checkpoint);
-        *kv = machine;
+        kv.replace_by(machine);
         true
     }
 }

@@ -14,6 +14,7 @@ mod key_range;
 mod latency;
 mod level;
 pub(crate) mod membership;
+pub(crate) mod state_bytes;
 pub(crate) mod status;
 mod time;
 mod update;

@@ -443,7 +443,10 @@ const ENGINE_FILES: usize = 4;
 const MOST_FIELDS: usize = 20;
 
 /// These types may have more fields.
-const LARGE_TYPES: &[(&str, &str)] = &[("Config", "each option is a field, for programs that set it")];
+const LARGE_TYPES: &[(&str, &str)] = &[
+    ("Config", "each option is a field, for programs that set it"),
+    ("Status", "each figure is a field, for programs that read it"),
+];
 
 // ---- The tests -----------------------------------------------------------------------------------------
 

@@ -15,14 +15,14 @@ use bytes::Bytes;
 
 use super::scans::{KeptScans, NoRoom, Worth};
 use crate::io::{Answer, Read, Request, Watched};
-use crate::kv::{Machine, Scan, scan_is_over};
+use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::{Mutant, is};
 use crate::requests::{PendingRequests, Watches, check_part};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport};
 use crate::types::{
     Action, Asker, Batch, Begun, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry,
-    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, MAX_OPERATIONS, Measured, Op,
-    OpResult, Operations, Payload, Refusal, Write,
+    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, MAX_FRAME, MAX_OPERATIONS, Measured,
+    Op, OpResult, Operations, Payload, Refusal, Update, Write,
 };
 
 /// The longest time that a request may take.
@@ -37,17 +37,31 @@ const SESSION_WITHIN: Duration = Duration::from_secs(2);
 /// The most requests of one client at once. Others, and the program of this node, need some of its limits.
 const MOST_ASKED: usize = 4096;
 
+/// The most first pages, and the most next pages, that one client can wait for. All may be found in one turn, and a next page
+/// cannot be refused once it is found.
+const MOST_PAGES: [usize; 2] = [256, 16];
+
+/// A session can always keep so many bytes of results.
+const FEW_RESULTS: usize = 64 << 10;
+
 /// The requests of clients that are not answered yet.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Clients {
     asked: BTreeMap<u64, (ConnId, Asked)>,
     /// How many there are of each client.
-    counts: BTreeMap<ConnId, usize>,
+    counts: BTreeMap<ConnId, Counts>,
     last_asked: u64,
     scans: KeptScans,
     /// When this node last knew a leader.
     knew_leader: Instant,
     pub(super) latencies: Latencies,
+}
+
+#[derive(Clone, Copy, Debug, Default, Hash)]
+struct Counts {
+    all: usize,
+    /// Requests for pages, by [`Worth`].
+    pages: [usize; 2],
 }
 
 /// The parts of a node that serve its clients.
@@ -75,7 +89,8 @@ enum Asked {
     },
     Answer {
         question: u64,
-        worth: Worth,
+        /// `None` unless it is a page of a scan.
+        page: Option<Worth>,
         begun: Option<Begun>,
     },
     Nothing,
@@ -85,21 +100,39 @@ impl Clients {
     fn ticket(&mut self, conn: ConnId, asked: Asked) -> Asker {
         self.last_asked += 1;
         self.asked.insert(self.last_asked, (conn, asked));
-        *self.counts.entry(conn).or_default() += 1;
+        let counts = self.counts.entry(conn).or_default();
+        counts.all += 1;
+        if let Asked::Answer { page: Some(worth), .. } = asked {
+            counts.pages[worth as usize] += 1;
+        }
         Asker::Client(self.last_asked)
     }
 
     /// Returns a request that has an answer now.
     fn answered(&mut self, number: u64) -> Option<(ConnId, Asked)> {
         let (conn, asked) = self.asked.remove(&number)?;
-        self.counts.entry(conn).and_modify(|count| *count -= 1);
+        if let Some(counts) = self.counts.get_mut(&conn) {
+            counts.all -= 1;
+            if let Asked::Answer { page: Some(worth), .. } = asked {
+                counts.pages[worth as usize] -= 1;
+            }
+        }
         Some((conn, asked))
     }
 
     /// Returns why this client cannot ask for more now.
     fn check_count(&self, conn: ConnId) -> Result<(), Failure> {
-        match self.counts.get(&conn).is_some_and(|count| *count >= MOST_ASKED) {
+        match self.counts.get(&conn).is_some_and(|counts| counts.all >= MOST_ASKED) {
             true => Err(Failure::Unable(format!("{MOST_ASKED} requests of the client are under way"))),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns why this client cannot ask for another page now.
+    fn check_pages(&self, conn: ConnId, worth: Worth) -> Result<(), Failure> {
+        let most = MOST_PAGES[worth as usize];
+        match self.counts.get(&conn).is_some_and(|counts| counts.pages[worth as usize] >= most) {
+            true => Err(Failure::Unable(format!("the client waits for {most} pages of scans"))),
             false => Ok(()),
         }
     }
@@ -112,9 +145,10 @@ impl Clients {
         now.since(self.knew_leader) < within
     }
 
-    /// Drops what clients have not continued in time.
-    pub(super) fn expire(&mut self, now: Instant) {
+    /// Drops the scans that clients have not continued in time, and those that keep more than `most_pinned` bytes alive.
+    pub(super) fn expire(&mut self, now: Instant, kv: &Machine, most_pinned: usize) {
         self.scans.expire(now);
+        self.scans.limit_memory(kv, most_pinned);
     }
 
     /// A client has left. Nobody waits for the answers to its requests.
@@ -153,7 +187,12 @@ impl Clients {
                 };
                 let may_write =
                     server.check_writes(conn, &operations).map_err(|why| Failure::Refused(why, false));
-                if let Err(failure) = may_write.and_then(|()| self.check_count(conn)) {
+                // The oldest pending write of a client ends all results before it.
+                let keeps_results = floor < seq && server.kv.results_of(LeaseId(session)) > FEW_RESULTS;
+                let has_room = || if keeps_results { server.check_results() } else { Ok(()) };
+                if let Err(failure) =
+                    may_write.and_then(|()| self.check_count(conn)).and_then(|()| has_room())
+                {
                     let result = Err(failure);
                     server.transport.clients.answer(conn, ClientMessage::Written { seq, attempt, result });
                     return None;
@@ -181,6 +220,7 @@ impl Clients {
             | ClientMessage::Session(_)
             | ClientMessage::Written { .. }
             | ClientMessage::ReadBack { .. }
+            | ClientMessage::OutOfMemory { .. }
             | ClientMessage::Members(_)
             | ClientMessage::Answer { .. } => server.transport.close_client(conn, CloseReason::OutOfPlace),
         }
@@ -205,6 +245,7 @@ impl Clients {
             return Err(Ok(None));
         }
         if session.is_none() {
+            server.check_results().map_err(Err)?;
             self.end_former_sessions(conn, server);
         }
         let ticket = self.ticket(conn, Asked::Session(session));
@@ -232,7 +273,7 @@ impl Clients {
         server: &Server<'_>,
     ) -> Result<(Asker, Request), Failure> {
         if server.transport.clients.is_behind(conn) {
-            return Err(Failure::Unable("the client has not read earlier answers".into()));
+            return Err(unread_answers());
         }
         self.check_count(conn)?;
         // A state that is older than what the client has seen elsewhere would lead it back.
@@ -241,7 +282,12 @@ impl Clients {
             read => read,
         };
         let refused = |why: String| Failure::Refused(why, false);
-        let mut worth = Worth::Begun;
+        let page = match what {
+            ClientQuestion::Scan { .. } => Some(Worth::Begun),
+            ClientQuestion::NextPage(_) => Some(Worth::Continued),
+            ClientQuestion::Get { .. } | ClientQuestion::Watch { .. } => None,
+        };
+        page.map_or(Ok(()), |worth| self.check_pages(conn, worth))?;
         let request = match what {
             ClientQuestion::Get { key, read } => {
                 let read = fresh(read);
@@ -255,7 +301,6 @@ impl Clients {
                 Request::Scan { scan: Box::new(scan), read }
             }
             ClientQuestion::NextPage(number) => {
-                worth = Worth::Continued;
                 let kept = self.scans.take(conn, number);
                 let scan = Box::new(kept.ok_or_else(|| failure(&scan_is_over()))?);
                 Request::Scan { scan, read: Read::Local }
@@ -266,7 +311,7 @@ impl Clients {
                 Request::Watch { range, after: after.into(), with_keys: false }
             }
         };
-        Ok((self.ticket(conn, Asked::Answer { question, worth, begun: request.begin(server.now) }), request))
+        Ok((self.ticket(conn, Asked::Answer { question, page, begun: request.begin(server.now) }), request))
     }
 
     /// Passes an answer on to the client that has asked.
@@ -288,6 +333,15 @@ impl Clients {
                 };
                 server.transport.clients.answer(conn, ClientMessage::Session(session));
             }
+            (
+                Asked::Write { seq, attempt, .. },
+                Answer::Batched(Err(Error::Refused(Refusal::OutOfMemory { used, quota, member }))),
+            ) if server.transport.clients.knows_quotas(conn) => {
+                server
+                    .transport
+                    .clients
+                    .answer(conn, ClientMessage::OutOfMemory { seq, attempt, used, quota, member });
+            }
             (Asked::Write { seq, attempt, .. }, Answer::Batched(mut result)) => {
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
                 let message = match (result.map_err(|error| failure(&error)), value) {
@@ -298,8 +352,8 @@ impl Clients {
                 };
                 server.transport.clients.answer(conn, message);
             }
-            (Asked::Answer { question, worth, .. }, answer) => {
-                let reply = self.reply(conn, answer, worth, server.now);
+            (Asked::Answer { question, page, .. }, answer) => {
+                let reply = self.reply(conn, answer, page, server);
                 server.answer(conn, question, reply);
             }
             (Asked::Nothing | Asked::Session(_) | Asked::Write { .. }, _) => {}
@@ -310,9 +364,13 @@ impl Clients {
         &mut self,
         conn: ConnId,
         answer: Answer,
-        worth: Worth,
-        now: Instant,
+        page: Option<Worth>,
+        server: &Server<'_>,
     ) -> Result<ClientReply, Failure> {
+        let (worth, now) = (page.unwrap_or(Worth::Begun), server.now);
+        if worth == Worth::Begun && !server.transport.clients.has_room(conn, server.limits.buffer_bytes) {
+            return Err(unread_answers());
+        }
         Ok(match answer {
             Answer::Read(found) => {
                 ClientReply::Value(found.map_err(|error| failure(&error))?.map(Into::into))
@@ -332,6 +390,9 @@ impl Clients {
                 }
             }
             Answer::Watched(watched) => match watched.map_err(|error| failure(&error))? {
+                Watched::Updates { updates, position } if !server.has_room_for(&updates) => {
+                    ClientReply::Gap(position.into())
+                }
                 Watched::Updates { updates, position } => ClientReply::Updates {
                     updates: Packed::of(&updates.into_iter().map(Into::into).collect::<Vec<_>>()),
                     place: position.into(),
@@ -373,6 +434,21 @@ impl Server<'_> {
     fn answer(&mut self, conn: ConnId, question: u64, answer: Result<ClientReply, Failure>) {
         let applied = self.kv.applied().0;
         self.transport.clients.answer(conn, ClientMessage::Answer { question, applied, answer });
+    }
+
+    /// Returns `true` if updates can be copied into one answer. One entry can delete thousands of large values.
+    fn has_room_for(&self, updates: &[Update]) -> bool {
+        let bytes: usize = updates.iter().map(update_bytes).sum();
+        let left = || self.limits.buffer_bytes.saturating_sub(self.transport.clients.unread_bytes());
+        bytes < MAX_FRAME && (bytes <= self.limits.largest_updates() || bytes <= left())
+    }
+
+    /// Returns an error if the results that are stored for clients take too much memory for more.
+    fn check_results(&self) -> Result<(), Failure> {
+        match self.kv.results_of_clients() > self.limits.buffer_bytes {
+            true => Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into())),
+            false => Ok(()),
+        }
     }
 
     // What clients may do.
@@ -433,6 +509,10 @@ fn without_lease(operations: Operations, session: LeaseId) -> Operations {
     let batch = Batch::from(ops);
     let batch = if operations.independent { batch.independent() } else { batch };
     batch.into_operations().unwrap_or(operations)
+}
+
+fn unread_answers() -> Failure {
+    Failure::Unable("the client has not read earlier answers".into())
 }
 
 /// Converts an error for a client.

@@ -58,7 +58,7 @@ impl Engine {
     }
 
     pub(super) fn open_with(settings: Settings, mut prng: Prng) -> Engine {
-        let incarnation = Incarnation(prng.next_u128());
+        let incarnation = Incarnation::new(prng.next_u128(), settings.level());
         let mut engine = Engine::with(&settings, incarnation, &mut prng);
         if settings.storage == StorageKind::Disk {
             engine.transport.set_not_ready(CloseReason::Starting);
@@ -211,6 +211,7 @@ impl Engine {
             // A leader takes no writes while it transfers leadership.
             self.send_requests();
         }
+        self.state.clock.write_time(&self.settings, &mut self.raft, &self.state.kv);
         self.raft.hand_over();
         self.phase = Phase::Stopping { tickets: alloc::vec![asker], give_up_at: self.now + timeout };
     }
@@ -331,7 +332,7 @@ impl Engine {
         if self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests) {
             self.state_replaced();
         }
-        self.snapshots.finish(&mut self.raft, &mut self.requests);
+        self.snapshots.finish(&mut self.raft, &self.state.kv, &mut self.requests);
     }
 
     /// Handles the replacement of the state by a snapshot, which includes the results of pending writes.
@@ -384,7 +385,8 @@ impl Engine {
     fn restart_with(&mut self, open: fn(Origin, u64) -> Opening) {
         let Phase::Damaged(_, next_incarnation) = &mut self.phase else { return };
         let mut next_incarnation = next_incarnation.clone();
-        let incarnation = Incarnation(next_incarnation.prng.next_u128());
+        let incarnation =
+            Incarnation::new(next_incarnation.prng.next_u128(), next_incarnation.settings.level());
         let origin = origin(&next_incarnation.settings, incarnation, &mut next_incarnation.prng);
         self.own.boot = next_incarnation.prng.next_u128();
         // Answers that are already decided still have to be sent.

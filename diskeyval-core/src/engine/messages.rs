@@ -9,6 +9,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::Engine;
+use super::quota::OverQuota;
 use crate::io::{Effect, Event};
 use crate::mutants::{Mutant, is, is_armed, mutate};
 use crate::raft::{LevelError, Raft, ReconfigureError, Requester, TransferError};
@@ -27,6 +28,7 @@ const MAX_REASON: usize = 2000;
 enum NotAppended {
     Rejected(WriteRejection),
     TooNew(TooNew),
+    OverQuota(OverQuota),
 }
 
 impl From<WriteRejection> for NotAppended {
@@ -81,6 +83,9 @@ impl Engine {
                     Ok(()) => return self.raft.note_awaited_by(from),
                     Err(NotAppended::Rejected(why)) => Service::Refused { seq, attempt, why },
                     Err(NotAppended::TooNew(why)) => Service::TooNew { seq, attempt, why: why.to_string() },
+                    Err(NotAppended::OverQuota(over)) => {
+                        out_of_memory((seq, attempt), over, self.transport.version_of(from))
+                    }
                 };
                 self.transport.send_service(from, refused, &[]);
             }
@@ -90,10 +95,18 @@ impl Engine {
             // Only the node that was asked may answer.
             Service::Refused { .. }
             | Service::TooNew { .. }
+            | Service::OutOfMemory { .. }
             | Service::ReadAt { .. }
             | Service::ReadRefused { .. }
                 if !matches!(self.requests.route(), Some(Route::There(leader, _)) if leader == from) => {}
             Service::Refused { seq: 0, why, .. } => self.requests.session_rejected(why),
+            Service::Refused { seq, attempt, why: WriteRejection::LogFull } => {
+                let limit = self.state.quota.log_bytes_of(from).unwrap_or(self.settings.limits.log_bytes);
+                self.requests.refused_with(seq, attempt, Some(Refusal::LogFull { limit }));
+            }
+            Service::OutOfMemory { seq, attempt, used, quota, member } => {
+                self.requests.refused_with(seq, attempt, Some(Refusal::OutOfMemory { used, quota, member }));
+            }
             Service::Refused { seq, attempt, why } => self.requests.refused(seq, attempt, why),
             Service::TooNew { seq, attempt, why } => {
                 // It names members, so it is short.
@@ -120,6 +133,10 @@ impl Engine {
                 }
             }
             Service::Room { is_full } => self.note_peer_room(from, is_full),
+            Service::Limits { quota, log_bytes } => {
+                self.state.quota.receive(from, quota, log_bytes);
+                self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
+            }
             Service::Watching { is_watching } => self.raft.note_watching(from, is_watching),
             Service::ChangeMembers { question, change, within } => {
                 let requester = Requester::Peer(from.clone(), question);
@@ -194,11 +211,13 @@ impl Engine {
             operations.time =
                 self.state.clock.stamp(&self.raft, &self.state.kv).ok_or(WriteRejection::NotLeader)?;
         }
-        match check_room(&self.raft, &self.settings.limits, write.content.payload()) {
+        let (limits, payload) = (&self.settings.limits, write.content.payload());
+        match check_room(&self.raft, limits, payload) {
             // They are small, and each node sends one at a time. Without them, it would lose its leases.
-            Err(WriteRejection::Overloaded) if write.content.renews_leases() => {}
+            Err(_) if write.content.renews_leases() => check_reserve(&self.raft, limits, payload)?,
             checked => checked?,
         }
+        self.state.quota.check(&write.content, &self.raft, &self.state.kv).map_err(NotAppended::OverQuota)?;
         // This comes last: a write that is refused for another reason must not upgrade the cluster.
         let level = write.content.level();
         if self.settings.holds_level && level > self.raft.log().level() {
@@ -208,6 +227,7 @@ impl Engine {
             return Err(NotAppended::TooNew(TooNew::Leader(self.own.id.clone())));
         }
         self.raft.check_level(level).map_err(|why| NotAppended::TooNew(TooNew::Members(why)))?;
+        self.state.clock.note_write(&write.content);
         self.raft.propose(Payload::Write(write)).map(drop).map_err(|_| WriteRejection::NotLeader.into())
     }
 
@@ -249,6 +269,7 @@ impl Engine {
                         Ok(()) => self.requests.was_sent(),
                         Err(NotAppended::Rejected(why)) => self.requests.was_rejected(why),
                         Err(NotAppended::TooNew(why)) => self.requests.was_too_new(why.to_string()),
+                        Err(NotAppended::OverQuota(over)) => self.requests.was_refused(over.into()),
                     }
                 }
                 Route::There(leader, _)
@@ -268,6 +289,7 @@ impl Engine {
                 }
             }
         }
+        self.requests.refuse_late_writes();
         if let Some((question, by_lease)) = self.requests.take_question() {
             let asked = match &route {
                 Route::Here(_) => self.raft.ask_read(Requester::Own(question), by_lease).is_ok(),
@@ -422,10 +444,27 @@ impl Engine {
     }
 }
 
+/// Returns the refusal for a quota, in a message that a node of this protocol version can decode.
+fn out_of_memory((seq, attempt): (u64, u32), over: OverQuota, version: u16) -> Service {
+    let OverQuota { used, quota, member } = over.clone();
+    let exact = Service::OutOfMemory { seq, attempt, used, quota, member };
+    let in_words = Service::TooNew { seq, attempt, why: Refusal::from(over).to_string() };
+    let known = [exact, in_words].into_iter().find(|service| service.version() <= version);
+    known.unwrap_or(Service::Refused { seq, attempt, why: WriteRejection::LogFull })
+}
+
+/// Returns an error if the log has no room for an entry that renews leases or lets keys expire. These entries may use the end of
+/// the log that other entries leave, and do not wait for a load to pass.
+pub(super) fn check_reserve(raft: &Raft, limits: &Limits, payload: usize) -> Result<(), WriteRejection> {
+    let is_log_full = raft.log().bytes() + payload + OVERHEAD > limits.log_bytes;
+    mutate!(is_log_full, LogUnbounded => false);
+    if is_log_full { Err(WriteRejection::LogFull) } else { check_disks(raft) }
+}
+
 /// Returns an error if the log has no room for another entry.
-pub(super) fn check_room(raft: &Raft, limits: &Limits, payload: usize) -> Result<(), WriteRejection> {
+fn check_room(raft: &Raft, limits: &Limits, payload: usize) -> Result<(), WriteRejection> {
     let (log, size) = (raft.log(), payload + OVERHEAD);
-    let is_log_full = log.bytes() + size > limits.log_bytes;
+    let is_log_full = log.bytes() + size > limits.log_bytes - limits.log_bytes / 64;
     let is_behind = log.untaken_bytes() + size > limits.max_uncommitted;
     let exceeded = (is_log_full, is_behind);
     mutate!(exceeded, LogUnbounded => (false, is_behind), UncommittedUnbounded => (is_log_full, false));

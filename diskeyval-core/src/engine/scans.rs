@@ -7,11 +7,15 @@
 //! 2. There are never more than [`MOST`]. The oldest of the scans that were not continued makes room.
 //! 3. A scan that was continued is not dropped for a new one, which has to wait. Otherwise, scans that are read at the same time
 //!    could drop each other for ever.
+//!
+//! A page keeps its state alive. If the states of all clients together can keep more memory than is allowed, the pages of the oldest
+//! state are dropped. One state alone is always allowed.
 
+use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
-use crate::kv::Scan;
+use crate::kv::{Machine, Scan, Usage};
 use crate::mutants::mutate;
 use crate::types::{ConnId, Instant};
 
@@ -31,6 +35,15 @@ pub(super) struct KeptScans {
     /// The pages of each client, in the order in which they make room.
     of_clients: BTreeMap<ConnId, BTreeSet<(Worth, u64)>>,
     last: u64,
+    /// The states that pages read, by their revision, and the sum of their sizes.
+    states: BTreeMap<u64, Pinned>,
+    state_bytes: usize,
+}
+
+#[derive(Clone, Debug, Hash)]
+struct Pinned {
+    usage: Usage,
+    pages: BTreeSet<u64>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -80,6 +93,13 @@ impl KeptScans {
             }
         }
         self.last += 1;
+        if let Some(view) = scan.view() {
+            let pinned = self.states.entry(view.revision()).or_insert_with(|| {
+                self.state_bytes += view.usage.bytes;
+                Pinned { usage: view.usage, pages: BTreeSet::new() }
+            });
+            pinned.pages.insert(self.last);
+        }
         self.pages.insert(self.last, Kept { conn, worth, since: now, scan });
         self.of_clients.entry(conn).or_default().insert((worth, self.last));
         Ok(self.last)
@@ -95,10 +115,20 @@ impl KeptScans {
         }
     }
 
+    /// Drops the pages of the oldest states while the states can keep more than `most` bytes alive besides the present one.
+    pub(super) fn limit_memory(&mut self, kv: &Machine, most: usize) {
+        while let Some((_, oldest)) = self.states.first_key_value()
+            && kv.replaced_since(oldest.usage).min(self.state_bytes as u64)
+                > most.max(oldest.usage.bytes) as u64
+        {
+            oldest.pages.clone().into_iter().for_each(|number| _ = self.remove(number));
+        }
+    }
+
     /// Drops the pages of a client that has left.
     pub(super) fn end_connection(&mut self, conn: ConnId) {
         for (_, number) in self.of_clients.remove(&conn).into_iter().flatten() {
-            self.pages.remove(&number);
+            self.remove(number);
         }
     }
 
@@ -110,6 +140,14 @@ impl KeptScans {
 
     fn remove(&mut self, number: u64) -> Option<Kept> {
         let kept = self.pages.remove(&number)?;
+        if let Some(view) = kept.scan.view()
+            && let Entry::Occupied(mut pinned) = self.states.entry(view.revision())
+        {
+            pinned.get_mut().pages.remove(&number);
+            if pinned.get().pages.is_empty() {
+                self.state_bytes -= pinned.remove().usage.bytes;
+            }
+        }
         if let Some(own) = self.of_clients.get_mut(&kept.conn) {
             own.remove(&(kept.worth, number));
             if own.is_empty() {

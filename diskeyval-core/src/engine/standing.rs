@@ -48,6 +48,7 @@ pub(super) fn status(engine: &Engine) -> Status {
         commit_index: engine.raft.commit(),
         last_applied: engine.state.kv.applied(),
         keys: engine.state.kv.keys(),
+        state_bytes: engine.state.kv.bytes(),
         released_index: engine.raft.log().base().index,
         log_bytes: engine.raft.log().bytes(),
         level: engine.raft.log().level().number(),
@@ -84,6 +85,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         trouble: (engine.transport.has_lost_entries && !engine.raft.has_living_leader())
             .then(|| PUT_BACK.into()),
         disk_full: engine.raft.is_disk_full(&engine.own.id),
+        quota_bytes: engine.state.quota.own(),
         matched: engine.raft.is_leader().then_some(last.index),
         heard: None,
     };
@@ -111,6 +113,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
             linked: peer.linked,
             trouble: trouble.map(ToString::to_string),
             disk_full: engine.raft.is_disk_full(peer.id),
+            quota_bytes: engine.state.quota.of(peer.id),
             matched: progress.map(|progress| progress.matched),
             heard: progress.and_then(|progress| progress.last_contact).map(|at| engine.now.since(at)),
         }

@@ -1,5 +1,6 @@
 //! The state of the store at a node, and the watches that wait for it to change.
 
+use super::quota::Quota;
 use super::ticks::ExpiryClock;
 use crate::io::Answer;
 use crate::kv::{Applied, Machine, View};
@@ -13,17 +14,23 @@ pub(super) struct State {
     /// What this node takes for the present time.
     pub(super) clock: ExpiryClock,
     pub(super) watches: Watches,
+    pub(super) quota: Quota,
+    /// The most bytes of the updates of one entry that stay in a history too small for them.
+    largest_updates: usize,
 }
 
 impl State {
     pub(super) fn new(limits: &Limits) -> State {
         let watches = Watches::new(limits.history_bytes);
-        State { kv: Machine::default(), clock: ExpiryClock::default(), watches }
+        let (kv, clock, quota) = (Machine::default(), ExpiryClock::default(), Quota::new(limits));
+        State { kv, clock, watches, quota, largest_updates: limits.largest_updates() }
     }
 
     /// Returns all keys, with what this node takes for the present time.
     pub(super) fn view(&self) -> View {
-        self.kv.view_at(self.clock.time())
+        let mut view = self.kv.view_at(self.clock.time());
+        view.usage.quota = self.quota.least().unwrap_or(0);
+        view
     }
 
     /// Applies a committed entry.
@@ -58,14 +65,14 @@ impl State {
 
     /// Answers the watches for which there is something to report, and those whose time is over.
     pub(super) fn answer_watches(&mut self, now: Instant, requests: &mut PendingRequests) {
-        if !self.watches.go_on_to(self.kv.applied()) {
-            return;
+        if self.watches.go_on_to(self.kv.applied()) {
+            let mut answers = self.watches.take_answers(&self.kv);
+            answers.append(&mut self.watches.expire(now, &self.kv));
+            for (ticket, watched) in answers {
+                requests.answer(ticket, Answer::Watched(Ok(watched)));
+            }
         }
-        let mut answers = self.watches.take_answers(&self.kv);
-        answers.append(&mut self.watches.expire(now, &self.kv));
-        for (ticket, watched) in answers {
-            requests.answer(ticket, Answer::Watched(Ok(watched)));
-        }
+        self.watches.history.drop_oversized(self.largest_updates);
     }
 
     /// Refuses all watches, because the node ends.

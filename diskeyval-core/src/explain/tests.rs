@@ -34,6 +34,7 @@ pub(crate) fn node(number: usize) -> Status {
         linked: true,
         trouble: None,
         disk_full: false,
+        quota_bytes: None,
         matched: leads.then_some(Index(100)),
         heard: None,
     };
@@ -50,6 +51,7 @@ pub(crate) fn node(number: usize) -> Status {
         commit_index: Index(100),
         last_applied: Index(100),
         keys: 3,
+        state_bytes: 0,
         released_index: Index(0),
         log_bytes: 1000,
         state_hash: 9,

@@ -71,6 +71,9 @@ impl Journal {
                 let under = format_args!("aside-{under:016x}-");
                 warn!(%node, files = set_aside, %under, "this node was reset: it has quarantined its corrupted files, and joins again");
             }
+            Event::QuotaRaised { used, default, quota } => {
+                warn!(%node, used, default, quota, "the keys take more than the default quota, which was raised: a snapshot may not fit into memory, so give this node more memory, or delete keys");
+            }
             Event::CertsRenewed => info!(%node, "certificates were renewed, and links move over"),
             Event::CertsRefused { why } => {
                 warn!(%node, why, "new certificates cannot be used, and the former ones stay in force");

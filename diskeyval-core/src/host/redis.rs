@@ -149,6 +149,7 @@ impl RedisPort {
         let bound = listen(&addresses).map_err(failed)?;
         let local_addr = bound.local_addr().map_err(failed)?;
         let socket = register(bound).map_err(|source| StartError::io("serve Redis clients", source))?;
+        let limits = super::memory::with_memory(&config.limits).fitted();
         let settings = Settings {
             node: config.node_id.to_string(),
             port: local_addr.port(),
@@ -158,8 +159,10 @@ impl RedisPort {
             users: credentials.users.clone(),
             clock: Some(Clock::new()),
             read: if redis.lease_reads { Read::Lease } else { Read::Linearizable },
-            max_key: config.limits.max_key,
-            max_value: config.limits.max_value,
+            max_key: limits.max_key,
+            max_value: limits.max_value,
+            buffer_bytes: Some(limits.buffer_bytes),
+            quota: limits.state_bytes.or(limits.default_quota()).unwrap_or(0),
         };
         let now = since_1970();
         // Cursors are no secrets: any start will do.

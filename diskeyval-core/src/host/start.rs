@@ -11,6 +11,7 @@ use std::vec::Vec;
 
 use rustls::crypto::CryptoProvider;
 
+use super::memory::with_memory;
 use super::{Directory, Renewal, StartError, in_words};
 use crate::identity::{Identity, of_certificate};
 use crate::prng::Seed;
@@ -100,7 +101,7 @@ pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
 }
 
 /// Checks everything that can be wrong, and locks the directory. Writes the real port and address of the
-/// listener to the configuration, and extends the queue of the listener. May block.
+/// listener, and the memory of the process, to the configuration, and extends the queue of the listener. May block.
 ///
 /// # Errors
 /// The configuration is invalid, or the directory cannot be used.
@@ -115,6 +116,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<Ground, St
     if config.host.parse::<IpAddr>().is_ok() {
         config.host = local_addr.ip().to_string();
     }
+    config.limits = with_memory(&config.limits);
     let settings = config.validate()?;
     let (renewal, policy) = Renewal::begin(config)?;
     let seed = seed()?;

@@ -114,6 +114,11 @@ fn service(f: &mut Formatter<'_>, service: &Service, payload: &Bytes) -> Result 
         }
         Service::Room { is_full: true } => f.write_str("my disk is full"),
         Service::Room { is_full: false } => f.write_str("my disk has room again"),
+        Service::Limits { quota: Some(quota), .. } => write!(f, "my quota is {quota}"),
+        Service::Limits { quota: None, .. } => f.write_str("my quota is as before"),
+        Service::OutOfMemory { seq, attempt, quota, member, .. } => {
+            write!(f, "out of memory #{seq} (attempt {attempt}): the quota of {member} is {quota}")
+        }
         Service::Watching { is_watching: true } => f.write_str("my programs watch for changes"),
         Service::Watching { is_watching: false } => f.write_str("my programs no longer watch for changes"),
         Service::Changed { at, .. } => write!(f, "members changed by {at}"),

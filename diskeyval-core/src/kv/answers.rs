@@ -37,6 +37,9 @@ pub(super) struct Answers {
     results: VecDeque<Option<WriteResult>>,
     #[serde(skip)]
     summed: Summed,
+    /// The memory of the results of batches.
+    #[serde(skip)]
+    batch_bytes: usize,
 }
 
 /// The sum of the hashes of all results with numbers below `end`. Most results are dropped before their hash is needed, so the
@@ -49,7 +52,7 @@ struct Summed {
 
 impl Default for Answers {
     fn default() -> Answers {
-        Answers { floor: 1, results: VecDeque::new(), summed: Summed::default() }
+        Answers { floor: 1, results: VecDeque::new(), summed: Summed::default(), batch_bytes: 0 }
     }
 }
 
@@ -59,11 +62,12 @@ impl Answers {
     #[inline(always)]
     pub(super) fn check_repeat(&mut self, (session, seq, floor): (u64, u64, u64), window: u64) -> Verdict {
         while self.floor < floor.min(seq) {
-            if let Some(Some(result)) = self.results.pop_front()
-                && self.floor < self.summed.end
-            {
-                let hash = answer_hash(session, self.floor, &result);
-                self.summed.hashes = self.summed.hashes.wrapping_sub(hash);
+            if let Some(Some(result)) = self.results.pop_front() {
+                self.batch_bytes -= batch_bytes(&result);
+                if self.floor < self.summed.end {
+                    let hash = answer_hash(session, self.floor, &result);
+                    self.summed.hashes = self.summed.hashes.wrapping_sub(hash);
+                }
             }
             if self.results.is_empty() {
                 self.floor = floor.min(seq);
@@ -89,6 +93,7 @@ impl Answers {
         if seq < self.summed.end {
             self.summed.hashes = self.summed.hashes.wrapping_add(answer_hash(session, seq, &result));
         }
+        self.batch_bytes += batch_bytes(&result);
         if self.results.len() < ahead {
             self.results.resize(ahead, None);
         }
@@ -96,6 +101,16 @@ impl Answers {
             Some(place) => *place = Some(result),
             None => self.results.push_back(Some(result)),
         }
+    }
+
+    /// Returns about the memory of all results.
+    pub(super) fn bytes(&self) -> usize {
+        self.results.len() * size_of::<Option<WriteResult>>() + self.batch_bytes
+    }
+
+    /// Counts the memory of results that were read from a snapshot.
+    pub(super) fn count_bytes(&mut self) {
+        self.batch_bytes = self.results.iter().flatten().map(batch_bytes).sum();
     }
 
     /// Returns the low-water mark.
@@ -133,6 +148,14 @@ impl Answers {
     pub(super) fn is_possible(&self, window: u64) -> bool {
         let within = self.results.len() as u64 <= window && self.floor.checked_add(window).is_some();
         self.results.back().is_none_or(Option::is_some) && within
+    }
+}
+
+/// Returns the memory of a result outside of the list.
+fn batch_bytes(result: &WriteResult) -> usize {
+    match result {
+        WriteResult::Batch(batch) => size_of_val(&**batch) + size_of_val(&batch.results[..]),
+        WriteResult::Command(_) | WriteResult::OneSet(_) => 0,
     }
 }
 

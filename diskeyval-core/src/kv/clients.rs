@@ -48,6 +48,16 @@ impl Clients {
         self.sessions.remove(&session);
     }
 
+    /// Returns the memory of the results of a session.
+    pub(super) fn bytes_of(&self, session: LeaseId) -> usize {
+        self.sessions.get(&session).map_or(0, Answers::bytes)
+    }
+
+    /// Returns the memory of all results.
+    pub(super) fn bytes(&self) -> usize {
+        self.sessions.values().map(Answers::bytes).sum()
+    }
+
     /// Returns all sessions, for a snapshot.
     pub(super) fn table(&self) -> Vec<(LeaseId, Answers)> {
         self.sessions.iter().map(|(session, answers)| (*session, answers.clone())).collect()
@@ -56,7 +66,8 @@ impl Clients {
     /// Restores the sessions from a snapshot. Returns `None` if no node can have written them.
     pub(super) fn from_table(table: Vec<(LeaseId, Answers)>) -> Option<Clients> {
         let len = table.len();
-        let sessions: BTreeMap<LeaseId, Answers> = table.into_iter().collect();
+        let mut sessions: BTreeMap<LeaseId, Answers> = table.into_iter().collect();
+        sessions.values_mut().for_each(Answers::count_bytes);
         let is_possible =
             sessions.len() == len && sessions.values().all(|answers| answers.is_possible(CLIENT_WINDOW));
         is_possible.then_some(Clients { sessions })

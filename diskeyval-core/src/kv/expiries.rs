@@ -13,10 +13,10 @@ use xxhash_rust::xxh3::{xxh3_128, xxh3_128_with_seed};
 
 use super::map::{Map, Touch};
 use crate::mutants::{Mutant, is};
-use crate::types::{LeaseId, TOUCHED, compact};
+use crate::types::{LeaseId, TOUCHED, compact, state_bytes};
 
 /// As many keys expire at once, and those that share a lease with the last one.
-const MOST_AT_ONCE: usize = 4096;
+pub(crate) const MOST_AT_ONCE: usize = 4096;
 
 /// The most keys of a lease.
 const MOST_KEYS: u32 = 4096;
@@ -38,6 +38,8 @@ pub(crate) struct Expiries {
     held: Map<()>,
     /// The sum of the hashes of all keys and leases.
     hash: u128,
+    /// What the expiry of all keys counts for the quota.
+    bytes: usize,
 }
 
 /// When a key expires.
@@ -115,6 +117,11 @@ impl Expiries {
         self.keys.len()
     }
 
+    /// Returns what the expiry of all keys counts for the quota.
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Returns `true` if no key expires.
     pub(super) fn is_empty(&self) -> bool {
         self.keys.is_empty()
@@ -170,6 +177,7 @@ impl Expiries {
             None => self.keys.remove(key),
             Some(end) => {
                 self.hash = self.hash.wrapping_add(key_hash(key, end));
+                self.bytes += state_bytes::of_expiry(key.len());
                 let (index, entry) = match end {
                     End::At(time) => (&mut self.due, due_key(time, key)),
                     End::With(lease) => (&mut self.held, held_key(lease, key)),
@@ -181,7 +189,7 @@ impl Expiries {
             }
         };
         if let Some(former) = former {
-            self.hash = self.hash.wrapping_sub(key_hash(key, former));
+            self.subtract(key, former);
         }
         if former != end {
             match former {
@@ -197,6 +205,12 @@ impl Expiries {
             }
         }
         former
+    }
+
+    /// Takes the former end of a key out of the sums.
+    fn subtract(&mut self, key: &[u8], end: End) {
+        self.hash = self.hash.wrapping_sub(key_hash(key, end));
+        self.bytes -= state_bytes::of_expiry(key.len());
     }
 
     /// Returns whether a lease exists, and whether it takes another key.
@@ -279,7 +293,7 @@ impl Expiries {
             self.touch(keys.iter().map(|key| &key[..]));
             for key in keys {
                 if let Some(end) = self.keys.remove(key) {
-                    self.hash = self.hash.wrapping_sub(key_hash(key, end));
+                    self.subtract(key, end);
                 }
             }
         }

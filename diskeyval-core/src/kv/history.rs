@@ -35,8 +35,8 @@ impl History {
         self.applied = index;
     }
 
-    /// Adds an update of this entry, and removes the oldest ones if all take too much memory. Those of the last entry always
-    /// stay.
+    /// Adds an update of this entry, and removes the oldest ones if all take too much memory. Those of the last entry stay
+    /// until [`History::drop_oversized`].
     pub(crate) fn push(&mut self, update: Update) {
         self.bytes += size(&update);
         self.updates.push_back(update);
@@ -66,6 +66,15 @@ impl History {
             }
         }
         self.updates.drain(..count);
+    }
+
+    /// Removes the updates of the last entry if they alone take more than the limit, and more than `allowed`. One entry can delete
+    /// thousands of large values.
+    pub(crate) fn drop_oversized(&mut self, allowed: usize) {
+        if self.bytes > self.max_bytes.max(allowed) {
+            self.complete_after = self.updates.back().map_or(self.complete_after, |last| last.revision);
+            (self.updates, self.bytes) = (VecDeque::new(), 0);
+        }
     }
 
     /// The state has been applied up to here. If it got there by other means than one entry after the other, such as a snapshot,
@@ -109,7 +118,8 @@ impl History {
     }
 }
 
-fn size(update: &Update) -> usize {
+/// Returns the memory of an update.
+pub(crate) fn size(update: &Update) -> usize {
     let previous = update.previous.as_ref().map_or(0, |previous| previous.value.len());
     OVERHEAD + update.key.len() + update.value.as_ref().map_or(0, |value| value.len()) + previous
 }
@@ -149,6 +159,22 @@ mod tests {
         history.follow(Index(9));
         assert!(
             history.reaches_back_to(9) && !history.reaches_back_to(8) && history.after(0).next().is_none()
+        );
+    }
+
+    #[test]
+    fn an_entry_with_many_large_updates_leaves_a_gap_in_the_end() {
+        let mut history = History::new(1000);
+        push(&mut history, "k", 1, 10_000);
+        history.drop_oversized(20_000);
+        assert!(history.reaches_back_to(0));
+        let update = Update { revision: 2, ..history.after(0).next().expect("it was kept").clone() };
+        history.go_on_to(Index(2));
+        (0..3).for_each(|_| history.push(update.clone()));
+        assert_eq!(history.after(1).count(), 3, "watches that wait get all of them");
+        history.drop_oversized(20_000);
+        assert!(
+            history.after(0).next().is_none() && history.reaches_back_to(2) && !history.reaches_back_to(1)
         );
     }
 

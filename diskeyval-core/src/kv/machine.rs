@@ -13,15 +13,18 @@ use crate::kv::clients::Clients;
 use crate::kv::expiries::End;
 use crate::kv::map::Map;
 use crate::kv::sessions::Sessions;
-use crate::kv::{Expiries, View};
+use crate::kv::{Expiries, Growth, Usage, View};
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    Cause, ClusterId, Command, Content, Expect, Index, Level, Membership, Outcome, Owner, Payload, Position,
-    SessionId, TOUCHED, Update, Versioned, Write, WriteResult, compact,
+    Cause, ClusterId, Command, Content, Expect, Index, LeaseId, Level, Membership, Op, Outcome, Owner,
+    Payload, Position, SessionId, TOUCHED, Update, Versioned, Write, WriteResult, compact, state_bytes,
 };
 
 /// States are compared at every multiple of this index.
 pub(crate) const CHECKPOINT_EVERY: u64 = 1024;
+
+/// About the memory that the first change of a key copies in the map while a view shares the map.
+const COPIED_BY_CHANGE: u64 = 2048;
 
 /// The replicated state, as one node has it.
 #[derive(Clone, Debug, Default, Hash)]
@@ -32,6 +35,10 @@ pub(crate) struct Machine {
     map: Map,
     /// The sum of the hashes of all keys with their values and revisions.
     map_hash: u128,
+    /// What all keys and values count for the quota, without their expiry.
+    pair_bytes: usize,
+    /// The memory that changes have replaced in this process. A view keeps no more alive than has been added since it was taken.
+    replaced: u64,
     /// Shared, so that a view is small.
     expiries: Arc<Expiries>,
     sessions: Sessions,
@@ -206,9 +213,20 @@ impl Machine {
     fn put(&mut self, key: &Bytes, value: Bytes, revision: u64) -> Option<Versioned> {
         let versioned = Versioned { value, revision };
         self.map_hash = self.map_hash.wrapping_add(pair_hash(key, &versioned));
+        self.pair_bytes += state_bytes::of_pair(key.len(), versioned.value.len());
+        self.replaced += COPIED_BY_CHANGE;
         let former = self.map.insert(key.clone(), versioned)?;
-        self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, &former));
+        self.subtract(key, &former);
         Some(former)
+    }
+
+    /// Takes a value that has left the map out of the sums.
+    #[inline(always)]
+    fn subtract(&mut self, key: &[u8], former: &Versioned) {
+        let bytes = state_bytes::of_pair(key.len(), former.value.len());
+        self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, former));
+        self.pair_bytes -= bytes;
+        self.replaced += bytes as u64;
     }
 
     /// Deletes a key, if it exists.
@@ -220,7 +238,8 @@ impl Machine {
     /// Deletes a key that does not expire.
     fn remove(&mut self, key: Bytes, revision: u64, cause: Cause) -> Option<Update> {
         let former = self.map.remove(&key)?;
-        self.map_hash = self.map_hash.wrapping_sub(pair_hash(&key, &former));
+        self.subtract(&key, &former);
+        self.replaced += COPIED_BY_CHANGE;
         Some(Update { key, value: None, revision, previous: Some(former), cause })
     }
 
@@ -240,6 +259,40 @@ impl Machine {
 
     pub(crate) fn keys(&self) -> usize {
         self.map.len()
+    }
+
+    /// Returns the bytes that count for the quota.
+    pub(crate) fn bytes(&self) -> usize {
+        self.pair_bytes + self.expiries.bytes()
+    }
+
+    /// Returns by how much a write would grow this state at most.
+    pub(crate) fn growth(&self, content: &Content) -> Growth {
+        let of_op = |op: Op| Growth::of_op(&op, &self.map, &self.expiries);
+        match content {
+            Content::Command(command) => of_op(command.clone().operation()),
+            Content::Batch(operations) => operations.iter().map(of_op).fold(Growth::default(), Growth::plus),
+        }
+    }
+
+    /// Returns the most memory that a view of an earlier state can keep alive besides this state.
+    pub(crate) fn replaced_since(&self, view: Usage) -> u64 {
+        self.replaced.saturating_sub(view.replaced)
+    }
+
+    /// Replaces the whole state, by that of a snapshot.
+    pub(crate) fn replace_by(&mut self, next: Machine) {
+        *self = Machine { replaced: self.replaced + self.bytes() as u64, ..next };
+    }
+
+    /// Returns the bytes of the results that are kept for a client's session.
+    pub(crate) fn results_of(&self, session: LeaseId) -> usize {
+        self.clients.bytes_of(session)
+    }
+
+    /// Returns the same for all clients. The time grows with the number of sessions.
+    pub(crate) fn results_of_clients(&self) -> usize {
+        self.clients.bytes()
     }
 
     /// Returns the cluster to which the state belongs, once it was bootstrapped.
@@ -292,14 +345,26 @@ impl Machine {
     /// Creates the state that a snapshot contains.
     pub(super) fn restored(
         (applied, level): (Index, Level),
-        (map, map_hash): (Map, u128),
+        (map, map_hash, pair_bytes): (Map, u128, usize),
         expiries: Arc<Expiries>,
         (sessions, clients): (Sessions, Clients),
         cluster: ClusterId,
         members: Membership,
     ) -> Machine {
         let (cluster, members) = (Some(cluster), Some(members.into()));
-        Machine { applied, level, map, map_hash, expiries, sessions, clients, cluster, members }
+        Machine {
+            applied,
+            level,
+            map,
+            map_hash,
+            pair_bytes,
+            replaced: 0,
+            expiries,
+            sessions,
+            clients,
+            cluster,
+            members,
+        }
     }
 
     /// Returns the same keys and sessions as the state of another cluster at a later index.
@@ -321,7 +386,8 @@ impl Machine {
     /// Returns all keys at a later time.
     pub(crate) fn view_at(&self, time: u64) -> View {
         let position = Position::new(self.cluster, self.applied.0);
-        View { map: self.map.clone(), position, expiries: self.expiries.clone(), time }
+        let usage = Usage { bytes: self.bytes(), quota: 0, replaced: self.replaced };
+        View { map: self.map.clone(), position, expiries: self.expiries.clone(), time, usage }
     }
 
     /// Returns the hash of the whole state.

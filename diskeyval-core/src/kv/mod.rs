@@ -5,6 +5,7 @@ mod answers;
 mod backup;
 mod clients;
 mod expiries;
+mod growth;
 mod history;
 mod machine;
 mod map;
@@ -15,8 +16,9 @@ mod view;
 
 pub use backup::{Backup, BackupReader, BackupStream, BadBackup};
 pub(crate) use clients::CLIENT_WINDOW;
-pub(crate) use expiries::Expiries;
-pub(crate) use history::History;
+pub(crate) use expiries::{Expiries, MOST_AT_ONCE};
+pub(crate) use growth::Growth;
+pub(crate) use history::{History, size as update_bytes};
 pub(crate) use machine::{Applied, Checkpoint, Decision, Machine};
 #[cfg(all(test, feature = "host"))]
 pub(crate) use map::Map;
@@ -24,4 +26,5 @@ pub(crate) use scan::{Connection, NextPage, scan_is_over};
 pub use scan::{Page, Scan};
 pub(crate) use sessions::WINDOW;
 pub(crate) use snapshot::{Corrupted, Decoder, Encoder, Snapshot};
+pub(crate) use view::Usage;
 pub use view::View;

@@ -86,7 +86,8 @@ impl Sessions {
     }
 
     /// Restores the sessions from a snapshot at an index. Returns `None` if no node can have written them.
-    pub(super) fn from_table(open: BTreeMap<SessionId, Session>, at: u64) -> Option<Sessions> {
+    pub(super) fn from_table(mut open: BTreeMap<SessionId, Session>, at: u64) -> Option<Sessions> {
+        open.values_mut().for_each(|session| session.answers.count_bytes());
         let mut owners = BTreeSet::new();
         for (&id, session) in &open {
             if id > at || !session.answers.is_possible(WINDOW) || !owners.insert(&session.owner.node) {

@@ -36,6 +36,7 @@ use crate::mutants::{Mutant, is};
 use crate::types::entry::write_head;
 use crate::types::{
     EntryId, Genesis, Index, LeaseId, Level, Membership, SessionId, Versioned, compact, make_room,
+    state_bytes,
 };
 
 /// The first bytes of a snapshot.
@@ -292,6 +293,7 @@ struct Partial {
     left: u64,
     map: Ascending,
     map_hash: u128,
+    pair_bytes: usize,
 }
 
 impl Default for Decoder {
@@ -438,6 +440,7 @@ impl Partial {
             left,
             map,
             map_hash,
+            pair_bytes: 0,
         })
     }
 
@@ -458,6 +461,7 @@ impl Partial {
         let mut key = compact(&[pair]);
         let versioned = Versioned { value: key.split_off(key_len), revision };
         self.map_hash = self.map_hash.wrapping_add(pair_hash(&key, &versioned));
+        self.pair_bytes += state_bytes::of_pair(key_len, value_len);
         self.left -= 1;
         let expires = end.is_none_or(|end| self.expiries.restore(&key, end));
         if !expires || revision > self.last.index.0 || !self.map.push(key, versioned) {
@@ -468,7 +472,7 @@ impl Partial {
 
     fn finish(self) -> Result<Snapshot, NotASnapshot> {
         let Partial { last, genesis, configuration, members, sessions, expiries, hash, .. } = self;
-        let (at, map) = ((last.index, self.level), (self.map.finish(), self.map_hash));
+        let (at, map) = ((last.index, self.level), (self.map.finish(), self.map_hash, self.pair_bytes));
         let expiries = Arc::new(expiries);
         let mut machine = Machine::restored(at, map, expiries, sessions, genesis.cluster, members);
         if machine.hash() != hash && !is(Mutant::ChunksMixed) && !is(Mutant::TimeNotInSnapshot) {

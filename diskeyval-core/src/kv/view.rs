@@ -19,13 +19,25 @@ pub struct View {
     pub(super) expiries: Arc<Expiries>,
     /// When it was created, by the clock of `expiries`.
     pub(super) time: u64,
+    pub(crate) usage: Usage,
+}
+
+/// The memory of the state when a view was taken.
+#[derive(Clone, Copy, Debug, Default, Hash)]
+pub(crate) struct Usage {
+    /// The bytes that count for the quota.
+    pub(crate) bytes: usize,
+    /// The quota of the cluster, or 0 if there is none.
+    pub(crate) quota: usize,
+    /// The memory that changes had replaced until then.
+    pub(crate) replaced: u64,
 }
 
 impl View {
     /// Creates a view of keys that do not expire.
     #[cfg(test)]
     pub(crate) fn new(map: Map, position: Position) -> Self {
-        Self { map, position, expiries: Arc::default(), time: 0 }
+        Self { map, position, expiries: Arc::default(), time: 0, usage: Usage::default() }
     }
 
     /// Creates a view of keys that were read elsewhere. It does not know when they expire.
@@ -34,7 +46,7 @@ impl View {
         for (key, found) in pairs {
             map.insert(key, found);
         }
-        View { map, position, expiries: Arc::default(), time: 0 }
+        View { map, position, expiries: Arc::default(), time: 0, usage: Usage::default() }
     }
 
     /// Returns the revision of the last log entry that the view reflects.
@@ -78,6 +90,12 @@ impl View {
     #[cfg(feature = "host")]
     pub(crate) fn has_lease(&self, key: &[u8]) -> bool {
         matches!(self.expiries.get(key), Some(super::expiries::End::With(_)))
+    }
+
+    /// Returns `true` if an operation adds a key, or makes a value longer.
+    #[cfg(feature = "host")]
+    pub(crate) fn grows_by(&self, op: &crate::types::Op) -> bool {
+        super::Growth::of_op(op, &self.map, &self.expiries).pairs > 0
     }
 
     /// Returns the number of keys that expire.

@@ -192,7 +192,6 @@ impl Leader {
         incarnation.is_some() && common.peers.links.get(id) == incarnation
     }
 
-    #[cfg(any(test, feature = "inspect"))]
     pub(super) fn followers(&self) -> impl Iterator<Item = (&NodeId, &Follower)> {
         self.followers.iter()
     }
@@ -313,8 +312,12 @@ impl Leader {
 
     /// Returns `true` if the leader accepts proposals.
     pub(super) fn is_open(&self, common: &Common) -> bool {
+        self.transfer.is_none() && self.may_append(common)
+    }
+
+    pub(super) fn may_append(&self, common: &Common) -> bool {
         // No entry may follow a genesis that is not committed.
-        common.log.is_bootstrapped() && self.transfer.is_none() && common.is_voter()
+        common.log.is_bootstrapped() && common.is_voter()
     }
 
     pub(super) fn append(&mut self, common: &mut Common, payload: Payload) -> Index {

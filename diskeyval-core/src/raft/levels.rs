@@ -1,7 +1,8 @@
 //! The gate for entries that older programs do not understand.
 //!
-//! 1. A leader appends the first entry of a higher level only while every member that stores a log is linked and understands
-//!    it. An empty seat stores no log, unless a process waits for it.
+//! 1. A leader appends the first entry of a higher level only if every member that stores a log understands it, and a majority
+//!    of the voters is linked. A member that is down is judged by its last link, or else by the program that has drawn its
+//!    incarnation. An empty seat stores no log, unless a process waits for it.
 //! 2. From then on, whether that entry is committed or not, a node replicates nothing to older programs, and does not count
 //!    their votes. Otherwise they could elect a node that can never commit its log. It still follows an older leader, which
 //!    has no such entry and replaces it.
@@ -14,7 +15,7 @@ use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::{Raft, Role};
-use crate::types::{Configuration, Level, NodeId};
+use crate::types::{Configuration, Level, NodeId, Seat};
 
 /// Why the log cannot have entries of a higher level yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +24,7 @@ pub(crate) enum LevelError {
     NotEstablished,
     /// The members are changing.
     MembersChange,
-    /// These members run an older program, and these are not linked.
+    /// These members run an older program, and these are not linked and may run one.
     Members { old: Vec<NodeId>, unlinked: Vec<NodeId> },
 }
 
@@ -68,17 +69,23 @@ impl Leader {
         if members.is_joint() || entry.index > common.commit || self.change.is_some() {
             return Err(LevelError::MembersChange);
         }
+        let is_linked =
+            |seat: &Seat| seat.bound.is_some() && common.peers.links.get(&seat.id) == seat.bound.as_ref();
+        // If a member has gone back to an older program meanwhile, the others have to commit the entry without that member.
+        let has_majority = common
+            .configuration()
+            .is_majority(0, |id| *id == common.id || members.member(id).is_some_and(is_linked));
         let (mut old, mut unlinked) = (Vec::new(), Vec::new());
         for seat in members.members().filter(|seat| seat.id != common.id) {
             let is_learner = members.learner(&seat.id).is_some();
             if is_learner && is(Mutant::UpgradeWithoutLearner) {
                 continue;
             }
-            let linked = common.peers.links.get(&seat.id);
             let was_linked = common.peers.versions.contains_key(&seat.id);
+            let is_known = was_linked || seat.bound.is_some_and(|bound| bound.was_drawn_with(level));
             if was_linked && !common.speaks(&seat.id, level) {
                 old.push(seat.id.clone());
-            } else if seat.bound.is_some() && linked != seat.bound.as_ref() {
+            } else if seat.bound.is_some() && !is_linked(seat) && !(is_known && has_majority) {
                 unlinked.push(seat.id.clone());
             }
         }

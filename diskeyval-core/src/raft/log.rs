@@ -16,6 +16,9 @@ use crate::raft::segments::Segments;
 use crate::types::entry::OVERHEAD;
 use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, touch};
 
+/// The most room that is kept for decoded entries while there are none. After a restart, the whole log is decoded.
+const FRESH_ROOM: usize = 8192;
+
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Log {
     /// The last compacted entry; zero if there is none.
@@ -28,6 +31,8 @@ pub(crate) struct Log {
     /// The size of all entries in memory, and of those among them that were taken to be applied.
     bytes: usize,
     taken_bytes: usize,
+    /// The most by which the entries that were not taken yet can grow the state.
+    untaken_growth: usize,
     /// The size of all entries that were ever taken to be applied, including compacted ones.
     total_taken_bytes: u64,
     genesis: Option<Genesis>,
@@ -100,6 +105,7 @@ impl Log {
         let EntryId { index: last, term } = self.last();
         assert!(entry.term >= term, "terms never decrease");
         self.bytes += entry.size();
+        self.untaken_growth += entry.payload.most_growth();
         match &entry.payload {
             Payload::Genesis(genesis) => {
                 self.genesis.get_or_insert_with(|| genesis.clone());
@@ -131,7 +137,7 @@ impl Log {
             if let Some(entry) = self.entries.pop() {
                 self.bytes -= entry.size();
             }
-            self.fresh.pop_back();
+            self.untaken_growth -= self.fresh.pop_back().map_or(0, |payload| payload.most_growth());
             self.last = self.find_last();
         }
         self.level_two.take_if(|first| *first > index);
@@ -186,6 +192,10 @@ impl Log {
             return None;
         }
         let mut payload = self.fresh.pop_front()?;
+        self.untaken_growth -= payload.most_growth();
+        if self.fresh.is_empty() && self.fresh.capacity() > FRESH_ROOM {
+            self.fresh.shrink_to(FRESH_ROOM);
+        }
         if matches!(payload, Payload::Write(_)) && up_to.0 > index.0 + 1 && is(Mutant::ApplySkips) {
             payload = Payload::Noop;
         }
@@ -251,6 +261,16 @@ impl Log {
     /// Returns the size of the entries that were not taken yet.
     pub(crate) fn untaken_bytes(&self) -> usize {
         self.bytes - self.taken_bytes
+    }
+
+    /// Returns the most by which the entries that were not taken yet can grow the state.
+    pub(crate) fn untaken_growth(&self) -> usize {
+        self.untaken_growth
+    }
+
+    /// Returns the size of the entries after an index. The time grows with their number.
+    pub(crate) fn bytes_after(&self, index: Index) -> usize {
+        self.entries(index.next()).map(|entry| entry.len() + OVERHEAD).sum()
     }
 
     /// Returns the size of all entries that were ever taken, including compacted ones.

@@ -285,6 +285,16 @@ impl Raft {
         }
     }
 
+    /// Appends an entry with the time. Unlike other entries, this is possible in a leadership transfer until the successor is told.
+    pub(crate) fn propose_tick(&mut self, time: u64) -> Result<Index, NotNow> {
+        match &mut self.role {
+            Role::Leader(leader) if leader.may_append(&self.common) && !leader.has_told_successor() => {
+                Ok(leader.append(&mut self.common, Payload::Tick(time)))
+            }
+            _ => Err(NotNow),
+        }
+    }
+
     /// Returns `true` if this node leads and has applied everything that was committed in earlier terms.
     pub(crate) fn is_established(&self) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.is_established(&self.common))
@@ -505,7 +515,6 @@ impl Raft {
     }
 
     /// Returns the replication state of all followers, if this node leads.
-    #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn followers(&self) -> impl Iterator<Item = (&NodeId, &Progress)> {
         let leader = match &self.role {
             Role::Leader(leader) => Some(leader),

@@ -2,7 +2,7 @@
 //! because the disk of the leader is full (`room.rs`).
 //!
 //! 1. The successor is a linked voter. It gets `TimeoutNow` once its log is as long as the leader's, which
-//!    accepts no proposals meanwhile.
+//!    accepts no proposals meanwhile. It may write the time once.
 //! 2. After an election timeout the leader gives up and continues to lead. If `TimeoutNow` arrives later
 //!    than that, the receiver usually has no leader any more and ignores it (`follower::check`). Otherwise
 //!    it starts an ordinary election, which only a complete log can win.
@@ -107,6 +107,11 @@ impl Preference {
 impl Leader {
     pub(super) fn is_handing_over(&self) -> bool {
         self.transfer.is_some()
+    }
+
+    /// Returns `true` if the successor has got `TimeoutNow`.
+    pub(super) fn has_told_successor(&self) -> bool {
+        self.transfer.as_ref().is_some_and(|transfer| transfer.told)
     }
 
     /// Transfers leadership to the most up-to-date linked voter, in place of any other transfer. Returns

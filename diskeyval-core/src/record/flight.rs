@@ -228,6 +228,7 @@ impl FlightRecorder {
             Event::DiskFull { node, is_full: false } => {
                 Note::Event(format!("learns that the disk of {node} has room"))
             }
+            Event::QuotaRaised { quota, .. } => Note::Event(format!("raises its quota to {quota} bytes")),
             Event::BegunAnew { .. } => Note::Event("is reset".into()),
             Event::Resync { revision } => Note::Event(format!("goes on at revision {revision}")),
             Event::CertsRenewed => Note::Event("has new certificates".into()),

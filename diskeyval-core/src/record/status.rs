@@ -42,6 +42,8 @@ struct Stored {
     commit_index: Index,
     last_applied: Index,
     keys: usize,
+    #[serde(skip)]
+    state_bytes: usize,
     released_index: Index,
     log_bytes: usize,
     level: u16,
@@ -99,6 +101,8 @@ struct StoredMember {
     linked: bool,
     trouble: Option<String>,
     disk_full: bool,
+    #[serde(skip)]
+    quota_bytes: Option<usize>,
     matched: Option<Index>,
     heard: Option<Duration>,
 }

@@ -15,6 +15,16 @@ impl PendingRequests {
     /// Ends all expired requests. `refusal` gives the reason.
     pub(crate) fn expire(&mut self, refusal: &Refusal) {
         let now = self.now;
+        if let Some(overloaded) = self.queue_refusal() {
+            for seq in self.sequence_numbers() {
+                if self
+                    .pending(seq)
+                    .is_some_and(|write| write.deadline <= now && !write.sent && !write.in_doubt)
+                {
+                    self.end_write(seq, Err(overloaded.clone().into()));
+                }
+            }
+        }
         self.end_where(
             |deadline| deadline <= now,
             |in_doubt| match (in_doubt, refusal.clone()) {

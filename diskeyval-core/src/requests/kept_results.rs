@@ -1,15 +1,12 @@
 //! How much the cluster has to remember of the batches of this node.
 //!
 //! The result of a write stays in the session of its node, on every member, until all writes before it have ended. A batch has
-//! a result for each operation, so their number is limited as well.
+//! a result for each operation, so their number is limited as well (`maxOperations`).
 
 use alloc::collections::VecDeque;
 
 use crate::kv::WINDOW;
 use crate::types::{Content, Limits};
-
-/// The largest number of operations in the batches whose results are kept: 4 MiB.
-const MOST: usize = 1 << 17;
 
 /// Beyond the window of the program, so many numbers are left for writes that renew and end leases.
 pub(crate) const FOR_LEASES: usize = 128;
@@ -29,10 +26,10 @@ pub(super) struct KeptResults {
 }
 
 impl KeptResults {
-    pub(super) fn have_room_for(&self, content: &Content) -> bool {
+    pub(super) fn have_room_for(&self, content: &Content, limits: &Limits) -> bool {
         match content {
             Content::Command(_) => true,
-            Content::Batch(operations) => self.operations + operations.len() <= MOST,
+            Content::Batch(operations) => self.operations + operations.len() <= limits.max_operations,
         }
     }
 

@@ -25,7 +25,10 @@ pub(super) fn answer(answer: &Answer) -> String {
         },
         Answer::Batched(Ok(result)) => {
             let applied = if result.applied { "ok" } else { "not applied" };
-            format!("{applied} {}: {:?}", result.revision, result.results)
+            match result.results.len() {
+                ..=16 => format!("{applied} {}: {:?}", result.revision, result.results),
+                many => format!("{applied} {}: {many} results", result.revision),
+            }
         }
         Answer::Leased(Ok(lease)) => format!("lease {lease}"),
         Answer::LeaseEnded(Ok(())) => "lease ended".into(),
@@ -88,6 +91,9 @@ pub(super) fn event(event: &Event) -> Option<String> {
         Event::PeerDamaged { peer } => Some(format!("links to {peer}, which has damaged files")),
         Event::BegunAnew { set_aside, under } => {
             Some(format!("resets its storage, with {set_aside} files quarantined under {under:016x}"))
+        }
+        Event::QuotaRaised { used, default, quota } => {
+            Some(format!("has {used} bytes, and raises its quota from {default} to {quota}"))
         }
         Event::Removed => Some("is removed".into()),
         Event::Admitted => Some("is admitted".into()),

@@ -43,6 +43,8 @@ pub(super) struct Compaction {
     release_to: Index,
     /// The next turn continues to compact.
     is_releasing: bool,
+    /// Entries that could be compacted stay for a follower.
+    is_held: bool,
     asked: Vec<Asked>,
     /// There was no room for the last snapshot. No new one is started before this time.
     again_at: Option<Instant>,
@@ -75,6 +77,7 @@ impl Compaction {
             durable: EntryId::default(),
             release_to: Index(0),
             is_releasing: false,
+            is_held: false,
             asked: Vec::new(),
             again_at: None,
         }
@@ -117,7 +120,9 @@ impl Compaction {
         let grown = raft.log().total_taken_bytes() - self.grown_then;
         let (store, worth) = (raft.store(), self.every.max(self.size));
         let is_crowded = store.needs_snapshot() || (store.wants_snapshot(worth) && is_new);
-        let is_long = self.is_log_long(raft) && is_new && !is(Mutant::LongLogIsLeft);
+        // A log that stays for a follower is not shortened by one snapshot after the other.
+        let is_of_use = is_new && (!self.is_held || grown > self.log_bytes as u64 / 4);
+        let is_long = self.is_log_long(raft) && is_of_use && !is(Mutant::LongLogIsLeft);
         is_idle && has_room && (is_wanted || is_crowded || grown > worth || is_long)
     }
 
@@ -221,11 +226,20 @@ impl Compaction {
         }
     }
 
-    /// Compacts the log. Followers that are receiving a snapshot continue with the log after `wanted`, so
-    /// that part stays unless the log is too long.
-    pub(super) fn release_log(&mut self, wanted: Option<Index>, raft: &mut Raft) {
-        let wanted = wanted.filter(|_| !self.is_log_long(raft)).unwrap_or(Index(u64::MAX));
-        let (base, up_to) = (raft.log().base().index, self.release_to.min(wanted));
+    /// Returns up to which entry the log can be compacted, unless a follower needs it.
+    pub(super) fn releasable(&self) -> Index {
+        self.release_to
+    }
+
+    /// Returns about the size of a log that is as expensive as a snapshot.
+    pub(super) fn worth(&self, kv: &Machine) -> usize {
+        usize::try_from(self.every).unwrap_or(usize::MAX).max(kv.bytes())
+    }
+
+    /// Compacts the log, step by step.
+    pub(super) fn release_log(&mut self, up_to: Index, raft: &mut Raft) {
+        self.is_held = up_to < self.release_to;
+        let base = raft.log().base().index;
         let step = up_to.min(Index(base.0 + MAX_RELEASED));
         if step > base {
             raft.release_log(step);

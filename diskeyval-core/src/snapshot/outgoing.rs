@@ -1,6 +1,6 @@
 //! Snapshot transfers to followers that need compacted entries.
 //!
-//! The state is frozen and sent in chunks, a few at a time. Each transfer has an id (`transfer_id`), and its chunks
+//! The state is frozen and sent in chunks, as many as fit into the window. Each transfer has an id (`transfer_id`), and its chunks
 //! are contiguous on one link. The follower answers each chunk with the number of bytes that it has. If
 //! that is less than expected, it only counts as answer to the present transfer. After a new link, the
 //! leader starts a new transfer with an empty chunk, to ask how much the follower has, and continues from
@@ -19,13 +19,18 @@ use crate::types::{
     ClusterId, EntryId, Fault, Incarnation, Index, Instant, MAX_BATCH, NodeId, Settings, Term,
 };
 
-/// The largest number of unanswered chunks for one follower.
-const CHUNKS: usize = 4;
+/// The window has at least this many chunks.
+const LEAST_CHUNKS: usize = 4;
+
+/// The most chunks for one follower in a pass. Encoding a whole window can take longer than a heartbeat.
+const CHUNKS_AT_ONCE: usize = 16;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Transfers {
     /// The size of a chunk in bytes.
     chunk: usize,
+    /// The largest number of unanswered chunks for one follower.
+    window: usize,
     /// If a follower answers other messages but no chunk for this long, it is asked how much it has.
     retry: Duration,
     /// How long a frozen state is kept for a follower without a link.
@@ -56,8 +61,10 @@ struct Outgoing {
 
 impl Transfers {
     pub(super) fn new(settings: &Settings) -> Transfers {
+        let chunk = MAX_BATCH.min(settings.limits.append_window / LEAST_CHUNKS).max(1);
         Transfers {
-            chunk: MAX_BATCH.min(settings.limits.append_window / CHUNKS).max(1),
+            chunk,
+            window: settings.limits.append_window / chunk,
             retry: settings.election_timeout,
             patience: settings.rpc_timeout * 4,
             outgoing: BTreeMap::new(),
@@ -65,9 +72,9 @@ impl Transfers {
         }
     }
 
-    /// Returns the last entry of the oldest snapshot in transfer. Followers continue with the log after it.
-    pub(super) fn oldest_in_transfer(&self) -> Option<Index> {
-        self.outgoing.values().map(|outgoing| outgoing.encoder.last().index).min()
+    /// Returns the last entry of the snapshot for a follower, which continues with the log after that entry.
+    pub(super) fn last_for(&self, peer: &NodeId) -> Option<Index> {
+        self.outgoing.get(peer).map(|outgoing| outgoing.encoder.last().index)
     }
 
     /// Sends chunks to the followers that need a snapshot, as far as their window allows.
@@ -83,9 +90,9 @@ impl Transfers {
                 self.begin(&peer, incarnation, now, raft, kv);
             }
             let Some(outgoing) = self.outgoing.get_mut(&peer) else { continue };
-            loop {
+            for _ in 0..CHUNKS_AT_ONCE {
                 let waits_already = outgoing.is_awaited();
-                match outgoing.next(self.chunk) {
+                match outgoing.next(self.chunk, self.window) {
                     Ok(Some(chunk)) => {
                         if !waits_already {
                             outgoing.last_answer = now;
@@ -189,12 +196,12 @@ impl Transfers {
 
 impl Outgoing {
     /// Returns the next chunk, if one may be sent now.
-    fn next(&mut self, chunk: usize) -> Result<Option<SnapshotChunk>, Corrupted> {
+    fn next(&mut self, chunk: usize, window: usize) -> Result<Option<SnapshotChunk>, Corrupted> {
         if self.is_asking {
             return Ok(None);
         }
         if self.sent == self.unacked.len() {
-            if self.encoder.is_done() || self.unacked.len() >= CHUNKS {
+            if self.encoder.is_done() || self.unacked.len() >= window {
                 return Ok(None);
             }
             let made = self.encoder.next(chunk)?;

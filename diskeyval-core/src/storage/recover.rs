@@ -119,7 +119,7 @@ impl Recoverer {
     /// The same, with operation numbers from `first_op` on.
     pub(crate) fn numbered_from(first_op: u64, prng: &mut Prng) -> Recoverer {
         let next = NextIncarnation {
-            incarnation: Incarnation(prng.next_u128()),
+            incarnation: Incarnation::new(prng.next_u128(), crate::types::Level::HIGHEST),
             cluster: ClusterId(prng.next_u128()),
             salt: prng.next_u64(),
         };

@@ -12,12 +12,12 @@ use serde::{Deserialize, Serialize};
 use crate::bounded::bounded;
 use crate::io::Read;
 use crate::types::{
-    BatchResult, Cause, ClientKey, ClusterId, KeyRange, LeaseId, MAX_KNOWN, Member, Position, Update,
+    BatchResult, Cause, ClientKey, ClusterId, KeyRange, LeaseId, MAX_KNOWN, Member, NodeId, Position, Update,
     Versioned,
 };
 
-/// The lowest and highest supported version of these messages. Commit `d35d546d` has version 1.
-pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 3);
+/// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, and 0.1.2 version 3.
+pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 4);
 
 /// From this version on, a new session ends that of the former process with the same instance.
 pub(crate) const INSTANCES: u16 = 2;
@@ -27,6 +27,9 @@ pub(crate) const MEMBERS: u16 = 2;
 
 /// From this version on, a node sends `ReadBack`.
 pub(crate) const READ_BACK: u16 = 3;
+
+/// From this version on, a node sends `OutOfMemory`.
+pub(crate) const QUOTAS: u16 = 4;
 
 /// A message. Those of the client come first, then those of the node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -59,6 +62,25 @@ pub(crate) enum ClientMessage {
     Members(#[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")] Vec<Member>),
     /// As `Written`, with the value that the batch has read back.
     ReadBack { seq: u64, attempt: u32, result: BatchResult, value: Bytes },
+    /// As `Written`, for a write that was refused because of the quota of this member.
+    OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
+}
+
+impl ClientMessage {
+    /// Returns about how much memory the keys, values and results of an answer take.
+    pub(super) fn bytes(&self) -> usize {
+        match self {
+            ClientMessage::Answer { answer: Ok(reply), .. } => match reply {
+                ClientReply::Value(found) => found.as_ref().map_or(0, |found| found.value.len()),
+                ClientReply::Page { pairs, .. } => pairs.bytes.len(),
+                ClientReply::Updates { updates, .. } => updates.bytes.len(),
+                ClientReply::Gap(_) => 0,
+            },
+            ClientMessage::ReadBack { value, .. } => value.len(),
+            ClientMessage::Written { result: Ok(result), .. } => size_of_val(&result.results[..]),
+            _ => 0,
+        }
+    }
 }
 
 /// What a client wants to know.

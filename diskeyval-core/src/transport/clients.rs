@@ -10,8 +10,9 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
-use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MEMBERS, READ_BACK};
+use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MEMBERS, QUOTAS, READ_BACK};
 use super::frame::{FrameDecoder, TooLarge};
+use super::link::take_bytes;
 use super::wire::{self, Frame};
 use super::{Delivery, Transport};
 use crate::identity::Identity;
@@ -51,8 +52,10 @@ struct ClientLink {
     /// The entry of the members that it knows.
     members: Index,
     decoder: FrameDecoder,
-    /// Answers that wait until it has read earlier ones. They share the memory of the state.
+    /// Answers that wait until it has read earlier ones.
     answers: VecDeque<ClientMessage>,
+    /// The bytes of the keys and values in these answers.
+    waiting: usize,
     out: BytesMut,
     unsent: usize,
     last_received: Instant,
@@ -80,6 +83,7 @@ impl ClientLink {
         while self.unsent + self.out.len() < MOST_UNSENT
             && let Some(message) = self.answers.pop_front()
         {
+            self.waiting -= message.bytes();
             wire::write_client(&mut self.out, message);
         }
     }
@@ -109,12 +113,30 @@ impl ClientLinks {
 
     /// Returns `true` if the client understands a value that is read back, and has room for it.
     pub(crate) fn takes_values(&self, conn: ConnId) -> bool {
-        self.links.get(&conn).is_some_and(|link| link.version >= READ_BACK && link.unsent < MOST_UNSENT)
+        self.links
+            .get(&conn)
+            .is_some_and(|link| link.version >= READ_BACK && link.unsent + link.waiting < MOST_UNSENT)
+    }
+
+    /// Returns `true` if the client understands the refusal for a quota.
+    pub(crate) fn knows_quotas(&self, conn: ConnId) -> bool {
+        self.links.get(&conn).is_some_and(|link| link.version >= QUOTAS)
+    }
+
+    /// Returns the bytes of the answers that clients have not read. The time grows with the number of clients.
+    pub(crate) fn unread_bytes(&self) -> usize {
+        self.links.values().map(|link| link.waiting + link.unsent).sum()
+    }
+
+    /// Returns `true` if another answer may wait for a client: it has little to read, or all clients have less than `limit`.
+    pub(crate) fn has_room(&self, conn: ConnId, limit: usize) -> bool {
+        self.links.get(&conn).is_none_or(|link| link.waiting < MOST_UNSENT) || self.unread_bytes() < limit
     }
 
     /// Queues an answer for a client.
     pub(crate) fn answer(&mut self, conn: ConnId, message: ClientMessage) {
         if let Some(link) = self.links.get_mut(&conn) {
+            link.waiting += message.bytes();
             link.answers.push_back(message);
         }
     }
@@ -177,7 +199,7 @@ impl ClientLinks {
                 link.last_read = now;
             }
             link.unsent += link.out.len();
-            effects.push_back(Effect::Send { conn: *conn, bytes: link.out.split().freeze() });
+            effects.push_back(Effect::Send { conn: *conn, bytes: take_bytes(&mut link.out) });
         }
     }
 }
@@ -196,6 +218,7 @@ impl Transport {
             members: Index(0),
             decoder: FrameDecoder::new(MAX_HELLO),
             answers: VecDeque::new(),
+            waiting: 0,
             out: BytesMut::new(),
             unsent: 0,
             last_received: self.now,

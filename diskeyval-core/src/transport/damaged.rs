@@ -70,11 +70,7 @@ impl Transport {
     /// it. Damaged nodes only get the member list.
     pub(super) fn link_for_service(&mut self, to: &NodeId, service: &Service) -> Option<&mut Link> {
         let is_for_all = matches!(service, Service::Members { .. });
-        let version = match service {
-            Service::TooNew { .. } | Service::Watching { .. } => 3,
-            Service::Room { .. } => 2,
-            _ => 1,
-        };
+        let version = service.version();
         self.link_to(to).filter(|link| (is_for_all || !link.is_damaged()) && link.speaks(version))
     }
 }

@@ -41,6 +41,8 @@ impl Frame {
         "too-new",
         "client",
         "watching",
+        "limits",
+        "out-of-memory",
     ];
 
     /// Returns the position of its kind in [`Frame::KINDS`].
@@ -87,6 +89,8 @@ impl Frame {
                 Service::Room { .. } => 32,
                 Service::TooNew { .. } => 33,
                 Service::Watching { .. } => 35,
+                Service::Limits { .. } => 36,
+                Service::OutOfMemory { .. } => 37,
             },
         }
     }

@@ -182,12 +182,7 @@ impl Link {
             self.has_moved(now);
         }
         self.unsent += self.out.len();
-        let bytes = self.out.split().freeze();
-        if bytes.len() > ROOM {
-            // The buffer is replaced, so that a link does not keep memory for its largest batch.
-            self.out = BytesMut::with_capacity(ROOM);
-        }
-        bytes
+        take_bytes(&mut self.out)
     }
 
     /// Notes that the driver has sent this number of bytes.
@@ -222,6 +217,15 @@ impl Link {
             Err(TooLarge { size, limit }) => Err(CloseReason::FrameTooLarge { size, limit }),
         }
     }
+}
+
+/// Empties a send buffer. A large one is replaced, so that a connection does not keep memory for its largest message.
+pub(super) fn take_bytes(out: &mut BytesMut) -> Bytes {
+    let bytes = out.split().freeze();
+    if bytes.len() > ROOM {
+        *out = BytesMut::with_capacity(ROOM);
+    }
+    bytes
 }
 
 /// Checks the hello of a peer. Both ends come to the same result.

@@ -19,8 +19,8 @@ use crate::types::{
 };
 
 /// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
-/// level 2, [`Service::TooNew`] and [`Service::Watching`].
-pub(crate) const VERSIONS: (u16, u16) = (1, 3);
+/// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`] and [`Service::OutOfMemory`].
+pub(crate) const VERSIONS: (u16, u16) = (1, 4);
 
 /// The longest reason in a goodbye, in bytes.
 const MAX_REASON: usize = 512;
@@ -122,9 +122,23 @@ pub(crate) enum Service {
     TooNew { seq: u64, attempt: u32, why: String },
     /// Programs of mine watch for changes, or no longer: tell me at once what is committed. Requires version 3.
     Watching { is_watching: bool },
+    /// My quota and my `logBytes`. No quota: I am starting, and the quota that you know still holds. Requires version 4.
+    Limits { quota: Option<u64>, log_bytes: u64 },
+    /// This attempt was not appended to the log, because of the quota of this member. Requires version 4.
+    OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
 }
 
 impl Service {
+    /// Returns the first protocol version that has this message.
+    pub(crate) fn version(&self) -> u16 {
+        match self {
+            Service::Limits { .. } | Service::OutOfMemory { .. } => 4,
+            Service::TooNew { .. } | Service::Watching { .. } => 3,
+            Service::Room { .. } => 2,
+            _ => 1,
+        }
+    }
+
     /// Returns `true` for requests to a leader, and `false` for answers and notifications.
     pub(crate) fn is_asked_of_a_leader(&self) -> bool {
         match self {
@@ -142,6 +156,8 @@ impl Service {
             | Service::Members { .. }
             | Service::Room { .. }
             | Service::Watching { .. }
+            | Service::Limits { .. }
+            | Service::OutOfMemory { .. }
             | Service::TooNew { .. } => false,
         }
     }

@@ -13,11 +13,13 @@ use core::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::types::{ConfigError, NodeId};
+use crate::types::{ConfigError, Level, NodeId};
 pub use address::Address;
 pub use clients::{ClientAccess, ClientConfig, ClientSettings};
 pub use limits::Limits;
-pub(crate) use limits::{MAX_BATCH, MAX_FRAME};
+#[cfg(feature = "host")]
+pub(crate) use limits::MIN_MEMORY;
+pub(crate) use limits::{MAX_BATCH, MAX_FRAME, MAX_KEY};
 pub use redis::{Redis, RedisTls};
 pub use tls::{Tls, TlsFiles};
 
@@ -406,7 +408,7 @@ impl Config {
             compact_every,
             hold_level: self.hold_level,
             clients: self.clients.clone(),
-            limits: self.limits.clone(),
+            limits: self.limits.fitted(),
             highest_protocol: None,
         })
     }
@@ -502,6 +504,15 @@ impl Settings {
     pub fn set_highest_protocol(&mut self, version: u16) {
         self.highest_protocol = Some(version);
         self.clients.clear();
+    }
+
+    /// Returns the highest level that the node understands.
+    pub(crate) fn level(&self) -> Level {
+        if self.highest_protocol.is_some_and(|version| version < Level::HIGHEST.protocol()) {
+            Level::One
+        } else {
+            Level::HIGHEST
+        }
     }
 
     /// Returns the limits.

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{
     Action, ClientWrite, ClusterId, Command, Expect, Incarnation, LeaseAction, Level, Membership, NodeId,
-    Operations, StorageKind, Term, compact,
+    Operations, StorageKind, Term, compact, state_bytes,
 };
 
 /// Content of a log entry.
@@ -90,6 +90,27 @@ impl Content {
         }
     }
 
+    /// Returns the number of operations.
+    pub(crate) fn operations(&self) -> usize {
+        match self {
+            Content::Command(_) => 1,
+            Content::Batch(operations) => operations.len(),
+        }
+    }
+
+    /// Returns the most by which the write can grow any state, in the bytes that count for the quota.
+    pub(crate) fn most_growth(&self) -> usize {
+        match self {
+            Content::Command(Command::Set { key, value } | Command::CompareAndSet { key, value, .. }) => {
+                state_bytes::of_pair(key.len(), value.len())
+            }
+            Content::Command(Command::Delete { .. }) => 0,
+            Content::Batch(operations) => {
+                state_bytes::most_of_batch(operations.len(), operations.bytes.len())
+            }
+        }
+    }
+
     /// Returns `true` for the batches that renew the leases of a node.
     pub(crate) fn renews_leases(&self) -> bool {
         let Content::Batch(operations) = self else { return false };
@@ -122,6 +143,11 @@ impl Payload {
             Payload::Tick(time) => Some(*time),
             _ => None,
         }
+    }
+
+    /// Returns the most by which the entry can grow the state.
+    pub(crate) fn most_growth(&self) -> usize {
+        if let Payload::Write(write) = self { write.content.most_growth() } else { 0 }
     }
 
     /// Returns `true` if the entry changes the store. The others are those of the protocol itself.

@@ -41,6 +41,7 @@ impl Error {
                 | Refusal::NoQuorum { .. }
                 | Refusal::NotAdmitted { .. }
                 | Refusal::LogFull { .. }
+                | Refusal::OutOfMemory { .. }
                 | Refusal::DiskFull
                 | Refusal::NoRoom { .. }
                 | Refusal::SessionEnded
@@ -85,7 +86,7 @@ pub enum Refusal {
     /// Too many requests are pending. Slow down and try again.
     Overloaded {
         /// Name of the exceeded limit in the configuration (see [`Limits`](crate::Limits)), for example
-        /// `maxWrites`.
+        /// `maxWrites`. `proposalTimeoutMs`: the writes before this one take too long for its time limit.
         limit: &'static str,
     },
     /// A key, a value or a batch is longer than allowed.
@@ -192,6 +193,19 @@ pub enum Refusal {
         /// Message of the codec.
         why: String,
     },
+    /// The write would grow the state above the quota ([`Limits::state_bytes`](crate::Limits::state_bytes)). Reads, deletions
+    /// and other writes that do not grow the state are served.
+    #[doc(alias = "quota")]
+    #[doc(alias = "OOM")]
+    #[non_exhaustive]
+    OutOfMemory {
+        /// Size of the state in bytes, without the writes in progress.
+        used: u64,
+        /// The quota in bytes.
+        quota: u64,
+        /// The member that has this quota, which is the least one.
+        member: NodeId,
+    },
 }
 
 impl Refusal {
@@ -199,7 +213,10 @@ impl Refusal {
     pub(crate) fn concerns_one_write(&self) -> bool {
         matches!(
             self,
-            Refusal::NotYet { .. } | Refusal::TooLarge { .. } | Refusal::ByNode { is_temporary: false, .. }
+            Refusal::NotYet { .. }
+                | Refusal::TooLarge { .. }
+                | Refusal::OutOfMemory { .. }
+                | Refusal::ByNode { is_temporary: false, .. }
         )
     }
 }
@@ -252,6 +269,11 @@ impl fmt::Display for Refusal {
             Refusal::ByNode { why, .. } => f.write_str(why),
             Refusal::Stopped => f.write_str("the node was stopped"),
             Refusal::Halted(fault) => write!(f, "the node has halted: {fault}"),
+            Refusal::OutOfMemory { used, quota, member } => write!(
+                f,
+                "out of memory: the write would take the keys ({used} bytes now) above the quota of {member} (`stateBytes`, {quota} \
+                 bytes): delete keys, or give {member} more memory; reads and deletions go on"
+            ),
             Refusal::Codec { why } => write!(f, "the value does not fit its type: {why}"),
         }
     }

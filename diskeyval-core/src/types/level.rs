@@ -1,5 +1,7 @@
 //! Levels: which kinds of log entries a program understands.
 
+use super::Incarnation;
+
 /// The newest kind of entry that a log or a state has seen. Programs know all levels up to their own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Level {
@@ -11,6 +13,9 @@ pub(crate) enum Level {
 }
 
 impl Level {
+    /// The level of this program.
+    pub(crate) const HIGHEST: Level = Level::Two;
+
     /// Returns the number that people see.
     pub(crate) fn number(self) -> u16 {
         match self {
@@ -30,5 +35,23 @@ impl Level {
     /// Returns the format of a directory that has entries or a state of this level.
     pub(crate) fn disk_format(self) -> u16 {
         self.number()
+    }
+}
+
+/// The last six bytes of an incarnation are these four, and the level of the program that has drawn it. Older programs draw all
+/// bytes at random, and never look into them.
+const MARK: u32 = u32::from_be_bytes(*b"dkvL");
+
+impl Incarnation {
+    /// Returns a random incarnation that names the level of its program. The membership has the incarnations of all members, so it
+    /// tells every later leader what a member understands, even if that member is down.
+    pub(crate) fn new(random: u128, level: Level) -> Incarnation {
+        Incarnation(random >> 48 << 48 | u128::from(MARK) << 16 | u128::from(level.number()))
+    }
+
+    /// Returns `true` if a program that understands this level has drawn the incarnation.
+    pub(crate) fn was_drawn_with(self, level: Level) -> bool {
+        let [.., m0, m1, m2, m3, l0, l1] = self.0.to_be_bytes();
+        u32::from_be_bytes([m0, m1, m2, m3]) == MARK && u16::from_be_bytes([l0, l1]) >= level.number()
     }
 }

@@ -44,6 +44,9 @@ pub struct Status {
     pub last_applied: Index,
     /// Number of keys.
     pub keys: usize,
+    /// Bytes of the keys and values, as they count for the quota.
+    #[doc(alias = "used_memory")]
+    pub state_bytes: usize,
     /// Index of the last entry that was deleted from the log, because a snapshot contains it. 0 if there is
     /// none.
     pub released_index: Index,
@@ -65,6 +68,14 @@ pub struct Status {
     pub certificates: Option<Certificates>,
     #[serde(skip)]
     pub(crate) latencies: alloc::boxed::Box<super::Latencies>,
+}
+
+impl Status {
+    /// Returns the quota of the cluster in bytes, and the member that has it: the least quota that this node knows.
+    pub fn quota(&self) -> Option<(usize, &NodeId)> {
+        let members = self.members.iter().filter(|member| member.part != Part::Stranger);
+        members.filter_map(|member| Some((member.quota_bytes?, &member.node_id))).min()
+    }
 }
 
 /// Expiry dates of the certificates that a node uses and sees.
@@ -215,6 +226,10 @@ pub struct MemberStatus {
     pub trouble: Option<String>,
     /// `true` if its disk is full, as far as this node knows.
     pub disk_full: bool,
+    /// Its quota in bytes, if it has reported one. The least quota of the members limits
+    /// [`state_bytes`](Status::state_bytes).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub quota_bytes: Option<usize>,
     /// Index up to which its log is known to match the leader's. Only on the leader.
     #[doc(alias = "match_index")]
     pub matched: Option<Index>,

@@ -73,6 +73,16 @@ fn node(status: &Status, text: &mut Text) {
     }
     text.gauge("keys", "Number of keys.", [("", status.keys)]);
     text.gauge("log_bytes", "Size of the log in bytes.", [("", status.log_bytes)]);
+    text.gauge(
+        "state_bytes",
+        "Size of the keys and values in bytes, as they count for the quota.",
+        [("", status.state_bytes)],
+    );
+    text.gauge(
+        "quota_bytes",
+        "Quota of the cluster in bytes: the least one of the members.",
+        status.quota().map(|(quota, _)| ("", quota)),
+    );
 }
 
 /// Writes what a node knows of the members, with itself.
@@ -93,6 +103,11 @@ fn members(status: &Status, text: &mut Text) {
         "member_disk_full",
         "1 if the disk of the member is full.",
         members().map(|member| (label(&member.node_id), u8::from(member.disk_full))),
+    );
+    text.gauge(
+        "member_quota_bytes",
+        "Quota of the member in bytes, if it has reported one.",
+        members().filter_map(|member| Some((label(&member.node_id), member.quota_bytes?))),
     );
     text.gauge(
         "member_lag",

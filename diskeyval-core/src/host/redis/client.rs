@@ -41,6 +41,8 @@ pub(super) struct Client {
     pub(super) portion: usize,
     /// Other clients have changed what the next request has read. After this time, it is not tried again.
     pub(super) tries_until: Option<u64>,
+    /// Its last commit was refused for the quota, perhaps because of another client's request. The next one is its own.
+    pub(super) commits_alone: bool,
     /// The memory that it took when it was last counted.
     pub(super) memory: usize,
 }
@@ -79,6 +81,7 @@ impl Client {
             was_given_up: false,
             portion: MAX_OPERATIONS,
             tries_until: None,
+            commits_alone: false,
             memory: 0,
         }
     }
@@ -113,6 +116,22 @@ impl Client {
     pub(super) fn refuse_request(&mut self, why: Failure) {
         self.session.queue.iter_mut().for_each(|queue| queue.has_failed = true);
         self.refuse(why);
+    }
+
+    /// Returns the memory of its requests and answers, and of its open transaction.
+    pub(super) fn bytes(&self) -> usize {
+        let of_words = |words: &Words| words.iter().map(Bytes::len).sum::<usize>();
+        let waiting = match self.next.front() {
+            Some(Next::Request(words)) => of_words(words),
+            Some(Next::Transaction(requests, _)) => requests.iter().map(of_words).sum(),
+            Some(Next::Refused(_) | Next::Mistake(_)) | None => 0,
+        };
+        self.parser.memory() + waiting + self.queued() + self.unread.len()
+    }
+
+    /// Returns the bytes of the requests since `MULTI`.
+    pub(super) fn queued(&self) -> usize {
+        self.session.queue.as_ref().map_or(0, |queue| queue.bytes)
     }
 
     pub(super) fn is_free(&self) -> bool {

@@ -14,7 +14,7 @@ use super::transaction::Failure;
 use super::users::Users;
 use crate::host::Clock;
 use crate::io::Read;
-use crate::types::{Address, Refusal};
+use crate::types::{Address, Limits, Refusal};
 
 /// The most entries of a [`Latest`], and the most bytes that they take.
 const MOST_ENTRIES: usize = 1 << 16;
@@ -61,12 +61,21 @@ pub(super) struct Settings {
     pub(super) read: Read,
     pub(super) max_key: usize,
     pub(super) max_value: usize,
+    /// `None`: the default.
+    pub(super) buffer_bytes: Option<usize>,
+    /// The quota of the cluster in the latest view, or that of this node before the first view; 0 if there is none.
+    pub(super) quota: usize,
 }
 
 impl Settings {
     /// Returns how many bytes a batch can have.
     pub(super) fn max_batch(&self) -> usize {
         self.max_key + 2 * self.max_value
+    }
+
+    /// Returns the most bytes that all clients together may have sent or not read yet. Beyond that, each gets only a small share.
+    pub(super) fn buffer_bytes(&self) -> usize {
+        self.buffer_bytes.unwrap_or_else(|| Limits::default().buffer_bytes)
     }
 
     /// Checks the lengths of a key and its value. The node would refuse the whole batch.

@@ -14,7 +14,6 @@ use super::common::Common;
 use super::groups::Groups;
 use super::reply::Reply;
 use super::sentinel;
-use super::server::MOST_OF_ALL;
 use super::transaction::{Failure, Keys, Transaction};
 use crate::kv::View;
 use crate::mutants::{Mutant, is};
@@ -165,7 +164,7 @@ fn carry_out(
     match next {
         Next::Request(words) => {
             let reply = client.session.carry_out(words, keys);
-            check_size(reply.size(), room).map(|()| reply)
+            check_size(reply.size(), room, keys.common).map(|()| reply)
         }
         Next::Transaction(requests, watched) => {
             if watched.iter().filter(|(key, revision)| !keys.expect(key, *revision)).count() > 0 {
@@ -178,7 +177,7 @@ fn carry_out(
                     break;
                 }
                 size = size.saturating_add(reply.size());
-                check_size(size, room)?;
+                check_size(size, room, keys.common)?;
                 replies.push(reply);
             }
             Ok(Reply::Array(replies))
@@ -188,12 +187,16 @@ fn carry_out(
 }
 
 /// Checks that there is room for an answer. One that is not large always has it.
-fn check_size(size: usize, room: usize) -> Result<(), Failure> {
+fn check_size(size: usize, room: usize, common: &Common) -> Result<(), Failure> {
+    let limit = common.settings.buffer_bytes();
     match size {
         _ if size <= room.max(MOST_UNREAD) => Ok(()),
-        ..=MOST_OF_ALL => Err("TRYAGAIN the answer is too large while others have not read theirs".into()),
+        _ if size <= limit => {
+            Err("TRYAGAIN the answer is too large while others have not read theirs (limit `bufferBytes`)"
+                .into())
+        }
         _ => Err(format!(
-            "ERR the answer has {size} bytes, and the limit is {MOST_OF_ALL}: ask for less at once"
+            "ERR the answer has {size} bytes, and the limit is {limit} (`bufferBytes`): ask for less at once"
         )
         .into()),
     }

@@ -9,14 +9,20 @@ use crate::types::{Error, Refusal};
 ///
 /// - `TRYAGAIN`: the request has no effect, and can succeed later or at another node.
 /// - `UNKNOWN`: it may have an effect.
+/// - `OOM`: it has no effect, because it would take the keys above the quota.
 /// - `ERR`: it is wrong, whatever node is asked.
 pub(super) fn in_words(error: &Error) -> Failure {
     let first = match error {
         Error::Unknown(_) => "UNKNOWN",
+        _ if is_out_of_memory(error) => "OOM",
         Error::Refused(why) if is_mistake(why) => "ERR",
         Error::Refused(_) => "TRYAGAIN",
     };
     format!("{first} {error}").into()
+}
+
+pub(super) fn is_out_of_memory(error: &Error) -> bool {
+    matches!(error, Error::Refused(Refusal::OutOfMemory { .. }))
 }
 
 /// Returns whether an error shows that this node reaches no majority.
@@ -46,6 +52,7 @@ fn is_mistake(why: &Refusal) -> bool {
         | Refusal::NoQuorum { .. }
         | Refusal::LogFull { .. }
         | Refusal::NotAdmitted { .. }
+        | Refusal::OutOfMemory { .. }
         | Refusal::DiskFull
         | Refusal::NoRoom { .. }
         | Refusal::Damaged(_)

@@ -161,6 +161,9 @@ impl Parser {
             if self.refused.is_some() {
                 let here = end.min(self.bytes.len());
                 self.bytes.advance(here);
+                if here > BLOCK {
+                    self.bytes = self.bytes[..].into();
+                }
                 self.read = 0;
                 if here < end {
                     self.length = Some(end - here);
@@ -182,7 +185,12 @@ impl Parser {
     /// Returns the words that were read, and begins with the next request.
     fn take(&mut self) -> Words {
         let request = self.bytes.split_to(core::mem::take(&mut self.read)).freeze();
-        self.words.drain(..).map(|word| request.slice(word)).collect()
+        let words = self.words.drain(..).map(|word| request.slice(word)).collect();
+        if request.len() > BLOCK {
+            // The connection would keep the memory of its largest request.
+            (self.bytes, self.words) = (self.bytes[..].into(), Vec::new());
+        }
+        words
     }
 
     /// Reads the head of a word. Returns how many bytes follow.

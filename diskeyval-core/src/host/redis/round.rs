@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::reply::Reply;
 use super::{WRONG_TYPE, strings};
-use crate::types::{Op, OpResult};
+use crate::types::{Action, Op, OpResult};
 
 /// The bytes of an operation besides its key and value, at most.
 pub(super) const OPERATION: usize = 64;
@@ -19,6 +19,33 @@ pub(super) struct Writes {
     pub(super) bytes: usize,
     /// Whose they are, what their results mean, and how many operations they have.
     pub(super) parts: Vec<(u64, Shape, usize)>,
+    /// The operations of the parts that can be sent again if the batch is refused for the quota, by their place in `parts`.
+    pub(super) copies: Vec<(usize, Vec<Op>)>,
+    /// How often the batch was refused for the quota.
+    pub(super) refusals: u8,
+}
+
+impl Writes {
+    /// Adds the operations of a request. `is_memory_full`: even a request that sets a value is copied, which takes time.
+    pub(super) fn add(&mut self, id: u64, shape: Shape, mut ops: Vec<Op>, is_memory_full: bool) {
+        if is_memory_full || !ops.iter().any(|op| matches!(op.action, Action::Set(..))) {
+            self.copies.push((self.parts.len(), ops.clone()));
+        }
+        self.parts.push((id, shape, ops.len()));
+        self.ops.append(&mut ops);
+    }
+
+    /// Lets the requests that have an operation that does not `fit` fail. Returns the operations of the others.
+    pub(super) fn without(&mut self, fits: impl Fn(&Op) -> bool, failure: &Reply) -> Vec<Op> {
+        self.copies.retain(|(_, ops)| ops.iter().all(&fits));
+        let mut kept = self.copies.iter().map(|(place, _)| *place).peekable();
+        for (place, (_, shape, ops)) in self.parts.iter_mut().enumerate() {
+            if kept.next_if_eq(&place).is_none() && *ops > 0 {
+                (*shape, *ops) = (Shape::Is(failure.clone()), 0);
+            }
+        }
+        self.copies.iter().flat_map(|(_, ops)| ops.iter().cloned()).collect()
+    }
 }
 
 /// What the results of operations mean for a client.

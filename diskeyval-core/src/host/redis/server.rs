@@ -12,6 +12,7 @@
 //!    that what they have read is still the same (`server/views.rs`).
 //! 4. Each client gets one turn, and then the others get theirs.
 
+mod quota;
 mod views;
 
 use std::boxed::Box;
@@ -30,7 +31,7 @@ use super::flush::Flush;
 use super::hashes::is_hash;
 use super::messages::Message;
 use super::portion::{Done, Job};
-use super::refusal::{in_words, is_cut_off};
+use super::refusal::{in_words, is_cut_off, is_out_of_memory};
 use super::reply::Reply;
 use super::request::Words;
 use super::round::{OPERATION, Shape, Writes};
@@ -43,11 +44,11 @@ use crate::kv::View;
 use crate::types::{Action, Batch, BatchResult, Error, MAX_OPERATIONS, OpResult, Position};
 use views::{Commit, Lane};
 
-/// The most bytes that all clients together may have sent or not read yet, for those that take more than their share.
-pub(super) const MOST_OF_ALL: usize = 256 << 20;
-
 /// For how many milliseconds a client that sends and does not read may hold as much as is kept for it.
 const PATIENCE: u64 = 30_000;
+
+/// The refusal of a large request while the buffers are full.
+const TOO_MUCH: &str = "TRYAGAIN the clients of this node have sent too much at once (limit `bufferBytes`)";
 
 /// A request to the node, or to another thread.
 #[derive(Debug)]
@@ -93,6 +94,8 @@ pub(super) struct Server {
     held: usize,
     /// The clients for which nothing can be done until they read, and since when.
     blocked: BTreeMap<u64, u64>,
+    /// Until when refusals for the quota are expected.
+    full_until: u64,
 }
 
 /// What the next requests to the node will be.
@@ -116,6 +119,8 @@ enum UnderWay {
     Writes(Writes),
     /// They are committed, and a counter has refused its value. The error depends on whether that is a hash.
     Types(Writes, BatchResult),
+    /// They were refused for the quota. A view shows which of them do not grow the state.
+    OverQuota(Writes, Error),
     /// A view, and who waits for it.
     View(Lane, Vec<u64>),
     Commit(Commit),
@@ -145,6 +150,7 @@ impl Server {
             has_heard: false,
             held: 0,
             blocked: BTreeMap::new(),
+            full_until: 0,
         }
     }
 
@@ -178,15 +184,19 @@ impl Server {
     /// Notes how much memory a client takes, and whether it has to read before anything else can happen.
     fn measure(&mut self, id: u64) {
         let Some(client) = self.clients.get_mut(&id) else { return };
-        let memory = client.parser.memory() + client.unread.len();
+        let memory = client.bytes();
         self.held = self.held + memory - core::mem::replace(&mut client.memory, memory);
-        let may_keep = self.held <= MOST_OF_ALL;
+        let may_keep = self.held <= self.common.settings.buffer_bytes();
         let goes_on = !client.is_closing && (!client.is_full() || client.wants_input(may_keep));
         if goes_on || client.unread.is_empty() {
             self.blocked.remove(&id);
         } else {
             self.blocked.entry(id).or_insert(self.clock);
         }
+    }
+
+    fn are_buffers_full(&self) -> bool {
+        self.held > self.common.settings.buffer_bytes()
     }
 
     pub(super) fn connect(&mut self, id: u64, address: String, local: String) {
@@ -206,13 +216,14 @@ impl Server {
 
     /// Returns whether a client is to be read.
     pub(super) fn wants_input(&self, id: u64) -> bool {
-        self.clients.get(&id).is_some_and(|client| client.wants_input(self.held <= MOST_OF_ALL))
+        self.clients.get(&id).is_some_and(|client| client.wants_input(!self.are_buffers_full()))
     }
 
     pub(super) fn receive(&mut self, id: u64, bytes: &[u8]) {
+        let is_full = self.are_buffers_full();
         let Some(client) = self.clients.get_mut(&id) else { return };
-        if self.held > MOST_OF_ALL && client.parser.len() > MOST_UNREAD && client.parser.lacks_bytes() {
-            client.parser.refuse("TRYAGAIN the clients of this node have sent too much at once".into());
+        if is_full && client.parser.len() > MOST_UNREAD && client.parser.lacks_bytes() {
+            client.parser.refuse(TOO_MUCH.into());
         }
         client.parser.push(bytes);
         self.ready.push_back(id);
@@ -380,7 +391,10 @@ impl Server {
         let is_list = words[0].eq_ignore_ascii_case(b"client") && words[1].eq_ignore_ascii_case(b"list");
         let all = self.clients.values().map(|client| &client.session);
         let list = is_list.then(|| session::list(all, &words[2..], self.common.now));
+        let is_full = self.are_buffers_full();
         let Some(client) = self.clients.get_mut(&id) else { return Ok(None) };
+        let is_too_much =
+            is_full && client.queued() + words.iter().map(Bytes::len).sum::<usize>() > MOST_UNREAD;
         let session = &mut client.session;
         let reply = match run {
             Run::Exec => {
@@ -397,6 +411,10 @@ impl Server {
             }
             Run::Session(run) if session.queue.is_none() || session.ends_queue(&words) => {
                 list.unwrap_or_else(|| run(session, &mut self.common, &words))?
+            }
+            _ if session.queue.is_some() && is_too_much => {
+                client.refuse_request(TOO_MUCH.into());
+                return Ok(None);
             }
             _ if session.queue.is_some() => session.enqueue(words, self.common.settings.max_batch())?,
             _ => return Ok(Some(Next::Request(words))),
@@ -444,6 +462,7 @@ impl Server {
                 return Written::Later;
             }
         }
+        let is_memory_full = self.is_memory_full();
         let writes = &mut self.gathered.writes;
         let Some(client) = self.clients.get_mut(&id) else { return Written::Yes };
         match shape {
@@ -454,8 +473,7 @@ impl Server {
             shape => {
                 client.busy = Busy::With(writes.number);
                 writes.bytes += bytes;
-                writes.parts.push((id, shape, ops.len()));
-                writes.ops.append(&mut ops);
+                writes.add(id, shape, ops, is_memory_full);
             }
         }
         Written::Yes
@@ -477,6 +495,12 @@ impl Server {
                 if result.results.contains(&OpResult::NotANumber) =>
             {
                 self.ask(Ask::View(Read::Local), UnderWay::Types(writes, result));
+            }
+            (Some(UnderWay::Writes(writes)), Answer::Batched(Err(error))) if is_out_of_memory(&error) => {
+                self.over_quota(writes, error);
+            }
+            (Some(UnderWay::OverQuota(writes, error)), Answer::Viewed(view)) => {
+                self.send_what_fits(writes, &error, view.ok());
             }
             (Some(UnderWay::Writes(writes)), Answer::Batched(result)) => self.written(writes, result, None),
             (Some(UnderWay::Types(writes, result)), Answer::Viewed(view)) => {
@@ -554,7 +578,7 @@ impl Server {
         client.answer(reply);
         let unread = client.unread.len();
         self.measure(id);
-        if unread > MOST_KEPT || unread > MOST_UNREAD && self.held > MOST_OF_ALL {
+        if unread > MOST_KEPT || unread > MOST_UNREAD && self.are_buffers_full() {
             self.give_up(id, "does not read its messages");
         }
     }

@@ -16,7 +16,7 @@ use super::reply::Reply;
 use super::session::Session;
 use super::space::{RESERVED, locate};
 use super::transaction::{Failure, Transaction};
-use crate::kv::View;
+use crate::kv::{Usage, View};
 use crate::types::{KeyRange, MAX_OPERATIONS};
 
 pub(super) fn command(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Result<Reply, Failure> {
@@ -52,7 +52,7 @@ fn set_config(words: &[Bytes]) -> Result<Reply, Failure> {
     Ok(Reply::OK)
 }
 
-pub(super) fn config(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Result<Reply, Failure> {
+pub(super) fn config(_: &mut Session, common: &mut Common, words: &[Bytes]) -> Result<Reply, Failure> {
     if words[1].eq_ignore_ascii_case(b"SET") {
         return set_config(&words[2..]);
     }
@@ -62,10 +62,11 @@ pub(super) fn config(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Result
     if words.len() == 2 {
         return Err(wrong_number("config|get"));
     }
+    let quota = common.settings.quota.to_string();
     let settings = [
         ("appendonly", "yes"),
         ("databases", "16"),
-        ("maxmemory", "0"),
+        ("maxmemory", &quota),
         ("maxmemory-policy", "noeviction"),
         ("notify-keyspace-events", "KEg$hx"),
         ("save", ""),
@@ -74,7 +75,7 @@ pub(super) fn config(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Result
         words[2..].iter().any(|pattern| glob::matches(&pattern.to_ascii_lowercase(), name.as_bytes()))
     };
     let found = settings.into_iter().filter(|(name, _)| fits(name));
-    Ok(Reply::Map(found.map(|(name, value)| (Reply::bulk(name), Reply::bulk(value))).collect()))
+    Ok(Reply::Map(found.map(|(name, value)| (Reply::bulk(name), Reply::bulk(value.to_string()))).collect()))
 }
 
 pub(super) fn time(_: &mut Session, common: &mut Common, _: &[Bytes]) -> Result<Reply, Failure> {
@@ -89,6 +90,7 @@ pub(super) fn role(_: &mut Session, _: &mut Common, _: &[Bytes]) -> Result<Reply
 pub(super) fn info(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
     let Common { settings, now, started, clients, requests, .. } = &*keys.common;
     let (node, port) = (&settings.node, settings.port);
+    let Usage { bytes, quota, .. } = keys.view.usage;
     let uptime = now.saturating_sub(*started) / 1000;
     let is_wanted = |name: &str| {
         let names = |word: &Bytes| {
@@ -106,7 +108,7 @@ pub(super) fn info(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply,
             ),
         ),
         ("Clients", format!("connected_clients:{clients}\r\nblocked_clients:0\r\n")),
-        ("Memory", "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n".into()),
+        ("Memory", format!("used_memory:{bytes}\r\nmaxmemory:{quota}\r\nmaxmemory_policy:noeviction\r\n")),
         ("Persistence", "loading:0\r\n".into()),
         ("Stats", format!("total_commands_processed:{requests}\r\nevicted_keys:0\r\n")),
         ("Replication", "role:master\r\nconnected_slaves:0\r\n".into()),

@@ -51,9 +51,9 @@ impl Changes {
         let mut places = BTreeMap::<Bytes, usize>::new();
         for update in self.updates {
             match places.get(&update.key) {
-                // What the key was like before the batch stays.
+                // Only the value before the batch stays. The key of the first change shares the memory of its value.
                 Some(place) => {
-                    (updates[*place].value, updates[*place].cause) = (update.value, update.cause);
+                    updates[*place] = Update { previous: updates[*place].previous.take(), ..update }
                 }
                 None => {
                     places.insert(update.key.clone(), updates.len());
@@ -167,7 +167,7 @@ impl Machine {
 
     /// Carries out a batch. Returns its result, and an update for each key that it has changed.
     fn execute_batch(&mut self, revision: u64, operations: &Operations) -> (BatchResult, Vec<Update>) {
-        let hash = self.map_hash;
+        let sums = (self.map_hash, self.pair_bytes);
         let client = operations.client.as_ref().map(|write| write.client.0);
         let mut changes = Changes {
             updates: Vec::with_capacity(operations.len()),
@@ -197,7 +197,7 @@ impl Machine {
             if let Some(leases) = leases {
                 self.expiries = leases;
             }
-            self.map_hash = hash;
+            (self.map_hash, self.pair_bytes) = sums;
             changes = Changes::default();
             results
                 .iter_mut()

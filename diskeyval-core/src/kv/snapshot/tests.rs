@@ -137,7 +137,7 @@ fn a_corrupted_state_is_not_written_to_a_snapshot() {
     let wrong = machine.map_hash().wrapping_add(1);
     let rotten = Machine::restored(
         (Index(3), Level::One),
-        (machine.map().clone(), wrong),
+        (machine.map().clone(), wrong, machine.bytes()),
         machine.expiries().clone(),
         (sessions, machine.clients().clone()),
         ClusterId(7),

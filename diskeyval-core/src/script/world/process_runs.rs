@@ -31,6 +31,8 @@ impl World {
                 "append_window" => config.limits.append_window = *value,
                 "max_uncommitted" => config.limits.max_uncommitted = *value,
                 "log_bytes" => config.limits.log_bytes = *value,
+                "memory_bytes" => config.limits.memory_bytes = Some(*value).filter(|bytes| *bytes > 0),
+                "state_bytes" => config.limits.state_bytes = Some(*value).filter(|bytes| *bytes > 0),
                 "max_writes" => config.limits.max_writes = *value,
                 "max_value" => config.limits.max_value = *value,
                 "max_clock_drift" => config.max_clock_drift = Some(u32::try_from(*value).expect("small")),

@@ -10,7 +10,9 @@ use super::World;
 use crate::engine::Engine;
 use crate::io::{Input, Read, Request};
 use crate::script::{parse_span, print};
-use crate::types::{Command, Expect, Expiry, LeaseId, MemberChange, MemberStatus, NodeId, Op};
+use crate::types::{
+    Command, Expect, Expiry, LeaseId, MAX_OPERATIONS, MemberChange, MemberStatus, NodeId, Op,
+};
 
 /// The timeout of all requests in scripts.
 pub(super) const BUDGET: Duration = Duration::from_secs(2);
@@ -52,6 +54,15 @@ impl World {
     fn ask(&mut self, name: &str, request: Request) {
         let at = self.node(name).at;
         self.engines.ask(at, request, BUDGET);
+        self.run();
+    }
+
+    pub(crate) fn set_expiring(&mut self, name: &str, count: usize, ttl: Duration) {
+        let at = self.node(name).at;
+        let ops: Vec<Op> = (0..count).map(|key| Op::set(format!("e{key}"), "").expires(ttl)).collect();
+        for batch in ops.chunks(MAX_OPERATIONS) {
+            self.engines.ask(at, Request::Batch(batch.to_vec().into()), BUDGET);
+        }
         self.run();
     }
 

@@ -50,6 +50,25 @@ pub struct Limits {
     /// Memory of the flight recorder, 64 KiB to 1 GiB, or 0 for none. Default: 8 MiB.
     #[serde(skip_serializing_if = "default::is_flight_bytes")]
     pub flight_bytes: usize,
+    /// Memory that this node may use, at least 16 MiB. The default quota follows from it, and `log_bytes`, `max_write_bytes`,
+    /// `max_uncommitted`, `history_bytes` and `buffer_bytes` are lowered to fit unless they were changed. Default: adapters take
+    /// the limit of the process (cgroup, resource limit, or the memory of the machine).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<usize>,
+    /// Quota for keys and values, at least 1 KiB: writes that would grow the state above the least quota of the members are
+    /// refused ([`Refusal::OutOfMemory`](crate::Refusal::OutOfMemory)). Default: a quarter of `memory_bytes`.
+    #[doc(alias = "quota")]
+    #[doc(alias = "maxmemory")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub state_bytes: Option<usize>,
+    /// Memory for the requests and answers of all Redis clients, and as much for the answers and stored results of remote clients,
+    /// at least 64 KiB. Default: 256 MiB.
+    #[serde(skip_serializing_if = "default::is_buffer_bytes")]
+    pub buffer_bytes: usize,
+    /// Operations in the batches of this node, from its oldest pending write to its newest, 1024 to 1,048,576. Every member stores
+    /// their results meanwhile. Default: 131,072.
+    #[serde(skip_serializing_if = "default::is_max_operations")]
+    pub max_operations: usize,
 }
 
 impl Default for Limits {
@@ -71,6 +90,10 @@ impl Default for Limits {
             history_bytes: default::HISTORY_BYTES,
             max_clients: default::MAX_CLIENTS,
             flight_bytes: default::FLIGHT_BYTES,
+            memory_bytes: None,
+            state_bytes: None,
+            buffer_bytes: default::BUFFER_BYTES,
+            max_operations: default::MAX_OPERATIONS,
         }
     }
 }
@@ -79,10 +102,20 @@ mod default {
     pub(super) const HISTORY_BYTES: usize = 16 << 20;
     pub(super) const MAX_CLIENTS: usize = 256;
     pub(super) const FLIGHT_BYTES: usize = 8 << 20;
+    pub(super) const BUFFER_BYTES: usize = 256 << 20;
+    pub(super) const MAX_OPERATIONS: usize = 1 << 17;
 
     /// Older versions refuse options that they do not know: only another value than the default is written.
     pub(super) fn is_history_bytes(given: &usize) -> bool {
         *given == HISTORY_BYTES
+    }
+
+    pub(super) fn is_buffer_bytes(given: &usize) -> bool {
+        *given == BUFFER_BYTES
+    }
+
+    pub(super) fn is_max_operations(given: &usize) -> bool {
+        *given == MAX_OPERATIONS
     }
 
     pub(super) fn is_max_clients(given: &usize) -> bool {
@@ -110,6 +143,47 @@ impl Limits {
         self.max_key + 2 * self.max_value + ENTRY_ROOM
     }
 
+    /// Returns the most bytes of updates of one entry that watches can rely on: enough for the largest write with the values before
+    /// it, and for 4096 small keys that expire.
+    pub(crate) fn largest_updates(&self) -> usize {
+        2 * self.largest_write() + (1 << 20)
+    }
+
+    /// Returns these limits with the defaults lowered to their shares of `memory_bytes`.
+    pub(crate) fn fitted(&self) -> Limits {
+        let Some(memory) = self.memory_bytes else { return self.clone() };
+        let (usual, largest) = (Limits::default(), self.largest_write());
+        let fit = |limit: fn(&Limits) -> usize, share: usize, least: usize| match limit(self) {
+            given if given == limit(&usual) => given.min(share.max(least)),
+            given => given,
+        };
+        Limits {
+            log_bytes: fit(|limits| limits.log_bytes, memory / 8, (4 * largest).max(1 << 20)),
+            max_write_bytes: fit(|limits| limits.max_write_bytes, memory / 32, largest),
+            max_uncommitted: fit(|limits| limits.max_uncommitted, memory / 32, largest),
+            history_bytes: fit(|limits| limits.history_bytes, memory / 32, 0),
+            buffer_bytes: fit(|limits| limits.buffer_bytes, memory / 16, 2 * largest),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the quota of a node without `state_bytes`. A snapshot can take as much again, and log and buffers have the rest.
+    pub(crate) fn default_quota(&self) -> Option<usize> {
+        self.memory_bytes.map(|memory| memory / 4)
+    }
+
+    /// Returns the quota of a node that already holds more than the default: the memory that log and buffers leave.
+    pub(crate) fn raised_quota(&self) -> Option<usize> {
+        /// Code, stacks, connections between members and the flight recorder.
+        const PROGRAM: usize = 48 << 20;
+        let memory = self.memory_bytes?;
+        // The allocator wastes some, and log and buffers are rarely full at once if they are configured to be large.
+        let others =
+            [self.log_bytes, self.max_write_bytes, self.history_bytes, self.buffer_bytes, memory / 16];
+        let others = others.into_iter().fold(PROGRAM, usize::saturating_add);
+        Some(memory.saturating_sub(others).max(memory / 2))
+    }
+
     pub(super) fn check(&self) -> Result<(), ConfigError> {
         const GIB: usize = 1 << 30;
         let least_flight = if self.flight_bytes == 0 { 0 } else { 64 << 10 };
@@ -124,6 +198,16 @@ impl Limits {
             ("maxClients", self.max_clients, 1, 1 << 16, "1 to 65,536"),
             ("historyBytes", self.history_bytes, 0, 1 << 30, "at most 1 GiB"),
             ("flightBytes", self.flight_bytes, least_flight, GIB, "64 KiB to 1 GiB, or 0"),
+            (
+                "memoryBytes",
+                self.memory_bytes.unwrap_or(MIN_MEMORY),
+                MIN_MEMORY,
+                usize::MAX,
+                "at least 16 MiB",
+            ),
+            ("stateBytes", self.state_bytes.unwrap_or(usize::MAX), 1 << 10, usize::MAX, "at least 1 KiB"),
+            ("bufferBytes", self.buffer_bytes, 1 << 16, usize::MAX, "at least 64 KiB"),
+            ("maxOperations", self.max_operations, 1 << 10, 1 << 20, "1024 to 1,048,576"),
             ("logBytes", self.log_bytes, 1 << 16, usize::MAX, "at least 64 KiB"),
         ];
         for (limit, given, from, to, must) in ranges {
@@ -170,8 +254,11 @@ impl Limits {
     }
 }
 
+/// The least `memory_bytes`.
+pub(crate) const MIN_MEMORY: usize = 16 << 20;
+
 /// Largest key and value that any member can be configured to accept.
-const MAX_KEY: usize = 1 << 16;
+pub(crate) const MAX_KEY: usize = 1 << 16;
 const MAX_VALUE: usize = 16 << 20;
 
 /// Upper bound of the bytes of an entry other than its key and values.
@@ -186,3 +273,36 @@ pub(crate) const MAX_FRAME: usize = MAX_KEY + 2 * MAX_VALUE + MAX_BATCH + 4096;
 
 /// Largest size of a batch of entries in one frame, unless a single entry is larger.
 pub(crate) const MAX_BATCH: usize = 256 << 10;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: usize = 1 << 20;
+
+    fn with_memory(memory: usize) -> Limits {
+        Limits { memory_bytes: Some(memory), ..Limits::default() }
+    }
+
+    #[test]
+    fn defaults_shrink_with_the_memory_and_changed_limits_stay() {
+        let small = Limits { history_bytes: 100 * MIB, ..with_memory(512 * MIB) }.fitted();
+        let sizes = [small.log_bytes, small.max_write_bytes, small.buffer_bytes, small.history_bytes];
+        assert_eq!(sizes.map(|size| size / MIB), [64, 16, 32, 100]);
+        assert_eq!(small.default_quota(), Some(128 * MIB));
+        assert_eq!(with_memory(512 * MIB).fitted().raised_quota(), Some(304 * MIB));
+        assert_eq!(with_memory(8192 * MIB).fitted(), with_memory(8192 * MIB));
+        assert_eq!(Limits::default().fitted(), Limits::default());
+    }
+
+    #[test]
+    fn fitted_limits_are_valid_and_hold_the_largest_write() {
+        for max_value in [1, MIB, MAX_VALUE] {
+            let (append_window, send_buffer) = (64 * MIB, 256 * MIB);
+            let limits = Limits { max_value, append_window, send_buffer, ..with_memory(MIN_MEMORY) }.fitted();
+            assert_eq!(limits.check(), Ok(()));
+            assert!(limits.log_bytes >= 4 * limits.largest_write());
+            assert_eq!(limits.fitted(), limits);
+        }
+    }
+}

@@ -249,6 +249,14 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "BYTES")]
     pub(crate) compact_every: Option<u64>,
 
+    /// Memory that this node may use; the quota, the log and buffers follow from it [default: the limit of the process]
+    #[arg(long, value_name = "BYTES")]
+    pub(crate) memory_bytes: Option<usize>,
+
+    /// Quota for keys and values: writes that would grow them above it are refused [default: a quarter of the memory]
+    #[arg(long, value_name = "BYTES")]
+    pub(crate) state_bytes: Option<usize>,
+
     /// Write a full recording to a new file in this directory, for `diskeyval replay`. It has keys and values, and no size limit
     #[arg(long, value_name = "DIR")]
     pub(crate) record: Option<PathBuf>,

@@ -65,6 +65,8 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
         client.read_only = true;
         client
     }));
+    config.limits.memory_bytes = args.memory_bytes.or(config.limits.memory_bytes);
+    config.limits.state_bytes = args.state_bytes.or(config.limits.state_bytes);
     if let Some(compact_every) = args.compact_every {
         let Some(kept) = &mut config.persistence else {
             return Err(Failure::input("--compact-every needs --data: a memory-only node writes no log"));

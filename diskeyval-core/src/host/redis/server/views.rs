@@ -17,11 +17,11 @@ use super::super::command::{self, Run};
 use super::super::flush::Flush;
 use super::super::groups::{Group, Groups};
 use super::super::portion::{Done, Job, Portion};
-use super::super::refusal::in_words;
+use super::super::refusal::{in_words, is_out_of_memory};
 use super::super::reply::Reply;
 use super::super::round::OPERATION;
 use super::super::transaction::{Keys, Transaction};
-use super::{Ask, MOST_OF_ALL, Server, UnderWay};
+use super::{Ask, Server, UnderWay};
 use crate::io::Read;
 use crate::kv::View;
 use crate::types::{BatchResult, Error, MAX_OPERATIONS, Op, TOUCHED, compact, millis};
@@ -134,6 +134,14 @@ impl Server {
             Ok(view) => view,
             Err(error) => return ids.into_iter().for_each(|id| self.refuse(id, lane, &error)),
         };
+        self.common.settings.quota = view.usage.quota;
+        let mut alone = Vec::new();
+        let commits_alone = |id: &mut u64| self.clients.get(id).is_some_and(|client| client.commits_alone);
+        for id in ids.extract_if(.., commits_alone).collect::<Vec<_>>() {
+            let mut own = Groups::default();
+            self.carry_out(id, lane, &view, &mut own);
+            alone.extend(own.finish());
+        }
         let mut groups = Groups::default();
         for ids in ids.chunks(TOUCHED) {
             view.touch(ids.iter().filter_map(|id| self.clients.get(id)?.next_key()));
@@ -141,7 +149,7 @@ impl Server {
         }
         // The claim ends with the first group, so it stays if that loses again.
         let mut end = self.claims.end().filter(|_| has_turn);
-        for group in groups.finish() {
+        for group in alone.into_iter().chain(groups.finish()) {
             let keys = KeySet::of(group.keys.keys());
             if keys.meets(&taken) {
                 group.portions.into_iter().for_each(|(id, portion)| self.repeat(id, portion, Some(&keys)));
@@ -169,7 +177,7 @@ impl Server {
 
     fn carry_out(&mut self, id: u64, lane: Lane, view: &View, groups: &mut Groups) {
         let Some(client) = self.clients.get_mut(&id) else { return };
-        let room = MOST_OF_ALL.saturating_sub(self.held);
+        let room = self.common.settings.buffer_bytes().saturating_sub(self.held);
         if lane == Lane::Long {
             let mut copy = Client::new(client.session.clone());
             copy.next.extend(client.next.pop_front());
@@ -262,10 +270,17 @@ impl Server {
                 self.common.ends.put(key, (*revision, at), bytes);
             }
         }
+        let requests: usize = commit.portions.iter().map(|(_, portion)| portion.requests.len()).sum();
         for (id, portion) in commit.portions {
             let Some(client) = self.clients.get_mut(&id) else { continue };
             let (count, until) = (portion.requests.len(), client.tries_until.take());
+            client.commits_alone = requests > 1 && result.as_ref().is_err_and(is_out_of_memory);
             match result {
+                Err(_) if client.commits_alone => {
+                    (client.portion, client.tries_until) = (1, until);
+                    self.repeat(id, portion, None);
+                    continue;
+                }
                 Ok(result) if result.applied => {
                     client.unread.extend_from_slice(&portion.replies);
                     client.portion = (2 * client.portion).min(MAX_OPERATIONS);

@@ -1,0 +1,172 @@
+//! The quota: the most bytes that the state may have.
+//!
+//! 1. Each member has its own, and reports it on each link. The least one counts. The quota of a member that is down still counts
+//!    for the nodes that have heard it.
+//! 2. The leader refuses a write that adds a key or makes a value longer, unless the state stays within the quota even if that
+//!    write and all entries before it take effect. So no entry depends on a quota, and members with different ones agree.
+//! 3. Giving keys a time to live makes room in the end, so such writes may use an eighth more.
+//! 4. A node that starts with more data than its default quota has worked without that quota so far, and takes a higher one.
+
+use alloc::collections::BTreeMap;
+use core::time::Duration;
+
+use crate::io::Event;
+use crate::kv::{Growth, Machine};
+use crate::mutants::{Mutant, is};
+use crate::raft::Raft;
+use crate::transport::{Service, Transport};
+use crate::types::{Content, EntryId, Instant, Limits, NodeId, Refusal};
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Quota {
+    own: OwnQuota,
+    log_bytes: usize,
+    peers: BTreeMap<NodeId, Reported>,
+    /// The least quota of a member, and that member.
+    least: Option<(usize, NodeId)>,
+    /// The membership that `least` is for. `None`: it has to be found again.
+    checked: Option<EntryId>,
+}
+
+#[derive(Clone, Copy, Debug, Hash)]
+enum OwnQuota {
+    None,
+    /// The choice waits until the node has its data.
+    Open {
+        default: usize,
+        raised: usize,
+    },
+    Is(usize),
+}
+
+/// The limits that a peer has reported.
+#[derive(Clone, Debug, Hash)]
+struct Reported {
+    quota: usize,
+    log_bytes: usize,
+    /// The peer has a new link, and may have restarted without a quota. The report ends at this time unless it is repeated.
+    ends_at: Option<Instant>,
+}
+
+impl Quota {
+    pub(super) fn new(limits: &Limits) -> Quota {
+        let own = match (limits.state_bytes, limits.default_quota().zip(limits.raised_quota())) {
+            (Some(quota), _) => OwnQuota::Is(quota),
+            (None, Some((default, raised))) => OwnQuota::Open { default, raised },
+            (None, None) => OwnQuota::None,
+        };
+        Quota { own, log_bytes: limits.log_bytes, peers: BTreeMap::new(), least: None, checked: None }
+    }
+
+    /// Returns the quota of this node.
+    pub(super) fn own(&self) -> Option<usize> {
+        if let OwnQuota::Is(quota) = self.own { Some(quota) } else { None }
+    }
+
+    /// Returns the quota of a peer.
+    pub(super) fn of(&self, peer: &NodeId) -> Option<usize> {
+        self.peers.get(peer).map(|reported| reported.quota)
+    }
+
+    /// Returns the `logBytes` of a peer.
+    pub(super) fn log_bytes_of(&self, peer: &NodeId) -> Option<usize> {
+        self.peers.get(peer).map(|reported| reported.log_bytes)
+    }
+
+    /// Returns the quota of the cluster.
+    pub(super) fn least(&self) -> Option<usize> {
+        self.least.as_ref().map(|(quota, _)| *quota)
+    }
+
+    /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members.
+    pub(super) fn choose(&mut self, raft: &Raft, kv: &Machine, transport: &mut Transport) -> Option<Event> {
+        let OwnQuota::Open { default, raised } = self.own else { return None };
+        if kv.applied() < raft.recalled().min(raft.log().last().index) {
+            return None;
+        }
+        let used = kv.bytes();
+        let quota = if used > default { raised } else { default };
+        (self.own, self.checked) = (OwnQuota::Is(quota), None);
+        transport.send_to_all(|| self.report());
+        (used > default).then_some(Event::QuotaRaised { used, default, quota })
+    }
+
+    fn report(&self) -> Service {
+        Service::Limits { quota: self.own().map(|quota| quota as u64), log_bytes: self.log_bytes as u64 }
+    }
+
+    /// Reports the quota to a newly linked peer, and waits for the peer's report for this long.
+    pub(super) fn link_up(&mut self, peer: &NodeId, now: Instant, wait: Duration, transport: &mut Transport) {
+        if !matches!(self.own, OwnQuota::None) {
+            transport.send_service(peer, self.report(), &[]);
+        }
+        if let Some(reported) = self.peers.get_mut(peer) {
+            reported.ends_at.get_or_insert(now + wait);
+            self.checked = None;
+        }
+    }
+
+    /// Handles the report of a peer.
+    pub(super) fn receive(&mut self, from: &NodeId, quota: Option<u64>, log_bytes: u64) {
+        let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
+        if let Some(quota) = quota.map(size).or(self.of(from)) {
+            self.peers.insert(from.clone(), Reported { quota, log_bytes: size(log_bytes), ends_at: None });
+            self.checked = None;
+        }
+    }
+
+    /// Finds the least quota again if reports or members have changed.
+    #[inline]
+    pub(super) fn refresh(&mut self, own: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
+        if self.checked != Some(raft.configuration().entry()) {
+            self.find_least(own, now, raft, transport);
+        }
+    }
+
+    fn find_least(&mut self, own: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
+        let members = raft.configuration();
+        // A linked node may be about to become a member.
+        self.peers.retain(|peer, reported| {
+            reported.ends_at.is_none_or(|at| now < at)
+                && (members.has_name(peer) || transport.is_linked(peer))
+        });
+        let all = self.peers.iter().map(|(peer, reported)| (reported.quota, peer));
+        let all = all.chain(self.own().map(|quota| (quota, own)));
+        self.least =
+            all.filter(|(_, node)| members.has_name(node)).min().map(|(quota, node)| (quota, node.clone()));
+        let waits = self.peers.values().any(|reported| reported.ends_at.is_some());
+        self.checked = (!waits).then(|| members.entry());
+    }
+
+    /// Returns an error if a leader must not append a write.
+    #[inline]
+    pub(super) fn check(&self, content: &Content, raft: &Raft, kv: &Machine) -> Result<(), OverQuota> {
+        let Some((quota, member)) = &self.least else { return Ok(()) };
+        let expected = kv.bytes() + raft.log().untaken_growth();
+        // Far from the quota, no key has to be looked up.
+        let fits = expected + content.most_growth() <= *quota
+            || match kv.growth(content) {
+                Growth { pairs: 0, expiries: 0 } => true,
+                Growth { pairs: 0, expiries } => expected + expiries <= quota.saturating_add(quota / 8),
+                Growth { pairs, expiries } => expected + pairs + expiries <= *quota,
+            };
+        match fits || is(Mutant::QuotaIgnored) {
+            true => Ok(()),
+            false => Err(OverQuota { used: kv.bytes() as u64, quota: *quota as u64, member: member.clone() }),
+        }
+    }
+}
+
+/// A write would take the state above the quota of a member.
+#[derive(Clone, Debug)]
+pub(super) struct OverQuota {
+    pub(super) used: u64,
+    pub(super) quota: u64,
+    pub(super) member: NodeId,
+}
+
+impl From<OverQuota> for Refusal {
+    fn from(OverQuota { used, quota, member }: OverQuota) -> Refusal {
+        Refusal::OutOfMemory { used, quota, member }
+    }
+}

@@ -1,0 +1,87 @@
+//! The log that a leader keeps for followers that catch up, although a snapshot covers it.
+//!
+//! Without that log, a far follower would get one snapshot after the other for as long as writes go on.
+//!
+//! 1. The log after a snapshot in transfer stays.
+//! 2. The log that a follower has not acknowledged stays while the follower answers, unless its lag keeps growing.
+//! 3. Neither fills the log: near `logBytes`, the follower that lags most loses its entries.
+
+use alloc::collections::BTreeMap;
+use core::time::Duration;
+
+use super::outgoing::Transfers;
+use crate::mutants::{Mutant, is};
+use crate::raft::{Raft, Replication};
+use crate::types::{Index, Instant, NodeId, Settings};
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct CatchUps {
+    /// The followers for which entries stay, with the size of the log at which each is given up. `None`: the follower is
+    /// receiving a snapshot.
+    followers: BTreeMap<NodeId, Option<usize>>,
+    /// The size of the log at which any follower is given up. It leaves room for writes.
+    most: usize,
+    /// The bytes that can be in flight to a follower.
+    window: usize,
+    /// How long entries stay for a follower that does not answer.
+    patience: Duration,
+}
+
+impl CatchUps {
+    pub(super) fn new(settings: &Settings) -> CatchUps {
+        let limits = &settings.limits;
+        let nearly_full = (limits.log_bytes / 8 * 7).saturating_sub(limits.largest_write());
+        CatchUps {
+            followers: BTreeMap::new(),
+            most: nearly_full.max(limits.log_bytes / 2),
+            window: limits.append_window,
+            patience: settings.rpc_timeout * 4,
+        }
+    }
+
+    /// Returns up to which entry the log can be released, `wanted` at most. `worth` is the size of a log that is as expensive as a
+    /// snapshot.
+    pub(super) fn limit(
+        &mut self,
+        wanted: Index,
+        worth: usize,
+        now: Instant,
+        transfers: &Transfers,
+        raft: &Raft,
+    ) -> Index {
+        let log = raft.log();
+        let base = log.base().index;
+        if wanted <= base || !raft.is_leader() {
+            self.followers.clear();
+            return wanted;
+        }
+        let mut former = core::mem::take(&mut self.followers);
+        let mut limit = wanted;
+        for (peer, progress) in raft.followers() {
+            let known = former.remove(peer);
+            let in_transfer = transfers.last_for(peer);
+            let has = in_transfer.unwrap_or(progress.matched);
+            let answers = progress.last_contact.is_some_and(|at| now.since(at) < self.patience);
+            let streams = raft.linked_incarnation(peer).is_some()
+                && matches!(progress.replication, Replication::Stream { .. });
+            let catches_up = answers && (streams || known.is_some());
+            if !(base..wanted).contains(&has)
+                || in_transfer.is_none() && (!catches_up || is(Mutant::LogReleasedUnderCatchUp))
+            {
+                continue;
+            }
+            let most = in_transfer.is_none().then(|| {
+                known.flatten().unwrap_or_else(|| {
+                    let lag = log.bytes_after(has);
+                    (lag + lag / 4 + 2 * self.window).saturating_add(worth / 2)
+                })
+            });
+            // Only for the follower that lags most is the size of the log its lag.
+            if has > base || log.bytes() <= most.unwrap_or(usize::MAX).min(self.most) {
+                self.followers.insert(peer.clone(), most);
+                limit = limit.min(has);
+            }
+        }
+        limit
+    }
+}

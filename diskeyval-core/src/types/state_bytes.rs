@@ -1,0 +1,23 @@
+//! How many bytes a key counts for the quota: about the memory that the key takes.
+
+/// The memory of a key besides its bytes and those of its value. A key that expires takes as much once more.
+const OVERHEAD: usize = 200;
+
+/// The length of the longest counter. No value counts as shorter, so adding to a counter never grows the state.
+const LEAST_VALUE: usize = 20;
+
+/// Returns the bytes of a key with its value, given their lengths.
+pub(crate) fn of_pair(key: usize, value: usize) -> usize {
+    OVERHEAD + key + value.max(LEAST_VALUE)
+}
+
+/// Returns the further bytes of a key that expires, given its length.
+pub(crate) fn of_expiry(key: usize) -> usize {
+    OVERHEAD + key
+}
+
+/// Returns the most by which a batch can grow the state, without decoding the batch.
+pub(crate) fn most_of_batch(operations: usize, encoded: usize) -> usize {
+    let keys = encoded.min(operations.saturating_mul(super::config::MAX_KEY));
+    encoded + keys + operations * (of_pair(0, 0) + of_expiry(0))
+}
