@@ -351,7 +351,8 @@ fn leads(view: &Status) -> bool {
 /// Reports different states after the same entry.
 fn diverged(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     let mut states: BTreeMap<Index, BTreeMap<u128, Vec<NodeId>>> = BTreeMap::new();
-    for view in scene.views.iter().filter(|view| view.cluster_id.is_some()) {
+    // A status from a flight recording has no hash.
+    for view in scene.views.iter().filter(|view| view.cluster_id.is_some() && view.state_hash != 0) {
         let same = states.entry(view.last_applied).or_default().entry(view.state_hash).or_default();
         same.push(view.node_id.clone());
     }

@@ -2,6 +2,9 @@
 //!
 //! It has two rings. One gets every message, request and disk operation, and covers seconds under full load. The other gets what
 //! is rare: roles, votes, links, statuses, and whatever was slow. It covers about an hour.
+//!
+//! No note has a hash of keys or values either, not even a salted one: a reader could test guesses against it. XXH3 hides no salt
+//! from a reader who knows one key, and equal hashes would show which requests have that key.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -24,7 +27,7 @@ use crate::io::{Answer, Effect, Event, Input};
 use crate::prng::Seed;
 use crate::raft::{Directive, Pledge, Received};
 use crate::transport::{ClientMessage, Failure, Frame};
-use crate::types::{Instant, NodeId, RoleName, Settings, Term};
+use crate::types::{Instant, NodeId, RoleName, Settings, Status, Term};
 
 /// Microseconds between two statuses, and at least between two after a change.
 const STATUS_EVERY: u64 = 1_000_000;
@@ -116,11 +119,11 @@ impl FlightRecorder {
     /// Creates the recorder of a node, or `None` if its limits allow none. `seed` is that of the engine.
     pub fn new(settings: &Settings, seed: &Seed, now: Instant) -> Option<FlightRecorder> {
         let limit = Some(settings.limits.flight_bytes).filter(|limit| *limit > 0)?;
-        let (now, random) = (now.as_nanos() / 1000, xxh3_128(&seed.0).to_le_bytes());
-        let ([id, secret], []) = random.as_chunks() else { return None };
+        let (now, [id @ .., _, _, _, _, _, _, _, _]) =
+            (now.as_nanos() / 1000, xxh3_128(&seed.0).to_le_bytes());
         let run = Run {
             node: settings.node_id.clone(),
-            id: u64::from_le_bytes(*id),
+            id: u64::from_le_bytes(id),
             program: env!("CARGO_PKG_VERSION").into(),
             started: now,
             election_timeout: micros(settings.election_timeout),
@@ -140,7 +143,7 @@ impl FlightRecorder {
                 slowest: [(0, 0); 2],
                 alarm: None,
             },
-            open: Open::new(u64::from_le_bytes(*secret)),
+            open: Open::default(),
             queued: 0,
             role: None,
             commit: 0,
@@ -264,7 +267,9 @@ impl FlightRecorder {
     fn note_status(&mut self, engine: &Engine) {
         let now = self.log.now;
         let (period, busy) = (now - self.status_at, core::mem::take(&mut self.busy));
-        self.log.rare(&Note::Status(Box::new(StatusNote { status: engine.status(), period, busy })));
+        // The difference of two hashes of the state is the hash of what has changed.
+        let status = Status { state_hash: 0, ..engine.status() };
+        self.log.rare(&Note::Status(Box::new(StatusNote { status, period, busy })));
         (self.status_at, self.status_due) = (now, now + STATUS_EVERY);
     }
 }

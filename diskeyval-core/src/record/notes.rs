@@ -154,7 +154,7 @@ pub struct Requests {
     pub count: u32,
     /// How they ended.
     pub verdict: Verdict,
-    /// A hash of the key of the first one, with a secret of the process run. Zeros for a remote client, or without a key.
+    /// Zeros. In recordings of 0.1.2, a hash of the key of the first one.
     pub key: [u8; 4],
     /// The bytes of the first one's keys and values.
     pub size: u32,

@@ -2,8 +2,6 @@
 
 use alloc::collections::VecDeque;
 
-use xxhash_rust::xxh3::xxh3_64_with_seed;
-
 use super::{DiskNote, DiskWork, RequestKind, Requests, Verdict};
 use crate::io::{Answer, DiskOp, Request};
 use crate::types::{Error, OpId};
@@ -84,7 +82,6 @@ impl DiskClock {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Begun {
     kind: RequestKind,
-    key: [u8; 4],
     size: u32,
     at: u64,
     queued: u64,
@@ -94,14 +91,7 @@ pub(super) struct Begun {
 impl Begun {
     pub(super) fn of_client(size: usize, disk: &DiskClock, now: u64) -> Begun {
         let size = u32::try_from(size).unwrap_or(u32::MAX);
-        Begun {
-            kind: RequestKind::ClientWrite,
-            key: [0; 4],
-            size,
-            at: now,
-            queued: 0,
-            disk_busy: disk.busy_at(now),
-        }
+        Begun { kind: RequestKind::ClientWrite, size, at: now, queued: 0, disk_busy: disk.busy_at(now) }
     }
 
     /// Returns `true` if one note can stand for both.
@@ -110,19 +100,17 @@ impl Begun {
     }
 
     pub(super) fn end(&self, count: u32, verdict: Verdict, disk: &DiskClock, now: u64) -> Requests {
-        let Begun { kind, key, size, at, queued, .. } = *self;
+        let Begun { kind, size, at, queued, .. } = *self;
         let took = now.saturating_sub(at);
         let disk = if kind == RequestKind::Read { 0 } else { disk.share_of(self, verdict, now).min(took) };
-        Requests { kind, count, verdict, key, size, queued, disk, majority: took - disk }
+        Requests { kind, count, verdict, key: [0; 4], size, queued, disk, majority: took - disk }
     }
 }
 
 /// The reads and writes of the program that have no answer yet. Tickets ascend.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Open {
     groups: VecDeque<Group>,
-    /// Makes the hashes of keys useless to a reader who guesses keys.
-    secret: u64,
 }
 
 /// Requests of one kind and turn with consecutive tickets.
@@ -135,10 +123,6 @@ struct Group {
 }
 
 impl Open {
-    pub(super) fn new(secret: u64) -> Open {
-        Open { groups: VecDeque::new(), secret }
-    }
-
     #[inline]
     pub(super) fn ask(&mut self, ticket: u64, request: &Request, queued: u64, disk: &DiskClock, now: u64) {
         let kind = match request {
@@ -156,15 +140,13 @@ impl Open {
                 group.open += 1;
             }
             _ => {
-                let (key, size) = match request {
-                    Request::Write(command) => (&command.key()[..], command.payload()),
-                    Request::Batch(batch) => (batch.first_key(), batch.size()),
-                    Request::Get { key, .. } => (&key[..], key.len()),
-                    _ => (&[][..], 0),
+                let size = match request {
+                    Request::Write(command) => command.payload(),
+                    Request::Batch(batch) => batch.size(),
+                    Request::Get { key, .. } => key.len(),
+                    _ => 0,
                 };
-                let hash = if key.is_empty() { 0 } else { xxh3_64_with_seed(key, self.secret) };
-                let [key @ .., _, _, _, _] = hash.to_le_bytes();
-                let begun = Begun { kind, key, queued, ..Begun::of_client(size, disk, now) };
+                let begun = Begun { kind, queued, ..Begun::of_client(size, disk, now) };
                 self.groups.push_back(Group { first: ticket, last: ticket, open: 1, begun });
             }
         }

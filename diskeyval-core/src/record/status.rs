@@ -16,7 +16,7 @@ use crate::types::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StatusNote {
-    /// The status, without certificates.
+    /// The status, without certificates. Its `state_hash` is 0, except in recordings of 0.1.2.
     #[serde(with = "Stored")]
     pub status: Status,
     /// The time since the status before, in microseconds.

@@ -129,6 +129,35 @@ fn a_flight_recording_has_no_key_and_no_value() {
     }
 }
 
+/// If the recordings of all nodes are the same for other keys and values, then they confirm no guess.
+#[test]
+fn flight_recordings_are_the_same_for_other_keys_and_values() {
+    let story = format!(
+        "{STORY}
+        batch n1 secret-pin=secret-1234~2s
+        cas n3 secret-key secret-value secret-other
+        cas n3 secret-key secret-value secret-other
+        advance 4s
+        crash n2
+        delete n1 secret-key
+        set n3 secret-key secret-value
+        snapshot n1
+        snapshot n3
+        wipe n2
+        start n2
+        advance 2s
+        getlocal n2 secret-key"
+    );
+    let [one, other] = ["secret", "hidden"].map(|word| {
+        let mut world = played(&story.replace("secret", word));
+        ["n1", "n2", "n3"].map(|node| taken(&flown(&world.recording(node)).0))
+    });
+    for (one, other) in one.iter().zip(&other) {
+        one.notes().iter().zip(&other.notes()).for_each(|(one, other)| assert_eq!(one, other));
+        assert!(one.to_bytes() == other.to_bytes());
+    }
+}
+
 #[test]
 fn alarms_come_for_a_slow_write_and_a_lost_leader_and_a_halt() {
     let mut world = played(STORY);
