@@ -75,6 +75,7 @@ fn restore_backup(name: &str, expected: Map<String, Value>) -> (Scratch, Node) {
     let backup = kept(name);
     let done = run(&["restore", "--from", backup.to_str().expect("text"), "--data", &data, "--id", "n1"]);
     assert!(done.status.success(), "{}", text(&done.stderr));
+    assert!(text(&done.stdout).contains("the backup has no date"), "{}", text(&done.stdout));
     let node = opened(&dir, &data, expected);
     (dir, node)
 }

@@ -54,8 +54,11 @@ fn what_cannot_be_restored_is_refused_with_the_reason() {
     changed[end - 1] ^= 1;
     named(&changed, [&format!("from byte {end} on"), "the checksum does not match"]);
     changed = bytes.clone();
-    changed[8] = 3;
-    named(&changed, ["from byte 0 on", "version 3"]);
+    changed[8] += 1;
+    named(&changed, ["from byte 0 on", "version 1002 of its format, which only a later version"]);
+    changed = bytes.clone();
+    changed[12] ^= 1;
+    named(&changed, ["from byte 0 on", "its date was changed"]);
     named(b"", ["from byte 0 on", "the rest is missing"]);
     named(b"no backup at all", ["from byte 0 on", "cannot be understood"]);
     let nothing = dir.file("nothing");
@@ -87,4 +90,23 @@ fn no_node_starts_where_a_restore_was_interrupted() {
     fs::remove_dir_all(&new).expect("a directory");
     restored(&file, &new);
     assert_eq!(node(&dir, &new).ask("get k"), "value v");
+}
+
+/// The backup is dated 2025-01-01. It has the key `stays`, `session` with an hour to live, `later` with 300,000,000 s, and a lock.
+#[test]
+fn keys_that_have_expired_since_a_backup_are_not_restored() {
+    let dir = Scratch::with_certs(&["n1"]);
+    let data = dir.file("data");
+    let done = run(&restore(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/backup-1001.dkv"), &data));
+    let said = text(&done.stdout);
+    assert!(said.starts_with("2 keys of revision"), "{said}");
+    assert!(
+        said.ends_with("the backup was made at 2025-01-01T00:00:00Z; 2 keys have expired since\n"),
+        "{said}"
+    );
+    let mut node = node(&dir, &data);
+    assert_eq!(node.json("state"), serde_json::json!({"later": "v", "stays": "v"}));
+    let ttl = node.ask("ttl later");
+    let left: Option<f64> = ttl.strip_prefix("ttl ").and_then(|seconds| seconds.parse().ok());
+    assert!(left.is_some_and(|left| left < 299_000_000.0), "{ttl}");
 }

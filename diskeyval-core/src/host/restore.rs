@@ -8,6 +8,7 @@ use std::thread;
 use std::time::Duration;
 use std::vec::Vec;
 
+use super::clock::since_1970;
 use super::directory::{end_restore, is_half_restored};
 use super::{BackupError, Clock, Directory, Files, Perform, StartError, start};
 use crate::engine::Engine;
@@ -21,13 +22,11 @@ const REVISIONS_PER_SECOND: u64 = 1 << 20;
 /// How long a directory may take to get the keys of a backup.
 const RESTORE_WITHIN: Duration = Duration::from_secs(24 * 3600);
 
-#[expect(clippy::disallowed_types, reason = "revisions have to grow from one restored cluster to the next")]
-fn seconds_since_1970() -> u64 {
-    std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).map_or(0, |since| since.as_secs())
-}
-
 /// Creates the directory of a node with the keys of a backup. Started there, the node is the only member of a new cluster, and
 /// others can join it.
+///
+/// The time since the date of the backup counts ([`Backup::as_of`]): keys and leases that have expired are left out, and the others
+/// have that much less to live. The time until the node is started is an outage, which hardly counts, so start it soon.
 ///
 /// Revisions of the new cluster are greater than those of the former one, even if that went on after the backup, so they stay valid
 /// as fencing tokens. `above` raises them further: set it if programs have seen greater ones.
@@ -71,9 +70,10 @@ fn restore_by<P: Perform>(
     settings.joins = true;
     let seed = start::seed()?;
     let files = perform(Files::new(Directory::begin_restore(text)?));
+    let now = since_1970();
     let request = Request::Restore {
-        backup: Box::new(backup),
-        above: above.max(seconds_since_1970() * REVISIONS_PER_SECOND),
+        backup: Box::new(backup.as_of(now)),
+        above: above.max(now.as_secs().saturating_mul(REVISIONS_PER_SECOND)),
     };
     let recovery = run(Engine::open(settings, seed), files, request)?;
     end_restore(dir).map_err(unreadable)?;

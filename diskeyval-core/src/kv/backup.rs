@@ -1,17 +1,27 @@
 //! Backups: all keys at one revision, as a stream of bytes.
 //!
-//! The format is that of a snapshot (`snapshot.rs`), so every later release can read it.
+//! A backup is a header with its date (`backup/date.rs`), followed by a snapshot (`snapshot.rs`). Backups of 0.1.2 and earlier
+//! have no header. The core has no wall clock, so a driver supplies the time of day, and the state itself never depends on it.
+
+mod date;
+#[cfg(test)]
+pub(crate) mod tests;
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::string::{String, ToString};
-use core::fmt;
+use alloc::vec::Vec;
+use core::time::Duration;
+use core::{fmt, mem};
 
 use bytes::Bytes;
 
+use super::snapshot::NotASnapshot;
 use super::{Decoder, Encoder, Snapshot, View};
-use crate::types::{ClusterId, Fault, Position};
+use crate::types::{ClusterId, Fault, Level, Payload, Position, millis};
+use date::{Date, HEADER};
 
-/// The size of the chunks of a backup in bytes. Only the last one is smaller.
+/// The largest size of a chunk of a backup in bytes.
 const PIECE: usize = 256 << 10;
 
 /// A backup in the making: an iterator of its bytes. The state is frozen at one revision, while writes continue.
@@ -20,18 +30,52 @@ const PIECE: usize = 256 << 10;
 #[derive(Clone, Debug, Hash)]
 pub struct BackupStream {
     /// In a box, because every answer of a node is as large as the largest.
-    encoder: Box<Encoder>,
-    is_over: bool,
+    making: Box<Making>,
+}
+
+#[derive(Clone, Debug, Hash)]
+struct Making {
+    encoder: Encoder,
+    /// The time by which keys expire, when the state was frozen.
+    time: u64,
+    step: Step,
+}
+
+/// What a stream returns next.
+#[derive(Clone, Copy, Debug, Hash)]
+enum Step {
+    /// The header, if there is a date.
+    Header(Option<Date>),
+    Snapshot,
+    Failed,
 }
 
 impl BackupStream {
     pub(crate) fn new(snapshot: Snapshot) -> BackupStream {
-        BackupStream { encoder: Box::new(Encoder::new(snapshot)), is_over: false }
+        let time = snapshot.machine.expiries().time();
+        let making = Making { encoder: Encoder::new(snapshot), time, step: Step::Header(None) };
+        BackupStream { making: Box::new(making) }
+    }
+
+    /// Notes what the node takes for the present time. The time in the state is that of its last entry, and may be a minute older.
+    pub(crate) fn frozen_at(mut self, time: u64) -> BackupStream {
+        self.making.time = self.making.time.max(time);
+        self
+    }
+
+    /// Sets the date of the backup: the time of day at which the engine has answered, as the time since 1970 (UTC). Has no effect
+    /// once a chunk was taken.
+    ///
+    /// Only a driver of your own has to call this. A backup from a node of an adapter has its date.
+    pub fn set_date(&mut self, since_1970: Duration) {
+        if let Step::Header(date) = &mut self.making.step {
+            *date = Some(Date { since_1970: millis(since_1970), time: self.making.time });
+        }
     }
 
     /// Returns the revision of the backup.
     pub fn revision(&self) -> u64 {
-        self.encoder.last().index.0
+        self.making.encoder.last().index.0
     }
 }
 
@@ -40,13 +84,18 @@ impl Iterator for BackupStream {
     type Item = Result<Bytes, Fault>;
 
     fn next(&mut self) -> Option<Result<Bytes, Fault>> {
-        if self.is_over || self.encoder.is_done() {
+        let Making { encoder, step, .. } = &mut *self.making;
+        if matches!(step, Step::Failed) || encoder.is_done() {
             return None;
         }
-        let at = self.encoder.last().index;
-        let piece = self.encoder.next(PIECE).map_err(|_| Fault::Corrupted { at });
-        self.is_over = piece.is_err();
-        Some(piece)
+        if let Step::Header(Some(date)) = mem::replace(step, Step::Snapshot) {
+            return Some(Ok(date.encode()));
+        }
+        let at = encoder.last().index;
+        Some(encoder.next(PIECE).map_err(|_| {
+            *step = Step::Failed;
+            Fault::Corrupted { at }
+        }))
     }
 }
 
@@ -54,12 +103,34 @@ impl Iterator for BackupStream {
 #[derive(Clone, Debug, Hash)]
 pub struct Backup {
     snapshot: Snapshot,
+    date: Option<Date>,
 }
 
 impl Backup {
-    /// Returns all keys of the backup.
+    /// Returns all keys of the backup, with the times to live that they had at its date.
     pub fn view(&self) -> View {
-        self.snapshot.machine.view()
+        self.view_at(Duration::ZERO)
+    }
+
+    /// Returns when the backup was made, as the time since 1970 (UTC). Backups of 0.1.2 and earlier have no date.
+    pub fn date(&self) -> Option<Duration> {
+        self.date.map(|date| Duration::from_millis(date.since_1970))
+    }
+
+    /// Returns the backup as it is at a time of day, given as the time since 1970 (UTC). Keys and leases that have expired by then
+    /// are gone, and the others have that much less to live. Revision and date stay the same.
+    ///
+    /// A time before the date counts as the date. A backup without a date is returned unchanged.
+    ///
+    /// `restore` and `load` of the adapters count the time themselves. A driver of your own calls this before
+    /// [`Request::Restore`](crate::Request::Restore).
+    #[must_use]
+    pub fn as_of(mut self, since_1970: Duration) -> Backup {
+        // A state of level 1 has no time, and nothing in it expires.
+        if let Some(date) = self.date.filter(|_| self.snapshot.machine.level() >= Level::Two) {
+            self.snapshot = expired(self.snapshot, date.time_at(millis(since_1970)));
+        }
+        self
     }
 
     /// Returns the revision of the backup.
@@ -77,15 +148,53 @@ impl Backup {
         Position::new(Some(self.cluster()), self.revision())
     }
 
+    /// Returns all keys, with the times to live that they have at a time of day. That of an expired key is zero.
+    pub(crate) fn view_at(&self, since_1970: Duration) -> View {
+        let machine = &self.snapshot.machine;
+        let time = self.date.map_or(0, |date| date.time_at(millis(since_1970)));
+        machine.view_at(time.max(machine.expiries().time()))
+    }
+
     pub(crate) fn into_snapshot(self) -> Snapshot {
         self.snapshot
     }
 }
 
+/// Advances a state to a time, and removes everything that is due, by the entries that a leader would have appended.
+fn expired(snapshot: Snapshot, time: u64) -> Snapshot {
+    let Snapshot { last, genesis, configuration, mut machine } = snapshot;
+    loop {
+        machine.apply(machine.applied().next(), Payload::Tick(time));
+        if machine.expiries().first().is_none_or(|due| due > time) {
+            break;
+        }
+    }
+    // These entries are in no log, so the index stays that of the backup.
+    let members = machine.members().unwrap_or(&genesis.members).clone();
+    let machine = machine.recovered(last.index, genesis.cluster, members);
+    Snapshot { last, genesis, configuration, machine }
+}
+
 /// Reads a backup from its bytes, in chunks of any size.
 #[derive(Clone, Debug, Default)]
 pub struct BackupReader {
+    start: Start,
     decoder: Decoder,
+}
+
+/// What is known of the beginning of a backup.
+#[derive(Clone, Debug)]
+enum Start {
+    /// All bytes so far, which may be a part of a header.
+    Open(Vec<u8>),
+    Dated(Date),
+    Undated,
+}
+
+impl Default for Start {
+    fn default() -> Start {
+        Start::Open(Vec::new())
+    }
 }
 
 /// Bytes are not a backup, or not a whole one.
@@ -111,8 +220,19 @@ impl BackupReader {
     /// # Errors
     /// They cannot belong to a backup.
     pub fn push(&mut self, bytes: &[u8]) -> Result<(), BadBackup> {
-        let pushed = self.decoder.push(bytes);
-        pushed.map_err(|why| BadBackup { at: self.decoder.read_bytes(), why: why.to_string() })
+        let Start::Open(held) = &mut self.start else { return self.decode(bytes) };
+        let (first, rest) = bytes.split_at(bytes.len().min(HEADER - held.len()));
+        held.extend_from_slice(first);
+        if !Date::may_begin(held) {
+            let held = mem::take(held);
+            self.start = Start::Undated;
+            self.decode(&held)?;
+        } else if let Some(header) = held.first_chunk() {
+            let why = "the checksum of its header does not match, so its date was changed";
+            self.start =
+                Start::Dated(Date::decode(header).ok_or_else(|| BadBackup { at: 0, why: why.into() })?);
+        }
+        self.decode(rest)
     }
 
     /// Returns the backup.
@@ -120,68 +240,28 @@ impl BackupReader {
     /// # Errors
     /// Bytes are missing at the end.
     pub fn finish(self) -> Result<Backup, BadBackup> {
-        let at = self.decoder.read_bytes();
+        let (at, date) = (self.read_bytes(), self.date());
         let snapshot = self.decoder.finish();
         let snapshot = snapshot.map_err(|_| BadBackup { at, why: "the rest is missing".into() })?;
-        Ok(Backup { snapshot })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use alloc::vec::Vec;
-
-    use super::*;
-    use crate::kv::Machine;
-    use crate::types::{
-        EntryId, Genesis, Incarnation, Index, Membership, NodeId, Payload, Seat, StorageKind,
-    };
-
-    /// A backup without keys, as bytes.
-    fn bytes() -> Vec<u8> {
-        let id = NodeId::new("n1").expect("a name");
-        let seat = Seat { id, bound: Some(Incarnation(1)), address: None };
-        let members = Membership::of(alloc::vec![seat]);
-        let genesis = Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members };
-        let mut machine = Machine::default();
-        machine.apply(Index(1), Payload::Genesis(genesis.clone()));
-        let last = EntryId::new(1, 1);
-        let stream = BackupStream::new(Snapshot { last, genesis, configuration: last, machine });
-        assert_eq!(stream.revision(), 1);
-        stream.flat_map(|piece| piece.expect("memory is good")).collect()
+        Ok(Backup { snapshot, date })
     }
 
-    fn read(bytes: &[u8]) -> Result<Backup, BadBackup> {
-        let mut reader = BackupReader::default();
-        reader.push(bytes)?;
-        reader.finish()
+    fn decode(&mut self, bytes: &[u8]) -> Result<(), BadBackup> {
+        self.decoder.push(bytes).map_err(|why| {
+            let why = match why {
+                NotASnapshot::Newer(_) => format!("{why}, which only a later version of diskeyval reads"),
+                NotASnapshot::Malformed | NotASnapshot::Changed => why.to_string(),
+            };
+            BadBackup { at: self.read_bytes(), why }
+        })
     }
 
-    #[test]
-    fn a_backup_is_read_again() {
-        let backup = read(&bytes()).expect("a backup");
-        assert_eq!((backup.revision(), backup.cluster(), backup.view().len()), (1, ClusterId(7), 0));
+    fn date(&self) -> Option<Date> {
+        if let Start::Dated(date) = self.start { Some(date) } else { None }
     }
 
-    #[test]
-    fn the_error_names_the_byte() {
-        let whole = bytes();
-        let of = |bytes: &[u8]| read(bytes).expect_err("it is no backup");
-        assert_eq!(of(b"hello, world").at, 0);
-        assert_eq!(of(&[]).at, 0);
-        let cut = of(&whole[..whole.len() - 1]);
-        assert_eq!((cut.at, cut.why.contains("missing")), (whole.len() as u64 - 16, true), "{cut}");
-        let mut longer = whole.clone();
-        longer.push(0);
-        assert_eq!(of(&longer).at, whole.len() as u64);
-        let mut changed = whole.clone();
-        changed[whole.len() - 1] ^= 1;
-        assert!(of(&changed).why.contains("checksum"));
-        // The error may come later: some bytes are only known to be wrong by the checksum at the end.
-        for at in 0..whole.len() {
-            let mut wrong = whole.clone();
-            wrong[at] ^= 1;
-            assert!(read(&wrong).is_err(), "byte {at}");
-        }
+    /// Returns the offset of the first byte that is not understood yet, or cannot be.
+    fn read_bytes(&self) -> u64 {
+        self.date().map_or(0, |_| HEADER as u64) + self.decoder.read_bytes()
     }
 }

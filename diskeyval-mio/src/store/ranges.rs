@@ -147,8 +147,13 @@ impl<K> Store<K> {
         wait(self.handle.watch_prefix(prefix)).map(Watcher::new)
     }
 
-    /// Writes all keys of a backup to an empty store, and returns their number. Use it for memory-only clusters, whose nodes cannot
-    /// start from a directory.
+    /// Writes the keys of a backup to an empty store, and returns how many it has written. Use it for memory-only clusters, whose
+    /// nodes cannot start from a directory.
+    ///
+    /// A key keeps its time to live, less the time since the [date](Backup::date) of the backup. Keys that have expired are left
+    /// out, and so are keys with a lease, such as locks: their holders belong to the former cluster.
+    ///
+    /// An overloaded cluster slows the load down. It ends the load only if it takes no write for 30 s.
     ///
     /// Revisions are new, so fencing tokens of the former cluster do not compare with those of this one.
     ///

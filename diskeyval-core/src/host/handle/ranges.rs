@@ -1,16 +1,15 @@
 //! Scans, watches and backups.
 
+mod load;
+
 use std::boxed::Box;
-use std::collections::VecDeque;
 
 use super::{Handle, Pending, Watcher, answered};
+use crate::host::clock::since_1970;
 use crate::host::{Feed, Watch};
 use crate::io::{Read, Request, Watched};
 use crate::kv::{Backup, BackupStream, Page, Scan, View};
-use crate::types::{Command, Error, IntoBytes, KeyRange, Position, Refusal};
-
-/// The number of writes that are sent at once while a backup is loaded.
-const LOADED_AT_ONCE: usize = 256;
+use crate::types::{Error, IntoBytes, KeyRange, Position, Refusal};
 
 impl Handle {
     /// Returns all keys and values as this node has applied them.
@@ -85,25 +84,12 @@ impl Handle {
         self.ask(Request::Backup { read }, answered!(Backup))
     }
 
-    /// Writes all keys of a backup to an empty store, and returns their number.
+    /// Writes the keys of a backup to an empty store, except those that have expired or have a lease. Returns how many it has written.
     pub async fn load(&self, backup: &Backup) -> Result<usize, Error> {
         let keys = self.len().await?;
         if keys > 0 {
             return Err(Refusal::NotEmpty { keys }.into());
         }
-        let view = backup.view();
-        let mut pending = VecDeque::new();
-        for (key, found) in view.iter() {
-            if pending.len() == LOADED_AT_ONCE
-                && let Some(first) = pending.pop_front()
-            {
-                first.await?;
-            }
-            pending.push_back(self.submit(Command::set(key.clone(), found.value.clone())));
-        }
-        for write in pending {
-            write.await?;
-        }
-        Ok(view.len())
+        load::write_keys(self, backup.view_at(since_1970())).await
     }
 }

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::thread;
+use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::host::{BackupError, TypedUpdate, Watch, WatchEvent, read_backup, restore, save_backup};
-use diskeyval_core::{Error, KeyRange, Position, Read, Refusal, Scan, Update};
+use diskeyval_core::{Error, Expiry, KeyRange, Position, Read, Refusal, Scan, Update};
 
 use super::super::AGES;
 use super::super::calls::{Node, Parcel, Watcher};
@@ -292,5 +293,35 @@ pub(super) fn backups(fixture: &Fixture<'_>) {
         state.into_iter().map(|(key, (value, _))| (key, value)).collect()
     };
     assert_eq!(values(pairs(&empty.view().expect("it runs"))), values(state));
-    empty.end();
+    time_since_a_backup_counts(fixture, &empty);
+}
+
+/// Backs a node up, and ends it. The backup is restored and loaded as if two hours had passed.
+fn time_since_a_backup_counts(fixture: &Fixture<'_>, node: &Node) {
+    const HOUR: Duration = Duration::from_secs(3600);
+    for (key, hours) in [("expired", 1), ("lives", 10)] {
+        node.set_with(key, "v", Expiry::After(hours * HOUR)).expect("committed");
+    }
+    let mut stream = node.backup(Read::Linearizable).expect("read");
+    node.end();
+    let saved = |stream, name| {
+        save_backup(stream, fixture.dir(name)).expect("written");
+        read_backup(fixture.dir(name)).expect("a backup")
+    };
+    let date = saved(stream.clone(), "now.dkv").date().expect("the driver has set it");
+    stream.set_date(date - 2 * HOUR);
+    let backup = saved(stream, "earlier.dkv");
+
+    restore(backup.clone(), fixture.dir("n3"), id("n3"), 0).expect("restored");
+    let (restored, loaded) = (fixture.alone(fixture.durable("n3")), fixture.alone(fixture.config("n2")));
+    assert_eq!(loaded.load(backup), Ok(3));
+    for node in [restored, loaded] {
+        let view = node.view().expect("it runs");
+        let left = view.expires_in(b"lives").expect("it expires");
+        assert!(
+            view.get(b"expired").is_none() && (7 * HOUR..8 * HOUR + HOUR / 60).contains(&left),
+            "{left:?}"
+        );
+        node.end();
+    }
 }

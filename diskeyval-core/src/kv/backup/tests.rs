@@ -1,0 +1,178 @@
+use alloc::vec;
+
+use super::*;
+use crate::io::{Answer, Effect, Input, Read, Request};
+use crate::kv::Machine;
+use crate::script::{World, run_command};
+use crate::types::{
+    Batch, Content, EntryId, Genesis, Incarnation, Index, Instant, LeaseAction, LeaseId, Membership, NodeId,
+    Op, Owner, Seat, StorageKind, Ticket, Write,
+};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The date of the backups of these tests.
+pub(crate) const DATE: Duration = Duration::from_secs(1_800_000_000);
+
+/// Returns the state after these batches, all at time 0. The first one has the revision 3.
+pub(crate) fn state(batches: impl IntoIterator<Item = Batch>) -> Snapshot {
+    let node = NodeId::new("n1").expect("a name");
+    let members = Membership::of(vec![Seat { id: node.clone(), bound: Some(Incarnation(1)), address: None }]);
+    let genesis = Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members };
+    let mut machine = Machine::default();
+    machine.apply(Index(1), Payload::Genesis(genesis.clone()));
+    machine.apply(Index(2), Payload::OpenSession(Owner { node, incarnation: Incarnation(1), boot: 1 }));
+    for (seq, batch) in (1..).zip(batches) {
+        let content = Content::Batch(batch.into_operations().expect("a good batch"));
+        machine
+            .apply(machine.applied().next(), Payload::Write(Write { session: 2, seq, floor: seq, content }));
+    }
+    let last = EntryId::new(machine.applied().0, 1);
+    Snapshot { last, genesis, configuration: EntryId::new(1, 1), machine }
+}
+
+/// Returns a state with a key that stays, keys that live 10 s and 100 s, and a key with a lease of 50 s.
+pub(crate) fn expiring() -> Snapshot {
+    let keys = [
+        Op::set("stays", "v"),
+        Op::set("10 s", "v").expires(10 * SECOND),
+        Op::set("100 s", "v").expires(100 * SECOND),
+        Op::set("leased", "v").expires(LeaseId(3)),
+    ];
+    state([Op::lease(LeaseAction::Grant(50 * SECOND)).into(), keys.into()])
+}
+
+fn bytes_of(mut stream: BackupStream, date: Option<Duration>) -> Vec<u8> {
+    date.into_iter().for_each(|date| stream.set_date(date));
+    stream.flat_map(|piece| piece.expect("memory is good")).collect()
+}
+
+fn read(bytes: &[u8]) -> Result<Backup, BadBackup> {
+    let mut reader = BackupReader::default();
+    reader.push(bytes)?;
+    reader.finish()
+}
+
+/// Writes a backup, and reads it again.
+pub(crate) fn backup(state: Snapshot, date: Option<Duration>) -> Backup {
+    read(&bytes_of(BackupStream::new(state), date)).expect("a backup")
+}
+
+/// Returns the keys, each with the whole seconds that it has to live. The state must survive being stored.
+fn lives(backup: Backup) -> Vec<(String, Option<u64>)> {
+    let view = self::backup(backup.into_snapshot(), None).view();
+    let life =
+        |key: &Bytes| (String::from_utf8_lossy(key).into(), view.expires_in(key).map(|left| left.as_secs()));
+    view.iter().map(|(key, _)| life(key)).collect()
+}
+
+fn listed(keys: &[(&str, u64)]) -> Vec<(String, Option<u64>)> {
+    keys.iter().map(|(key, left)| ((*key).into(), Some(*left))).chain([("stays".into(), None)]).collect()
+}
+
+#[test]
+fn a_backup_is_read_in_chunks_of_any_size() {
+    for date in [None, Some(DATE)] {
+        let bytes = bytes_of(BackupStream::new(expiring()), date);
+        for size in 1..=HEADER + 2 {
+            let mut reader = BackupReader::default();
+            bytes.chunks(size).for_each(|chunk| reader.push(chunk).expect("a part of a backup"));
+            let backup = reader.finish().expect("a backup");
+            let found = (backup.revision(), backup.cluster(), backup.view().len(), backup.date());
+            assert_eq!(found, (4, ClusterId(7), 4, date));
+        }
+    }
+}
+
+#[test]
+fn the_error_names_the_byte() {
+    for date in [None, Some(DATE)] {
+        let whole = bytes_of(BackupStream::new(state([])), date);
+        let of = |bytes: &[u8]| read(bytes).expect_err("it is no backup");
+        assert_eq!(of(b"hello, world").at, 0);
+        assert_eq!(of(&[]).at, 0);
+        let cut = of(&whole[..whole.len() - 1]);
+        assert_eq!((cut.at, cut.why.contains("missing")), (whole.len() as u64 - 16, true), "{cut}");
+        let mut longer = whole.clone();
+        longer.push(0);
+        assert_eq!(of(&longer).at, whole.len() as u64);
+        let mut changed = whole.clone();
+        changed[whole.len() - 1] ^= 1;
+        assert!(of(&changed).why.contains("checksum"));
+        // The error may come later: some bytes are only known to be wrong by the checksum at the end.
+        for at in 0..whole.len() {
+            let mut wrong = whole.clone();
+            wrong[at] ^= 1;
+            assert!(read(&wrong).is_err() && read(&whole[..at]).is_err(), "byte {at}");
+        }
+    }
+}
+
+#[test]
+fn the_time_since_the_date_counts_for_keys_and_leases() {
+    let after = |seconds| backup(expiring(), Some(DATE)).as_of(DATE + seconds * SECOND);
+    assert_eq!(lives(after(9)), listed(&[("10 s", 1), ("100 s", 91), ("leased", 41)]));
+    assert_eq!(lives(after(11)), listed(&[("100 s", 89), ("leased", 39)]));
+    assert_eq!(lives(after(51)), listed(&[("100 s", 49)]));
+    assert_eq!(lives(after(11).as_of(DATE + 51 * SECOND)), lives(after(51)), "no time counts twice");
+    assert_eq!((after(51).revision(), after(51).view().revision(), after(51).date()), (4, 4, Some(DATE)));
+    assert_eq!(lives(after(0).as_of(Duration::MAX)), listed(&[]));
+}
+
+#[test]
+fn the_time_since_the_last_entry_counts_too() {
+    let stream = BackupStream::new(expiring()).frozen_at(30_000);
+    let backup = read(&bytes_of(stream, Some(DATE))).expect("a backup");
+    assert_eq!(backup.view().expires_in(b"100 s").map(|left| left.as_secs()), Some(70));
+    assert_eq!(lives(backup.as_of(DATE + SECOND)), listed(&[("100 s", 69), ("leased", 19)]));
+}
+
+/// An idle leader appends an entry with the time only once a minute.
+#[test]
+fn every_node_freezes_its_backup_at_the_present_time() {
+    let mut world = World::default();
+    for command in ["cluster 3", "start", "elect n2", "batch n1 k=v~3600s", "advance 5s"] {
+        run_command(&mut world, command);
+    }
+    for node in ["n1", "n2"] {
+        let mut engine = world.engine(node).expect("it runs").clone();
+        let mut turn = engine.turn(Instant::ZERO);
+        turn.input(Input::Ask {
+            ticket: Ticket(u64::MAX),
+            request: Request::Backup { read: Read::Local },
+            budget: SECOND,
+        });
+        let stream = turn.end().find_map(|effect| match effect {
+            Effect::Answer { answer: Answer::Backup(stream), .. } => stream.ok(),
+            _ => None,
+        });
+        let backup = read(&bytes_of(stream.expect("a backup"), Some(DATE))).expect("a backup");
+        let left = backup.view().expires_in(b"k").expect("it expires");
+        assert!((3594 * SECOND..3596 * SECOND).contains(&left), "{node}: {left:?}");
+    }
+}
+
+#[test]
+fn no_time_counts_before_the_date_or_without_one() {
+    let unchanged = listed(&[("10 s", 10), ("100 s", 100), ("leased", 50)]);
+    for date in [None, Some(DATE + 3600 * SECOND), Some(Duration::MAX)] {
+        assert_eq!(lives(backup(expiring(), date).as_of(DATE)), unchanged, "{date:?}");
+    }
+}
+
+#[test]
+fn more_keys_expire_than_one_entry_removes() {
+    let batch = |batch: u32| {
+        let set = |key: u32| Op::set(format!("{batch}/{key}"), "").expires(SECOND);
+        Batch::from((0..1000).map(set).collect::<Vec<_>>())
+    };
+    let backup = backup(state((0..5).map(batch)), Some(DATE));
+    assert_eq!((backup.view().len(), backup.as_of(DATE + 2 * SECOND).view().len()), (5000, 0));
+}
+
+/// Otherwise a restored cluster could not go back to a version that knows only level 1.
+#[test]
+fn a_state_of_level_1_keeps_its_level() {
+    let later = backup(state([]), Some(DATE)).as_of(DATE + SECOND).into_snapshot();
+    assert_eq!((later.machine.level(), later.machine.hash()), (Level::One, state([]).machine.hash()));
+}
