@@ -358,7 +358,9 @@ impl Engine {
             Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(self.state.view().scan_some(&scan)))),
             Wanted::Backup => {
                 let snapshot = freeze(&self.raft, &self.state.kv).ok_or_else(|| refusal(self).into());
-                Answer::Backup(snapshot.map(BackupStream::new))
+                Answer::Backup(
+                    snapshot.map(|state| BackupStream::new(state).frozen_at(self.state.clock.time())),
+                )
             }
         }
     }

@@ -157,7 +157,7 @@ pub enum Request {
     /// Makes this new node the only voter of a new cluster that has the keys of a backup. Its revisions are above all of the
     /// former cluster, and not below `above`. Answered by [`Answer::Recovered`].
     Restore {
-        /// The backup.
+        /// The backup. The engine does not count the time since its date: see [`Backup::as_of`].
         backup: Box<Backup>,
         /// The least revision.
         above: u64,

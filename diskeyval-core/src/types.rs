@@ -39,6 +39,8 @@ pub use error::{
     StorageFault,
 };
 pub use expiry::Expiry;
+#[cfg(feature = "host")]
+pub(crate) use expiry::TTLS;
 pub(crate) use expiry::{millis, whole};
 pub use file_name::FileName;
 pub(crate) use id::Asker;

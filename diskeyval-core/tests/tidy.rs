@@ -294,7 +294,8 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: &["diskeyval-core/src/kv/"],
-        but: &["diskeyval-core/src/kv/view.rs"],
+        // Programs use views and backups, which change no replicated state.
+        but: &["diskeyval-core/src/kv/view.rs", "diskeyval-core/src/kv/backup.rs"],
         words: &[
             "Config",
             "Settings",

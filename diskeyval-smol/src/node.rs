@@ -119,7 +119,7 @@ impl Node {
 
     /// Returns a backup of all keys at one revision, as an iterator of its bytes. Writes continue meanwhile.
     ///
-    /// The format is the snapshot stream of the manual, which every later release can read. `diskeyval restore` or
+    /// The backup has its date, and every later release can read it. `diskeyval restore` or
     /// [`restore`](crate::restore) creates a node from it.
     ///
     /// ```no_run

@@ -71,7 +71,7 @@ impl Clock {
 /// Returns the time of day. No decision of a node depends on it.
 #[expect(
     clippy::disallowed_types,
-    reason = "Redis commands and the names of recordings have the time of day"
+    reason = "Redis commands, backups and the names of recordings have the time of day"
 )]
 pub(super) fn since_1970() -> Duration {
     std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default()

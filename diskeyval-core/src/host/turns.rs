@@ -15,6 +15,7 @@ use std::vec::Vec;
 
 use tracing::{debug, error, warn};
 
+use super::clock::since_1970;
 use super::{
     Ask, Clock, End, Expiries, Flight, Inbox, Journal, Loopback, News, Recorders, Requester, TimeSource,
     Unwritten,
@@ -325,6 +326,9 @@ impl<R: Requester> Turns<R> {
                     if let Answer::Status(status) = &mut answer {
                         status.certificates = Some(adapter.certificates());
                         status.latencies.add(&mut self.latencies, now);
+                    }
+                    if let Answer::Backup(Ok(backup)) = &mut answer {
+                        backup.set_date(since_1970().saturating_sub(self.clock.now().since(now)));
                     }
                     if let Some(loopback) = adapter.loopback() {
                         loopback.add_to(&mut answer);

@@ -14,6 +14,8 @@ mod sessions;
 mod snapshot;
 mod view;
 
+#[cfg(all(test, feature = "host"))]
+pub(crate) use backup::tests as backups;
 pub use backup::{Backup, BackupReader, BackupStream, BadBackup};
 pub(crate) use clients::CLIENT_WINDOW;
 pub(crate) use expiries::{Expiries, MOST_AT_ONCE};

@@ -172,6 +172,7 @@ fn check_stored(name: &str, bytes: &[u8]) {
 
 const VOID: &str = "superblock-void";
 const BACKUP: &str = "backup";
+const DATED_BACKUP: &str = "dated-backup";
 
 /// A node that finds such a superblock continues as the incarnation in it, whatever other files there are.
 #[test]
@@ -219,6 +220,19 @@ fn the_stored_backup_is_still_written_and_read() {
     let found = view.get(b"k").expect("its key");
     assert_eq!((view.len(), &found.value[..], found.revision), (1, &b"v"[..], 4));
     assert_eq!(backup_of(backup.into_snapshot()), bytes, "nothing of it is lost");
+}
+
+#[test]
+fn the_stored_backup_with_a_date_is_still_written_and_read() {
+    let date = core::time::Duration::from_secs(1_800_000_000);
+    let mut stream = BackupStream::new(small_state()).frozen_at(5000);
+    stream.set_date(date);
+    check_stored(DATED_BACKUP, &stream.flat_map(|piece| piece.expect("memory is good")).collect::<Vec<u8>>());
+    let mut reader = BackupReader::default();
+    reader.push(&undump(&stored(DATED_BACKUP))).expect("a part of a backup");
+    let backup = reader.finish().expect("a whole backup");
+    assert_eq!(backup.date(), Some(date));
+    assert_eq!(backup_of(backup.into_snapshot()), undump(&stored(BACKUP)));
 }
 
 fn path_of(name: &str) -> PathBuf {
@@ -314,7 +328,7 @@ fn the_encoding_matches_the_manual() {
     let written: BTreeSet<String> = KEPT
         .iter()
         .map(|file| kept(*file))
-        .chain([VOID, BACKUP, level_2::SUPERBLOCK, level_2::SEGMENT, level_2::BACKUP].map(stored))
+        .chain([VOID, DATED_BACKUP, level_2::SUPERBLOCK, level_2::SEGMENT, level_2::BACKUP].map(stored))
         .flat_map(|text| text.lines().map(ToString::to_string).collect::<Vec<_>>())
         .collect();
     let is_dump =

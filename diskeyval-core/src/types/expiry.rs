@@ -38,7 +38,7 @@ impl From<LeaseId> for Expiry {
 }
 
 /// The shortest and the longest time to live.
-const TTLS: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(10 * 365 * 24 * 3600)];
+pub(crate) const TTLS: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(10 * 365 * 24 * 3600)];
 
 /// Returns a time in milliseconds.
 pub(crate) fn millis(span: Duration) -> u64 {

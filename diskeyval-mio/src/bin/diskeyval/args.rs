@@ -450,6 +450,8 @@ pub(crate) struct RecoverArgs {
 /// others (`add`, `promote`). Revisions of the new cluster are greater than those of the old one, so they stay valid as fencing
 /// tokens.
 ///
+/// The time since the backup counts for keys that expire. Those whose time is over are left out.
+///
 /// `backup FILE` at the prompt of a node, or with `ctl`, writes a backup.
 #[derive(Debug, clap::Args)]
 #[command(
