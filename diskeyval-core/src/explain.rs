@@ -269,6 +269,21 @@ pub enum Finding {
         /// Last index in its log.
         last: Index,
     },
+    /// A candidate or leader waits an election timeout or longer for a majority to store its request or its entries. The disks of
+    /// these voters are slow, or the network is. A node reports its own slow disk as [`Trouble`](Finding::Trouble). Source:
+    /// measurements of the node, which are in no public field.
+    #[doc(alias = "slow disk")]
+    #[non_exhaustive]
+    SlowVoters {
+        /// The node that waits.
+        node: NodeId,
+        /// The voters.
+        voters: Vec<NodeId>,
+        /// The longest time that one of their latest answers took.
+        took: Duration,
+        /// The election timeout of the node.
+        election_timeout: Duration,
+    },
 }
 
 /// Time without an answer after which a connected follower is reported. Far longer than a heartbeat interval.
@@ -296,6 +311,7 @@ pub fn explain(statuses: &[Status]) -> Explanation {
     }
     disks::put_back(&scene, &mut findings);
     disks::full_disks(&scene, &mut findings);
+    disks::slow_voters(&scene, &mut findings);
     links(&scene, &mut findings);
     standings(&scene, &mut findings);
     for view in &scene.views {

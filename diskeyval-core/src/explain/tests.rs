@@ -131,3 +131,26 @@ fn a_problem_of_a_machine_is_reported_for_its_node() {
         "there is a leader, node-1, in term 7; node-1: this node listens on a loopback address",
     )]);
 }
+
+#[test]
+fn a_status_without_a_hash_of_the_state_differs_from_none() {
+    check(&[(|all| all[2].state_hash = 0, "there is a leader, node-1, in term 7, and nothing is wrong")]);
+}
+
+#[test]
+fn slow_voters_are_reported_if_a_majority_needs_them() {
+    fn waits_for(all: &mut [Status], voters: &[&str]) {
+        let slow = &mut all[0].latencies.slow;
+        slow.election_timeout = Duration::from_millis(300);
+        slow.peers = voters.iter().map(|voter| (id(voter), Duration::from_millis(410))).collect();
+    }
+    check(&[
+        (|all| waits_for(all, &NAMES[2..]), "there is a leader, node-1, in term 7, and nothing is wrong"),
+        (
+            |all| waits_for(all, &NAMES[1..]),
+            "there is a leader, node-1, in term 7; node-1 has waited 410 ms for node-2 and node-3 to store a vote or an \
+             entry, too long for the election timeout. That takes one fsync there and a round trip: use a faster disk, or raise \
+             `electionTimeoutMs` from 300 to 1700 on all nodes",
+        ),
+    ]);
+}

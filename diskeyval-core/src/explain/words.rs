@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::{Explanation, Finding};
 use crate::types::status::PUT_BACK;
-use crate::types::{Incarnation, NodeId, RoleName, Standing};
+use crate::types::{Incarnation, NodeId, RoleName, Standing, slow_disk_remedy};
 
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -163,6 +163,14 @@ impl fmt::Display for Finding {
             Finding::Uncommitted { leader, committed, last } => {
                 write!(f, "the log of {leader} goes up to {last}, and is committed up to {committed}")
             }
+            Finding::SlowVoters { node, voters, took, election_timeout } => write!(
+                f,
+                "{node} has waited {} ms for {} to store a vote or an entry, too long for the election timeout. That takes one \
+                 fsync there and a round trip: {}",
+                took.as_millis(),
+                and(voters),
+                slow_disk_remedy(*took, *election_timeout)
+            ),
         }
     }
 }

@@ -1,10 +1,12 @@
 //! How long requests and fsyncs take. The driver measures its own, and the engine those of remote clients.
 #![cfg_attr(not(feature = "host"), allow(dead_code, reason = "only a driver reports them"))]
 
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::Instant;
+use super::{Instant, NodeId, millis};
 
 /// The upper bounds of a histogram, in microseconds.
 pub(crate) const BUCKETS: [u64; 15] = [
@@ -63,6 +65,39 @@ pub(crate) struct Latencies {
     pub(crate) slowest: Vec<(u64, Begun)>,
     /// When old ones were last dropped.
     pub(crate) now: Instant,
+    /// Only in a status.
+    pub(crate) slow: SlowDisks,
+}
+
+/// What a node has lately found too slow for its election timeout.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct SlowDisks {
+    pub(crate) election_timeout: Duration,
+    /// The time of its own fsync.
+    pub(crate) fsync: Option<Duration>,
+    /// Other nodes, each with the time until its vote or its acknowledgement arrived.
+    pub(crate) peers: Vec<(NodeId, Duration)>,
+}
+
+impl SlowDisks {
+    /// Returns the problem of the node's own disk, and what to do.
+    pub(crate) fn trouble(&self) -> Option<String> {
+        let (fsync, timeout) = (self.fsync?, self.election_timeout);
+        let remedy = slow_disk_remedy(fsync, timeout);
+        Some(format!(
+            "an fsync takes {} ms on the disk of this node, too long for the election timeout: {remedy}",
+            millis(fsync)
+        ))
+    }
+}
+
+/// Says what to do about fsyncs that take so long. The timeout that it suggests has room for those of two elections.
+pub(crate) fn slow_disk_remedy(fsync: Duration, timeout: Duration) -> String {
+    let enough = millis(fsync).div_ceil(25).saturating_mul(100);
+    format!(
+        "use a faster disk, or raise `electionTimeoutMs` from {} to {enough} on all nodes",
+        millis(timeout)
+    )
 }
 
 impl Latencies {
