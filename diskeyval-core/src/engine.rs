@@ -16,6 +16,7 @@ mod quota;
 mod recovery;
 mod reported;
 mod scans;
+mod slow_disks;
 mod standing;
 mod state;
 #[cfg(test)]
@@ -418,6 +419,7 @@ impl Engine {
                 self.raft.note_address(&peer, self.transport.address_of(&peer));
                 self.raft.note_version(&peer, self.transport.version_of(&peer));
                 self.raft.link_up(&peer, incarnation);
+                self.disk.times.link_up(&peer);
                 if self.state.kv.members().is_some_and(|members| !members.names(&peer, incarnation)) {
                     self.introduce_to(&peer);
                 }
@@ -438,6 +440,7 @@ impl Engine {
             Delivery::Down(peer) => {
                 self.raft.link_down(&peer);
                 self.admin.link_down(&peer);
+                self.disk.times.link_down(&peer);
                 if matches!(self.requests.route(), Some(Route::There(leader, _)) if *leader == peer) {
                     // The leader may or may not have received what was sent over this link, even if the
                     // link comes up again.
@@ -458,6 +461,7 @@ impl Engine {
                 self.effects.push_back(Effect::Event(Event::Removed));
             }
             Delivery::Raft(from, message) => {
+                self.disk.times.received(&from, &message, self.now);
                 if let Err(why) =
                     self.raft.receive(&from, message).and_then(|()| self.handle_snapshot_messages())
                 {

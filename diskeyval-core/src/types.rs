@@ -49,7 +49,7 @@ pub use into_bytes::IntoBytes;
 pub use key_range::KeyRange;
 #[cfg(feature = "host")]
 pub(crate) use latency::BUCKETS;
-pub(crate) use latency::{Begun, Latencies, Measured};
+pub(crate) use latency::{Begun, Latencies, Measured, SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};

@@ -104,6 +104,7 @@ impl Engine {
 
     /// Handles a completed disk operation.
     pub(super) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
+        self.disk.times.done(op, self.now);
         match &mut self.disk.opening {
             None => self.raft.store_mut().done(op, result),
             Some(opener) => match opener.done(op, result) {
@@ -189,6 +190,7 @@ impl Engine {
             (None, None) => return,
         };
         self.disk.next_op = ops.last().map_or(self.disk.next_op, |(op, _)| op.0 + 1);
+        self.disk.times.requested(&ops, self.now);
         self.effects.extend(ops.into_iter().map(|(op, what)| Effect::Disk { op, what }));
     }
 
@@ -477,6 +479,7 @@ impl Engine {
 
     /// Handles a completed disk operation of a damaged node.
     pub(super) fn salvage_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
+        self.disk.times.done(op, self.now);
         match self.recovery.disk_done(op, result) {
             Ok(false) => {}
             Ok(true) => self.restart_with(Opening::resumed),

@@ -367,6 +367,7 @@ impl Engine {
     /// node, so that the next one can be sent.
     pub(super) fn send_outgoing(&mut self) -> bool {
         while let Some((to, message)) = self.raft.next_outgoing() {
+            self.disk.times.sent(&to, &message, self.now);
             let entries = self.raft.entries_of(&message);
             self.transport.send_raft(&to, message, entries);
         }

@@ -5,6 +5,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::damaged::NextIncarnation;
+use super::slow_disks::DiskTimes;
 use crate::io::{DiskDone, DiskError};
 use crate::kv::{Decoder, Snapshot};
 use crate::prng::Prng;
@@ -59,6 +60,8 @@ pub(super) struct Disk {
     pub(super) opening: Option<Box<Opener>>,
     /// The number of the next disk operation.
     pub(super) next_op: u64,
+    /// How long fsyncs take, for the status.
+    pub(super) times: DiskTimes,
     /// The records that were read from the storage.
     #[cfg(any(test, feature = "inspect"))]
     pub(super) found: Option<Vec<Record>>,

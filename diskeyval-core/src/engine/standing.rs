@@ -8,7 +8,9 @@ use super::lifecycle::Phase;
 use crate::bootstrap::BootstrapStatus;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
-use crate::types::{Configuration, MemberStatus, NodeId, Part, Refusal, Standing, Status};
+use crate::types::{
+    Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, SlowDisks, Standing, Status, StorageKind,
+};
 
 /// Returns the role of a node in the configuration in force.
 fn part(configuration: Configuration<'_>, id: &NodeId) -> Part {
@@ -30,6 +32,7 @@ fn part(configuration: Configuration<'_>, id: &NodeId) -> Part {
 pub(super) fn status(engine: &Engine) -> Status {
     let last = engine.raft.log().last();
     let members = status_of_members(engine);
+    let slow = slow_disks(engine);
     Status {
         node_id: engine.own.id.clone(),
         incarnation: engine.own.incarnation,
@@ -54,10 +57,19 @@ pub(super) fn status(engine: &Engine) -> Status {
         level: engine.raft.log().level().number(),
         state_hash: engine.state.kv.hash(),
         members,
-        trouble: engine.disk.lacks_room().then(|| NO_ROOM.into()),
+        trouble: engine.disk.lacks_room().then(|| NO_ROOM.into()).or_else(|| slow.trouble()),
         certificates: None,
-        latencies: engine.clients.latencies.clone().into(),
+        latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
     }
+}
+
+fn slow_disks(engine: &Engine) -> SlowDisks {
+    let takes_part = matches!(engine.phase, Phase::Running) && engine.disk.opening.is_none();
+    if !takes_part || engine.settings.storage == StorageKind::Memory {
+        return SlowDisks::default();
+    }
+    let leads = engine.raft.is_leader().then(|| engine.raft.term());
+    engine.disk.times.too_slow(engine.now, engine.settings.election_timeout, leads)
 }
 
 fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {

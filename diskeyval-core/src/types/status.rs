@@ -59,8 +59,8 @@ pub struct Status {
     pub state_hash: u128,
     /// Members as this node knows them, with itself.
     pub members: Vec<MemberStatus>,
-    /// A problem of this machine, and what to do about it: the disk has no room for the node to start, or
-    /// other members cannot connect to its listen address.
+    /// A problem of this machine, and what to do about it: the disk has no room for the node to start or is
+    /// too slow for the election timeout, or other members cannot connect to its listen address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trouble: Option<String>,
     /// Expiry dates of certificates. Filled in by the driver; the engine leaves it empty.
