@@ -242,6 +242,18 @@ impl Engine {
         takes_part.then(|| (&self.raft, self.state.kv.applied()))
     }
 
+    /// Returns the bytes of the answers that clients have not read.
+    #[cfg(test)]
+    pub(crate) fn unread_by_clients(&self) -> usize {
+        self.transport.clients.unread_bytes()
+    }
+
+    /// Returns the bytes of the results that are stored for clients.
+    #[cfg(test)]
+    pub(crate) fn results_of_clients(&self) -> usize {
+        self.state.kv.results_of_clients()
+    }
+
     fn take_input(&mut self, input: Input) {
         if self.is_over() {
             // It has no connections, no disk and no changes.

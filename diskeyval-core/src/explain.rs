@@ -4,6 +4,7 @@
 //! different moments. It always says something, and the order of the statuses does not matter.
 
 mod disks;
+mod quota;
 mod scene;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -284,6 +285,18 @@ pub enum Finding {
         /// The election timeout of the node.
         election_timeout: Duration,
     },
+    /// The keys take 80 % of the quota or more. Below 95 % this is a warning, which follows [`Fine`](Finding::Fine). Source:
+    /// `state_bytes`, and `quota_bytes` of `members`.
+    #[doc(alias = "out of memory")]
+    #[non_exhaustive]
+    NearQuota {
+        /// The member with the least quota.
+        node: NodeId,
+        /// Size of the state in bytes.
+        used: usize,
+        /// The quota in bytes.
+        quota: usize,
+    },
 }
 
 /// Time without an answer after which a connected follower is reported. Far longer than a heartbeat interval.
@@ -320,6 +333,8 @@ pub fn explain(statuses: &[Status]) -> Explanation {
         }
     }
     logs(&scene, leader, &mut findings);
+    let mut quota = quota::nearness(&scene);
+    findings.extend(quota.take_if(|(percent, _)| *percent >= quota::FULL).map(|(_, finding)| finding));
     if let (Some((leader, _)), 0, 1) = (leader, whole, findings.len()) {
         let says = match scene.view(leader) {
             Some(_) => Vec::new(),
@@ -327,6 +342,7 @@ pub fn explain(statuses: &[Status]) -> Explanation {
         };
         findings.push(Finding::Fine { says });
     }
+    findings.extend(quota.map(|(_, finding)| finding));
     Explanation { findings }
 }
 

@@ -69,4 +69,5 @@ mod readme {}
 #[doc = include_str!("../../docs/src/getting-started.md")]
 #[doc = include_str!("../../docs/src/locks.md")]
 #[doc = include_str!("../../docs/src/clients.md")]
+#[doc = include_str!("../../docs/src/memory.md")]
 mod manual {}

@@ -30,9 +30,12 @@ groups:
         expr: diskeyval_member_disk_full == 1
         annotations: {summary: "The disk of a member is full. Free space."}
       - alert: DiskeyvalLogLarge
-        expr: diskeyval_log_bytes > 0.75 * 2^30
+        expr: diskeyval_log_bytes > 0.75 * diskeyval_log_limit_bytes
         for: 1m
-        annotations: {summary: "The log nears the default of `logBytes`. Writes outpace snapshots."}
+        annotations: {summary: "The log nears `logBytes`. Writes outpace snapshots, or a member is catching up."}
+      - alert: DiskeyvalQuotaNearlyFull
+        expr: diskeyval_state_bytes > 0.8 * diskeyval_quota_bytes
+        annotations: {summary: "The keys take over 80 % of the quota. Delete keys, or give the nodes more memory."}
       - alert: DiskeyvalCertificateExpires
         expr: diskeyval_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         annotations: {summary: "Renew the certificate."}

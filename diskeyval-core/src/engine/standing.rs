@@ -54,6 +54,7 @@ pub(super) fn status(engine: &Engine) -> Status {
         state_bytes: engine.state.kv.bytes(),
         released_index: engine.raft.log().base().index,
         log_bytes: engine.raft.log().bytes(),
+        log_limit: engine.settings.limits.log_bytes,
         level: engine.raft.log().level().number(),
         state_hash: engine.state.kv.hash(),
         members,

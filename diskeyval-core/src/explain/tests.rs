@@ -52,6 +52,7 @@ pub(crate) fn node(number: usize) -> Status {
         last_applied: Index(100),
         keys: 3,
         state_bytes: 0,
+        log_limit: 0,
         released_index: Index(0),
         log_bytes: 1000,
         state_hash: 9,
@@ -151,6 +152,28 @@ fn slow_voters_are_reported_if_a_majority_needs_them() {
             "there is a leader, node-1, in term 7; node-1 has waited 410 ms for node-2 and node-3 to store a vote or an \
              entry, too long for the election timeout. That takes one fsync there and a round trip: use a faster disk, or raise \
              `electionTimeoutMs` from 300 to 1700 on all nodes",
+        ),
+    ]);
+}
+
+#[test]
+fn the_least_quota_is_a_warning_at_80_percent_and_a_problem_at_95() {
+    fn fill(all: &mut [Status], used: usize) {
+        all.iter_mut().for_each(|status| status.state_bytes = used);
+        all[0].members[0].quota_bytes = Some(2000);
+        all[2].members[2].quota_bytes = Some(1000);
+    }
+    check(&[
+        (|all| fill(all, 799), "there is a leader, node-1, in term 7, and nothing is wrong"),
+        (
+            |all| fill(all, 800),
+            "there is a leader, node-1, in term 7, and nothing is wrong; the keys take 80 % of the quota of node-3 (800 of 1000 \
+             bytes), at which writes are refused as out of memory: delete keys, or give node-3 more memory",
+        ),
+        (
+            |all| fill(all, 950),
+            "there is a leader, node-1, in term 7; the keys take 95 % of the quota of node-3 (950 of 1000 bytes), at which writes \
+             are refused as out of memory: delete keys, or give node-3 more memory",
         ),
     ]);
 }

@@ -163,6 +163,12 @@ impl fmt::Display for Finding {
             Finding::Uncommitted { leader, committed, last } => {
                 write!(f, "the log of {leader} goes up to {last}, and is committed up to {committed}")
             }
+            Finding::NearQuota { node, used, quota } => write!(
+                f,
+                "the keys take {} % of the quota of {node} ({used} of {quota} bytes), at which writes are refused as out of memory: \
+                 delete keys, or give {node} more memory",
+                super::quota::percent(*used, *quota)
+            ),
             Finding::SlowVoters { node, voters, took, election_timeout } => write!(
                 f,
                 "{node} has waited {} ms for {} to store a vote or an entry, too long for the election timeout. That takes one \

@@ -46,6 +46,8 @@ struct Stored {
     state_bytes: usize,
     released_index: Index,
     log_bytes: usize,
+    #[serde(skip)]
+    log_limit: usize,
     level: u16,
     state_hash: u128,
     #[serde(serialize_with = "write_members", deserialize_with = "read_members")]

@@ -417,6 +417,18 @@ mod tests {
     }
 
     #[test]
+    fn the_messages_of_version_4_are_encoded_as_in_the_manual() {
+        let service = |service| body(|b| write_service(b, service, &[]));
+        assert_eq!(service(Service::Limits { quota: Some(5), log_bytes: 6 })[..], [7, 15, 1, 5, 6]);
+        let (seq, attempt, used, quota, member) = (1, 2, 3, 4, NodeId::new("n").expect("a good name"));
+        let of_node = service(Service::OutOfMemory { seq, attempt, used, quota, member: member.clone() });
+        assert_eq!(of_node[..], [7, 16, 1, 2, 3, 4, 1, b'n']);
+        let of_client =
+            body(|b| write_client(b, ClientMessage::OutOfMemory { seq, attempt, used, quota, member }));
+        assert_eq!(of_client[..], [9, 11, 1, 2, 3, 4, 1, b'n']);
+    }
+
+    #[test]
     fn extra_bytes_after_a_frame_are_refused() {
         let mut longer = BytesMut::from(&body(write_ping)[..]);
         longer.put_u8(0);

@@ -52,6 +52,8 @@ pub struct Status {
     pub released_index: Index,
     /// Size of the remaining log entries in bytes.
     pub log_bytes: usize,
+    /// The most that the log can have: [`Limits::log_bytes`](crate::Limits::log_bytes), as it was fitted to the memory.
+    pub log_limit: usize,
     /// Level of the log: 1, or 2 once it has a batch. From then on, older versions cannot take part.
     pub level: u16,
     /// 128-bit hash of the whole replicated state at `last_applied`. Equal on all members at the same index.

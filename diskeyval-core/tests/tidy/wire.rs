@@ -16,6 +16,7 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Lagging", "why leadership was not handed over, or the members not changed: who lags"),
     ("Member.node", "a member, in what is asked or told of the members"),
     ("Member.address", "where it is"),
+    ("OutOfMemory.member", "whose quota has refused a write, for people"),
     ("Promote.node", "whom to promote"),
     ("Refused", "for people"),
     ("Remove.node", "whom to remove"),

@@ -68,6 +68,7 @@ fn some_status() -> impl Strategy<Value = Status> {
             last_applied: Index(logs.3),
             keys: 0,
             state_bytes: 0,
+            log_limit: 0,
             released_index: Index(0),
             log_bytes: 0,
             state_hash: logs.4,

@@ -73,6 +73,7 @@ fn node(status: &Status, text: &mut Text) {
     }
     text.gauge("keys", "Number of keys.", [("", status.keys)]);
     text.gauge("log_bytes", "Size of the log in bytes.", [("", status.log_bytes)]);
+    text.gauge("log_limit_bytes", "Size of the log at which writes are refused.", [("", status.log_limit)]);
     text.gauge(
         "state_bytes",
         "Size of the keys and values in bytes, as they count for the quota.",

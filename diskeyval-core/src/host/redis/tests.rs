@@ -4,6 +4,7 @@
 //! **It loses all its keys.** With `UPDATE=1` as well, the files are written anew.
 
 mod contention;
+mod quota;
 #[cfg(feature = "scripts")]
 mod scripts;
 mod spaces;

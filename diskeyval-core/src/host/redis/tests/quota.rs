@@ -1,0 +1,85 @@
+//! Clients of a node whose quota is reached.
+
+use super::super::server::Ask;
+use super::*;
+use crate::types::NodeId;
+
+/// Sends one request or pipeline for each client at once, to a node that refuses every batch that grows the state.
+fn at_the_quota(local: &mut LocalRedis, sent: &[&[&str]]) -> Vec<String> {
+    let ids = 100..100 + sent.len() as u64;
+    for (id, lines) in ids.clone().zip(sent) {
+        local.server.disconnect(id);
+        local.server.connect(id, String::new(), String::new());
+        lines.iter().for_each(|line| local.server.receive(id, &request(line)));
+    }
+    while local.server.has_work() {
+        for (number, ask) in local.server.work() {
+            let grows = |batch: &crate::types::Batch| {
+                let operations = batch.clone().into_operations().expect("a good batch");
+                operations.iter().any(|op| local.store.view().grows_by(&op))
+            };
+            match ask {
+                Ask::Batch(batch) if grows(&batch) => {
+                    let member = NodeId::new("n1").expect("a good name");
+                    let refusal = Refusal::OutOfMemory { used: 1, quota: 1, member };
+                    local.server.answered(number, Answer::Batched(Err(refusal.into())));
+                }
+                ask => local.answer(number, ask),
+            }
+        }
+    }
+    let first_words = |id| {
+        let replies = String::from_utf8_lossy(local.server.unread(id)).into_owned();
+        replies.lines().filter_map(|line| line.split(' ').next()).collect::<Vec<_>>().join(" ")
+    };
+    ids.map(first_words).collect()
+}
+
+#[test]
+fn writes_that_do_not_grow_succeed_beside_those_that_do() {
+    let mut local = LocalRedis::default();
+    expect(&mut local, &[("MSET a 1 b 1 c 1 d 1 n 1", "+OK")]);
+    let first = at_the_quota(
+        &mut local,
+        &[&["SET new 1"], &["DEL a"], &["INCR n"], &["SET new 2", "DEL b", "INCR m"]],
+    );
+    assert_eq!(first, ["-OOM", ":1", ":2", "-OOM :1 -OOM"]);
+    let second = at_the_quota(&mut local, &[&["SET new 1"], &["SET c 2"], &["EXPIRE d 100"]]);
+    assert_eq!(second, ["-OOM", "+OK", ":1"]);
+    expect(&mut local, &[("EXISTS new m a b", ":0"), ("GET c", "$1\r\n2"), ("GET n", "$1\r\n2")]);
+}
+
+#[test]
+fn a_field_is_deleted_while_others_add_fields_to_the_same_hash() {
+    let mut local = LocalRedis::default();
+    expect(&mut local, &[("HSET h a 1111111111111111111111 b 1 c 1", ":3")]);
+    let long = format!("HSET h new {}", "x".repeat(200));
+    let replies = at_the_quota(&mut local, &[&[&long], &["HDEL h b"], &[&long, "HDEL h c"]]);
+    assert_eq!(replies, ["-OOM", ":1", "-OOM :1"]);
+    expect(&mut local, &[("HLEN h", ":1")]);
+}
+
+#[test]
+fn open_transactions_count_for_the_buffers() {
+    let settings = super::super::common::Settings {
+        max_key: 100,
+        max_value: 100_000,
+        buffer_bytes: Some(200_000),
+        ..Default::default()
+    };
+    let mut server = super::super::server::Server::new(settings, 1000, 0, 1);
+    let replies: Vec<String> = (1..=4)
+        .map(|id| {
+            server.connect(id, String::new(), String::new());
+            server.receive(id, &[request("MULTI"), set("k", 90_000)].concat());
+            server.work();
+            String::from_utf8_lossy(server.unread(id)).into_owned()
+        })
+        .collect();
+    assert_eq!(replies[2], "+OK\r\n+QUEUED\r\n");
+    assert!(
+        replies[3].starts_with("+OK\r\n-TRYAGAIN") && replies[3].contains("`bufferBytes`"),
+        "{}",
+        replies[3]
+    );
+}
