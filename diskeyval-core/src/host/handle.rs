@@ -214,12 +214,14 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub struct Handle {
     link: Arc<Link>,
     budget: Duration,
+    /// Whether the program has chosen the time limit for this handle. Otherwise it is the one for reads and writes.
+    is_explicit: bool,
 }
 
 impl Handle {
-    /// Returns a handle whose requests take `budget` at most.
+    /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership changes may take longer.
     pub fn new(link: Arc<Link>, budget: Duration) -> Handle {
-        Handle { link, budget }
+        Handle { link, budget, is_explicit: false }
     }
 
     /// Returns what the flight recorder has, also after the node has ended; `None` if there is none.
@@ -227,10 +229,15 @@ impl Handle {
         self.link.flight.as_ref()?.recording("it was asked for")
     }
 
-    /// Returns a handle with another time limit.
+    /// Returns a handle with another time limit for all requests.
     #[must_use]
     pub fn with_timeout(&self, budget: Duration) -> Handle {
-        Handle { link: self.link.clone(), budget }
+        Handle { link: self.link.clone(), budget, is_explicit: true }
+    }
+
+    /// Returns a handle for a request that may need this long, unless the program has chosen a time limit.
+    fn allowing(&self, needed: Duration) -> Handle {
+        self.with_timeout(if self.is_explicit { self.budget } else { self.budget.max(needed) })
     }
 
     /// Returns what it shares with the driver.

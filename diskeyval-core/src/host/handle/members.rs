@@ -10,6 +10,12 @@ use crate::host::News;
 use crate::io::{Read, Recovery, Request};
 use crate::types::{Error, MemberChange, MemberStatus, Metrics, NodeId, Part, Refusal, Status, StorageFault};
 
+/// The time limit for a change of the members or the leader, or a recovery: a node may have to receive or write a large state.
+const CHANGE_WITHIN: Duration = Duration::from_secs(60);
+
+/// The time limit for a snapshot: one that is under way has to end first, and the disk serves the log as well.
+const SNAPSHOT_WITHIN: Duration = Duration::from_secs(600);
+
 /// # State
 impl Handle {
     /// Returns the state of this node, and what it knows about its peers.
@@ -70,7 +76,7 @@ impl Handle {
 impl Handle {
     /// Changes the members. Returns the revision at which the change is in force.
     pub fn change(&self, change: MemberChange) -> Pending<u64> {
-        self.ask(Request::ChangeMembers { change }, answered!(MembersChanged))
+        self.allowing(CHANGE_WITHIN).ask(Request::ChangeMembers { change }, answered!(MembersChanged))
     }
 
     /// Returns the members.
@@ -86,12 +92,13 @@ impl Handle {
 
     /// Transfers leadership to a node, or to the most up-to-date one.
     pub fn transfer_leadership(&self, to: Option<&NodeId>) -> Pending<()> {
-        self.ask(Request::TransferLeadership { to: to.cloned() }, answered!(Transferred))
+        self.allowing(CHANGE_WITHIN)
+            .ask(Request::TransferLeadership { to: to.cloned() }, answered!(Transferred))
     }
 
     /// Forces a new cluster from this node.
     pub async fn recover_accepting_data_loss(&self) -> Result<Recovery, Error> {
-        let recovery = self.ask(Request::Recover, answered!(Recovered)).await?;
+        let recovery = self.allowing(CHANGE_WITHIN).ask(Request::Recover, answered!(Recovered)).await?;
         let Recovery { node, former, cluster, kept, .. } = &recovery;
         tracing::warn!(%node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
         Ok(recovery)
@@ -99,6 +106,6 @@ impl Handle {
 
     /// Writes a snapshot, and returns its revision.
     pub fn snapshot(&self) -> Pending<u64> {
-        self.ask(Request::Snapshot, answered!(Snapshot))
+        self.allowing(SNAPSHOT_WITHIN).ask(Request::Snapshot, answered!(Snapshot))
     }
 }
