@@ -6,7 +6,7 @@
 //! 3. A node that stops ends the leases of its program.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
@@ -17,13 +17,17 @@ use crate::io::Answer;
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Asker, Batch, Content, Error, Instant, LeaseAction, LeaseId, MAX_OPERATIONS, Op, OpResult, Refusal,
-    WriteResult, whole,
+    WriteResult, earlier, whole,
 };
 
 /// The leases of this node, by the numbers that the program has given them.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Leases {
     kept: BTreeMap<u64, Kept>,
+    /// The held leases by the time of their next renewal, and by the end of their validity. So the number of leases does not
+    /// matter for the cost of one.
+    renewals: BTreeSet<(Instant, u64)>,
+    ends: BTreeSet<(Instant, u64)>,
     /// When a lease has to be renewed, or is lost. Nothing has to be done before.
     next: Option<Instant>,
     is_renewing: bool,
@@ -81,13 +85,28 @@ impl Leases {
 
     fn put(&mut self, handle: u64, id: LeaseId, ttl: Duration, asked: Instant) {
         let (kept, valid_until) = Kept::held(id, ttl, asked);
-        self.kept.insert(handle, kept);
+        self.set(handle, Some(kept));
         self.reports.push((handle, Some(valid_until)));
+    }
+
+    /// Replaces or removes a lease, and returns what it was before.
+    fn set(&mut self, handle: u64, kept: Option<Kept>) -> Option<Kept> {
+        let former = self.kept.remove(&handle);
+        if let Some(Kept::Held { valid_until, renew_at, .. }) = former {
+            self.renewals.remove(&(renew_at, handle));
+            self.ends.remove(&(valid_until, handle));
+        }
+        if let Some(Kept::Held { valid_until, renew_at, .. }) = kept {
+            self.renewals.insert((renew_at, handle));
+            self.ends.insert((valid_until, handle));
+        }
+        self.kept.extend(kept.map(|kept| (handle, kept)));
+        former
     }
 
     /// Removes a lease, and returns its id if it was held.
     fn remove(&mut self, handle: u64) -> Option<LeaseId> {
-        match self.kept.remove(&handle)? {
+        match self.set(handle, None)? {
             Kept::Requested => None,
             Kept::Held { id, .. } => {
                 self.reports.push((handle, None));
@@ -109,12 +128,8 @@ impl Leases {
 
     /// Plans the next action. `again_at` is when to try again what is not possible now.
     fn plan(&mut self, again_at: Instant) {
-        let is_renewing = self.is_renewing;
-        let next = self.kept.values().filter_map(|kept| match kept {
-            Kept::Requested => None,
-            Kept::Held { valid_until, .. } if is_renewing => Some(*valid_until),
-            Kept::Held { valid_until, renew_at, .. } => Some(*renew_at.min(valid_until)),
-        });
+        let renewal = self.renewals.first().filter(|_| !self.is_renewing);
+        let next = renewal.into_iter().chain(self.ends.first()).map(|(at, _)| *at);
         let ended = (!self.ended.is_empty()).then_some(again_at);
         self.next = next.chain(ended).min();
     }
@@ -127,7 +142,7 @@ impl PendingRequests {
         let Some(ttl) = whole(ttl) else {
             return self.answer(ticket, Answer::Leased(Err(Refusal::BadTtl { given: ttl }.into())));
         };
-        self.leases.kept.insert(handle, Kept::Requested);
+        self.leases.set(handle, Some(Kept::Requested));
         let write = LeaseWrite::Grant { ticket, handle, ttl, asked: self.now };
         self.write_leases(write, [LeaseAction::Grant(ttl)], deadline);
     }
@@ -160,22 +175,15 @@ impl PendingRequests {
         }
         let now = self.now;
         self.revoke([]);
-        let mut lost = Vec::new();
-        let (mut due, mut first_end) = (Vec::new(), None);
-        for (handle, kept) in &self.leases.kept {
-            match kept {
-                Kept::Held { valid_until, .. } if *valid_until <= now => lost.push(*handle),
-                Kept::Held { id, valid_until, renew_at, .. }
-                    if *renew_at <= now && due.len() < MAX_OPERATIONS =>
-                {
-                    due.push((*handle, LeaseAction::Renew(*id)));
-                    first_end = Some(first_end.map_or(*valid_until, |end: Instant| end.min(*valid_until)));
-                }
-                Kept::Requested | Kept::Held { .. } => {}
-            }
-        }
-        for handle in lost {
+        for handle in handles_until(&self.leases.ends, now, usize::MAX) {
             self.lose(handle);
+        }
+        let (mut due, mut first_end) = (Vec::new(), None);
+        for handle in handles_until(&self.leases.renewals, now, MAX_OPERATIONS) {
+            if let Some(&Kept::Held { id, valid_until, .. }) = self.leases.kept.get(&handle) {
+                due.push((handle, LeaseAction::Renew(id)));
+                first_end = earlier(first_end, Some(valid_until));
+            }
         }
         if let Some(deadline) = first_end.filter(|_| !self.leases.is_renewing && self.has_number_for_leases())
         {
@@ -284,7 +292,7 @@ impl PendingRequests {
                 };
                 match &granted {
                     Ok(id) => self.leases.put(handle, *id, ttl, asked),
-                    Err(_) => _ = self.leases.kept.remove(&handle),
+                    Err(_) => _ = self.leases.set(handle, None),
                 }
                 if !is_wanted {
                     self.lose(handle);
@@ -295,16 +303,16 @@ impl PendingRequests {
                 self.leases.is_renewing = false;
                 let results = result.map(|(_, results)| results);
                 for (place, handle) in handles.into_iter().enumerate() {
-                    let Some(Kept::Held { id, ttl, renew_at, .. }) = self.leases.kept.get_mut(&handle) else {
+                    let Some(&Kept::Held { id, ttl, valid_until, .. }) = self.leases.kept.get(&handle) else {
                         continue;
                     };
                     match results.as_ref().map(|results| results.get(place)) {
-                        Ok(Some(OpResult::Matched)) => {
-                            let (id, ttl) = (*id, *ttl);
-                            self.leases.put(handle, id, ttl, asked);
-                        }
+                        Ok(Some(OpResult::Matched)) => self.leases.put(handle, id, ttl, asked),
                         Ok(_) => _ = self.leases.remove(handle),
-                        Err(_) => *renew_at = self.now + self.to_send.pause,
+                        Err(_) => {
+                            let renew_at = self.now + self.to_send.pause;
+                            self.leases.set(handle, Some(Kept::Held { id, ttl, valid_until, renew_at }));
+                        }
                     }
                 }
             }
@@ -322,6 +330,14 @@ impl PendingRequests {
         }
         self.leases.plan(self.now + self.to_send.pause);
     }
+}
+
+/// Returns the first leases whose time has come, in the order of their numbers.
+fn handles_until(times: &BTreeSet<(Instant, u64)>, now: Instant, most: usize) -> Vec<u64> {
+    let mut handles: Vec<u64> =
+        times.range(..=(now, u64::MAX)).take(most).map(|(_, handle)| *handle).collect();
+    handles.sort_unstable();
+    handles
 }
 
 impl PendingWrite {

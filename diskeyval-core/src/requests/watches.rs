@@ -90,6 +90,8 @@ impl Watches {
         self.history.follow(applied);
         if self.waiting.is_empty() {
             self.new.clear();
+            // Otherwise the next watch would be compared with all updates since the last one.
+            self.compared = applied.0;
         }
         !self.waiting.is_empty()
     }
