@@ -285,6 +285,7 @@ mutants! {
     // Programs that use the store.
     LossUnnoticed, "loss-unnoticed", "90a", "A process takes a lock though its lease was lost meanwhile.";
     QueueIsIgnored, "queue-is-ignored", "90b", "A process takes a lock though others are before it in the queue.";
+    DeletedLockIsKept, "deleted-lock-is-kept", "90h", "The holder of a lock does not notice that its key was deleted.";
     UpdateOverwrites, "update-overwrites", "90c", "An update replaces what others have written since it has read the key.";
     GapKeepsCopy, "gap-keeps-copy", "90d", "A watch with the present keys does not report them again after a gap.";
     ScriptChecksNothing, "script-checks-nothing", "90f", "What a Redis script has read is not checked when it commits.";
