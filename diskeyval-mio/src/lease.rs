@@ -54,7 +54,8 @@ impl From<&Lease> for Expiry {
 
 /// A lock that this process holds ([`Node::lock`](crate::Node::lock)). It is released when it is dropped.
 ///
-/// **A process can lose its lock**, for example because it slept for longer than the time to live. Pass the
+/// **A process can lose its lock**, for example because it slept for longer than the time to live, or because somebody has
+/// deleted or overwritten its key below `lock/`. Its lease is lost with it. Pass the
 /// [`token`](Lock::token) along with everything that the lock protects, and refuse lower tokens there.
 #[doc(alias = "Mutex")]
 #[must_use = "the lock is released when it is dropped"]

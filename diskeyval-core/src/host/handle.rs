@@ -9,14 +9,18 @@
 
 mod certificates;
 mod commands;
+mod key_watches;
 mod keys;
 mod leases;
 mod locks;
 mod members;
 mod pending;
 mod published;
+mod queue;
 mod ranges;
 mod subscription;
+#[cfg(test)]
+mod tests;
 mod wait;
 mod watcher;
 
@@ -31,6 +35,7 @@ use std::task::Poll;
 use std::time::Duration;
 use std::vec::Vec;
 
+use key_watches::KeyWatches;
 pub use leases::{Lease, Lock};
 pub use locks::Campaign;
 pub use pending::{Pending, Promise, ReadAnswer};
@@ -102,6 +107,7 @@ pub struct Link {
     pub(super) redis: Mutex<Option<RedisFiles>>,
     /// The locks that commands have taken.
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
+    key_watches: KeyWatches,
     flight: Option<Flight>,
 }
 
@@ -155,6 +161,7 @@ impl Link {
             runtime: Box::new(runtime),
             renewal: renewal.map(Mutex::new),
             locks: Mutex::default(),
+            key_watches: KeyWatches::default(),
             redis: Mutex::default(),
             flight: None,
         }
@@ -186,6 +193,8 @@ impl Link {
     /// Notes until when a lease is valid; `None` if it has ended. This is for simulations.
     pub fn lease(&self, number: u64, valid_until: Option<Instant>) {
         self.published.change(|news| news.lease(number, valid_until, &self.clock));
+        // A simulation has no driver that would end the pause.
+        self.inbox.resume();
     }
 
     /// Refuses all requests from now on, and publishes the end.

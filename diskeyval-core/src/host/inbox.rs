@@ -58,6 +58,8 @@ pub struct Inbox<R> {
 
 struct Inside<R> {
     asks: Vec<Ask<R>>,
+    /// Requests that were refused, and are sent again after a pause.
+    postponed: Vec<Ask<R>>,
     waiting: Waiting,
     /// Number of subscribers.
     listeners: usize,
@@ -77,6 +79,7 @@ impl<R: Requester> Inbox<R> {
     pub fn new(limits: &Limits, wake: impl Fn() + Send + Sync + 'static) -> Inbox<R> {
         let inside = Inside {
             asks: Vec::new(),
+            postponed: Vec::new(),
             waiting: Waiting::new(limits),
             listeners: 0,
             stopping: false,
@@ -129,6 +132,27 @@ impl<R: Requester> Inbox<R> {
             }
             (Err(_), _) => {}
         }
+    }
+
+    /// Keeps a request until the driver has paused. Only the driver calls this, while it delivers answers.
+    pub(super) fn postpone(&self, ask: Ask<R>) {
+        let mut inside = self.lock();
+        if inside.end.is_none() {
+            return inside.postponed.push(ask);
+        }
+        drop(inside);
+        self.push(ask);
+    }
+
+    /// Returns `true` if requests wait for [`resume`](Inbox::resume).
+    pub(super) fn has_postponed(&self) -> bool {
+        !self.lock().postponed.is_empty()
+    }
+
+    /// Adds the requests that were postponed.
+    pub(super) fn resume(&self) {
+        let postponed = mem::take(&mut self.lock().postponed);
+        postponed.into_iter().for_each(|ask| self.push(ask));
     }
 
     /// Adds or removes a subscriber. The engine creates change events while there is one.
@@ -188,7 +212,9 @@ impl<R: Requester> Inbox<R> {
     pub(super) fn close(&self, end: End) -> Vec<Ask<R>> {
         let mut inside = self.lock();
         inside.end.get_or_insert(end);
-        mem::take(&mut inside.asks)
+        let mut asks = mem::take(&mut inside.asks);
+        asks.append(&mut inside.postponed);
+        asks
     }
 
     fn put(&self, mut inside: MutexGuard<'_, Inside<R>>, ask: Ask<R>) {

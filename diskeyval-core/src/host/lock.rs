@@ -4,6 +4,7 @@
 //! 2. The key with the lowest revision holds the lock. New keys get higher ones, so a process waits until no key is before its
 //!    own, and then holds the lock until its key is gone.
 //! 3. The revision is the fencing token: each later holder has a higher one.
+//! 4. Any change of a key gives it another revision, and so takes the place in the queue from its process.
 
 use std::format;
 
@@ -11,8 +12,10 @@ use bytes::Bytes;
 
 use crate::io::{Read, Request};
 use crate::kv::View;
-use crate::mutants::{Mutant, is};
 use crate::types::{Batch, Error, KeyRange, LeaseId, NodeId, Op, OpResult, Refusal};
+
+/// The prefix of the queues of all locks.
+pub(super) const QUEUES: &str = "lock/";
 
 /// The place of one process in the queue for a lock.
 #[derive(Clone, Debug)]
@@ -35,9 +38,25 @@ impl LockPlace {
     /// Returns the place of the process that has this lease.
     pub fn new(name: &[u8], lease: LeaseId) -> LockPlace {
         // The length keeps the queues of `a` and `a/b` apart.
-        let queue = [format!("lock/{}/", name.len()).as_bytes(), name, b"/"].concat();
-        let key = [&queue[..], format!("{:016x}", lease.0).as_bytes()].concat();
-        LockPlace { queue: KeyRange::prefix(queue), key: key.into(), lease }
+        let queue = [format!("{QUEUES}{}/", name.len()).as_bytes(), name, b"/"].concat();
+        LockPlace { key: key_in(&queue, lease.0), queue: KeyRange::prefix(queue), lease }
+    }
+
+    pub(super) fn queue(&self) -> &KeyRange {
+        &self.queue
+    }
+
+    pub(super) fn key(&self) -> &Bytes {
+        &self.key
+    }
+
+    pub(super) fn lease(&self) -> LeaseId {
+        self.lease
+    }
+
+    /// Returns the key that a process with another lease has in this queue.
+    pub(super) fn key_of(&self, lease: u64) -> Bytes {
+        key_in(self.queue.start(), lease)
     }
 
     /// Returns the write that enters the queue. `only_if_free`: nobody else may be there.
@@ -60,7 +79,7 @@ impl LockPlace {
         }
     }
 
-    /// Returns the request for a view to find the place in.
+    /// Returns the request for a view of the whole queue, to find the place in.
     pub fn request(&self) -> Request {
         Request::ViewOf { range: self.queue.clone(), read: Read::Local }
     }
@@ -72,9 +91,13 @@ impl LockPlace {
     pub fn look(&self, view: &View) -> Result<Turn, Error> {
         let own = view.get(&self.key).ok_or(Refusal::LeaseEnded)?.revision;
         let before = view.range(&self.queue).filter(|(_, found)| found.revision < own);
-        let next = before.max_by_key(|(_, found)| found.revision).filter(|_| !is(Mutant::QueueIsIgnored));
+        let next = before.max_by_key(|(_, found)| found.revision);
         Ok(next.map_or(Turn::Holds(own), |(key, _)| Turn::WaitsFor(key.clone())))
     }
+}
+
+fn key_in(queue: &[u8], lease: u64) -> Bytes {
+    [queue, format!("{lease:016x}").as_bytes()].concat().into()
 }
 
 #[cfg(test)]

@@ -33,6 +33,9 @@ use crate::types::{
 /// How often to check whether a certificate expires soon.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 
+/// The pause before postponed requests are sent.
+const POSTPONED_FOR: Duration = Duration::from_millis(100);
+
 /// What an adapter does for its engine, besides waiting: sockets, disk, and answers to the program.
 pub trait Adapter {
     /// Receives the answer to a request of the program.
@@ -162,6 +165,8 @@ pub struct Turns<R> {
     /// How long the engine may take to stop.
     stop_timeout: Duration,
     stop_by: Option<Instant>,
+    /// When to send the postponed requests of the inbox.
+    resume_at: Option<Instant>,
     /// Results of the last turn for the program.
     events: Vec<Event>,
     answers: Vec<Answered<R>>,
@@ -207,6 +212,7 @@ impl<R: Requester> Turns<R> {
             // The engine stops within an election timeout, which is at most twice the configured one.
             stop_timeout: election_timeout * 2 + Duration::from_secs(1),
             stop_by: None,
+            resume_at: None,
             events: Vec::new(),
             answers: Vec::new(),
             expiries: Expiries::default(),
@@ -237,7 +243,7 @@ impl<R: Requester> Turns<R> {
         }
         let engine = self.engine.deadline();
         let others = engine.into_iter().chain(own).chain(self.stop_by).chain(self.recorders.deadline());
-        self.clock.until(others.fold(self.check_expiry_at, Instant::min))
+        self.clock.until(others.chain(self.resume_at).fold(self.check_expiry_at, Instant::min))
     }
 
     /// Runs one turn of the engine and performs its effects. The adapter has collected everything that arrived.
@@ -299,6 +305,7 @@ impl<R: Requester> Turns<R> {
             give(Input::Ask { ticket: Self::OWN, request: Request::Status, budget: Duration::ZERO });
         }
         let mut end = None;
+        let mut has_watches = false;
         for effect in turn.end() {
             recording.effect(&effect);
             match effect {
@@ -338,6 +345,7 @@ impl<R: Requester> Turns<R> {
                     }
                     if let Some((reply, _, begun)) = self.tickets.redeem(ticket) {
                         begun.iter().for_each(|begun| self.latencies.end(begun, now));
+                        has_watches |= matches!(answer, Answer::Watched(_));
                         self.answers.push((reply, Ok(answer)));
                     }
                 }
@@ -364,7 +372,18 @@ impl<R: Requester> Turns<R> {
             self.check_expiry_at = now + EXPIRY_INTERVAL;
             self.events.append(&mut self.expiries.due(&adapter.certificates()));
         }
+        if has_watches {
+            // When the deletion of a lock's key returns, a holder in the same process knows of the loss already.
+            let is_watch = |(_, answer): &mut Answered<R>| matches!(answer, Ok(Answer::Watched(_)));
+            let watches: Vec<_> = self.answers.extract_if(.., is_watch).collect();
+            self.answers.splice(..0, watches);
+        }
         self.report(adapter);
+        if self.resume_at.take_if(|at| *at <= now).is_some() {
+            adapter.inbox().resume();
+        } else if self.resume_at.is_none() && adapter.inbox().has_postponed() {
+            self.resume_at = Some(now + POSTPONED_FOR);
+        }
         self.recorders.after_turn(self.opening == Opening::Done);
         if end.is_none() && self.stop_by.is_some_and(|at| at <= now) {
             warn!(node = %self.node, "the engine did not stop in time: closing all the same");

@@ -1,10 +1,15 @@
 //! Leases and locks that this process holds.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
+
+use super::key_watches::KeyWatch;
 use super::{Handle, Pending, answered};
-use crate::io::Request;
-use crate::types::{Error, Expiry, LeaseId};
+use crate::io::{Read, Request};
+use crate::mutants::{Mutant, is};
+use crate::types::{Error, Expiry, LeaseId, Refusal};
 
 /// A lease, which the node keeps alive until this is dropped.
 #[derive(Debug)]
@@ -12,6 +17,16 @@ use crate::types::{Error, Expiry, LeaseId};
 pub struct Lease {
     guard: Guard,
     id: LeaseId,
+    /// The lease of a lock is lost with its key in the queue.
+    key: Option<QueueKey>,
+}
+
+/// The key of this process in the queue of a lock.
+#[derive(Debug)]
+struct QueueKey {
+    key: Bytes,
+    revision: u64,
+    watch: Arc<KeyWatch>,
 }
 
 /// Ends a lease when it is dropped, even before the lease was granted.
@@ -22,16 +37,10 @@ struct Guard {
     number: u64,
 }
 
-impl Guard {
-    fn end(&self) -> Pending<()> {
-        self.handle.ask(Request::EndLease { handle: self.number }, answered!(LeaseEnded))
-    }
-}
-
 impl Drop for Guard {
     fn drop(&mut self) {
         // Nobody waits for the answer: without one, the lease ends by itself.
-        drop(self.end());
+        drop(self.handle.end_lease(self.number));
     }
 }
 
@@ -41,7 +50,12 @@ impl Handle {
         let number = self.link.inbox.next_lease();
         let guard = Guard { handle: self.clone(), number };
         let id = self.ask(Request::Lease { handle: number, ttl }, answered!(Leased)).await?;
-        Ok(Lease { guard, id })
+        Ok(Lease { guard, id, key: None })
+    }
+
+    /// Ends the lease that was requested with this number.
+    pub(super) fn end_lease(&self, number: u64) -> Pending<()> {
+        self.ask(Request::EndLease { handle: number }, answered!(LeaseEnded))
     }
 }
 
@@ -53,6 +67,9 @@ impl Lease {
 
     /// Returns how long the lease is valid at least, if it is not renewed any more. Does not wait.
     pub fn remaining(&self) -> Duration {
+        if self.has_lost_key() {
+            return Duration::ZERO;
+        }
         self.guard.handle.link.published.read(|news| news.lease_left(self.guard.number))
     }
 
@@ -72,15 +89,44 @@ impl Lease {
                 return remaining.is_zero();
             }
             // The node reports only that a lease has ended, not that its time passes without a renewal.
-            let lost =
-                handle.link.published.wait(|news| news.lease_left(self.guard.number).is_zero().then_some(()));
+            let lost = handle.link.published.wait(|news| {
+                (self.has_lost_key() || news.lease_left(self.guard.number).is_zero()).then_some(())
+            });
             handle.within(left.min(remaining), lost).await;
         }
     }
 
     /// Ends the lease, and returns when its keys are deleted.
     pub async fn revoke(self) -> Result<(), Error> {
-        self.guard.end().await
+        let Guard { handle, number } = &self.guard;
+        let Some(QueueKey { key, revision, .. }) = &self.key else { return handle.end_lease(*number).await };
+        // The watch may not have reported a deletion yet, and cannot tell one from the deletion by this call.
+        let end = handle.now() + handle.budget;
+        let within = self.remaining().min(handle.budget / 4);
+        let is_changed = if within.is_zero() {
+            self.has_lost_key()
+        } else {
+            let found = handle.with_timeout(within).get_with(key.clone(), Read::Linearizable).await;
+            found.is_ok_and(|found| found.is_none_or(|found| found.revision != *revision))
+        };
+        let ended =
+            handle.with_timeout(end.since(handle.now()).max(handle.budget / 2)).end_lease(*number).await;
+        if is_changed { Err(Refusal::LeaseEnded.into()) } else { ended }
+    }
+
+    /// Lets the lease be lost when this key, which has just been set with it, is deleted or overwritten.
+    pub(super) fn depend_on(&mut self, key: &Bytes, revision: u64) -> Arc<KeyWatch> {
+        let Guard { handle, number } = &self.guard;
+        let watch = match is(Mutant::DeletedLockIsKept) {
+            true => Arc::default(),
+            false => handle.watch_key((key.clone(), revision), revision.into(), Some(*number)),
+        };
+        self.key = Some(QueueKey { key: key.clone(), revision, watch: watch.clone() });
+        watch
+    }
+
+    fn has_lost_key(&self) -> bool {
+        self.key.as_ref().is_some_and(|key| key.watch.has_ended())
     }
 }
 

@@ -1,17 +1,23 @@
 //! Waits for locks and for leadership.
 
+use std::future::{Future, poll_fn};
+use std::pin::pin;
+use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Handle, Lease, Lock, answered};
+use super::key_watches::KeyWatch;
+use super::queue::Search;
+use super::{Handle, Lease, Lock};
+use crate::host::LockPlace;
 use crate::host::command::Awaited;
-use crate::host::{LockPlace, Turn};
+use crate::io::Read;
 use crate::mutants::{Mutant, is};
-use crate::types::{Error, Instant, IntoBytes, KeyRange, Refusal};
+use crate::types::{Error, Instant, IntoBytes, Refusal};
 
-/// How long one request waits for the lock to be released. Then a caller who does not wait any more leaves the queue.
-const WAIT: Duration = Duration::from_secs(1);
+/// How often to look whether the caller of a command has left. That takes no request.
+const LOOK: Duration = Duration::from_secs(1);
 
 /// How often a process queues again. Nothing pauses it so often: the time to live is shorter than a request takes.
 const TRIES: u32 = 100;
@@ -19,12 +25,26 @@ const TRIES: u32 = 100;
 /// The pause before a candidate tries again.
 const PAUSE: Duration = Duration::from_millis(200);
 
+/// How long a caller waits for a lock.
+#[derive(Clone, Copy, Default)]
+struct Patience<'a> {
+    end: Option<Instant>,
+    /// `None`: the caller cannot leave, except by dropping the future.
+    is_awaited: Option<Awaited<'a>>,
+}
+
+impl Patience<'_> {
+    fn has_left(&self) -> bool {
+        self.is_awaited.is_some_and(|is_awaited| !is_awaited())
+    }
+}
+
 impl Handle {
     /// Takes a lock that one process of the cluster can hold at a time. Waits its turn, in the order of the calls.
     pub async fn lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Lock, Error> {
         let name = name.into_bytes();
         loop {
-            if let Some(lock) = self.wait_for_lock(&name, ttl, None, &|| true).await? {
+            if let Some(lock) = self.queue_up(&name, ttl, Patience::default()).await? {
                 return Ok(lock);
             }
         }
@@ -38,18 +58,22 @@ impl Handle {
         timeout: Duration,
     ) -> Result<Option<Lock>, Error> {
         let name = name.into_bytes();
-        self.wait_for_lock(&name, ttl, Some(self.now() + timeout), &|| true).await
+        self.queue_up(&name, ttl, Patience { end: Some(self.now() + timeout), is_awaited: None }).await
     }
 
     /// Takes a lock if no process holds it or waits for it.
     pub async fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
         let name = name.into_bytes();
-        let lease = self.lease(ttl).await?;
+        let mut lease = self.lease(ttl).await?;
         let place = LockPlace::new(&name, lease.id());
         let result = self.batch(place.enter(self.id(), true)).await?;
         match LockPlace::has_entered(&result.results)? {
             true if lease.is_lost() && !is(Mutant::LossUnnoticed) => Err(Refusal::LeaseEnded.into()),
-            has_lock => Ok(has_lock.then(|| Lock::new(lease, result.revision))),
+            true => {
+                lease.depend_on(place.key(), result.revision);
+                Ok(Some(Lock::new(lease, result.revision)))
+            }
+            false => Ok(None),
         }
     }
 
@@ -63,12 +87,22 @@ impl Handle {
         end: Option<Instant>,
         is_awaited: Awaited<'_>,
     ) -> Result<Option<Lock>, Error> {
+        self.queue_up(name, ttl, Patience { end, is_awaited: Some(is_awaited) }).await
+    }
+
+    async fn queue_up(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        patience: Patience<'_>,
+    ) -> Result<Option<Lock>, Error> {
         for _ in 0..TRIES {
-            let lease = self.lease(ttl).await?;
+            let mut lease = self.lease(ttl).await?;
             let place = LockPlace::new(name, lease.id());
-            LockPlace::has_entered(&self.batch(place.enter(self.id(), false)).await?.results)?;
-            match self.wait_in_queue(&lease, &place, end, is_awaited).await {
-                Ok(token) => return Ok(token.map(|token| Lock::new(lease, token))),
+            let entered = self.batch(place.enter(self.id(), false)).await?;
+            LockPlace::has_entered(&entered.results)?;
+            match self.wait_in_queue(&mut lease, &place, entered.revision, patience).await {
+                Ok(holds) => return Ok(holds.then(|| Lock::new(lease, entered.revision))),
                 Err(Error::Refused(Refusal::LeaseEnded)) => {}
                 Err(error) => return Err(error),
             }
@@ -76,43 +110,61 @@ impl Handle {
         Err(Refusal::LeaseEnded.into())
     }
 
-    /// Returns the fencing token, or `None` if the caller waits no longer.
+    /// Waits until no key is before the own one, which has this revision. Returns `false` if the caller waits no longer.
     async fn wait_in_queue(
         &self,
-        lease: &Lease,
+        lease: &mut Lease,
         place: &LockPlace,
-        end: Option<Instant>,
-        is_awaited: Awaited<'_>,
-    ) -> Result<Option<u64>, Error> {
+        revision: u64,
+        patience: Patience<'_>,
+    ) -> Result<bool, Error> {
+        let own = lease.depend_on(place.key(), revision);
+        let mut search = Search::new(place, revision);
         loop {
-            let left = end.map_or(WAIT, |end| end.since(self.now()).min(WAIT));
-            let turn = self.wait_for_turn(lease, place, left).await?;
-            if turn.is_some() && is_awaited() {
-                return Ok(turn);
+            let found = self.get_with(place.key().clone(), Read::Local);
+            let predecessor = search.predecessor(self).await?;
+            if found.await?.is_none_or(|found| found.revision != revision) {
+                return Err(Refusal::LeaseEnded.into());
             }
-            if left.is_zero() || !is_awaited() {
-                return Ok(None);
+            let Some(predecessor) = predecessor else {
+                // A node that was cut off does not know that others have the lock.
+                return match lease.is_lost() && !is(Mutant::LossUnnoticed) {
+                    true => Err(Refusal::LeaseEnded.into()),
+                    false => Ok(!patience.has_left()),
+                };
+            };
+            let before = self.watch_key((predecessor.key, predecessor.revision), predecessor.seen, None);
+            if !self.wait_for_change(lease, [&before, &own], patience).await? {
+                return Ok(false);
             }
         }
     }
 
-    /// Returns the fencing token if it is the turn of this process. Otherwise waits for a change before it in the queue.
-    async fn wait_for_turn(
+    /// Waits until one of two keys changes. Returns `false` if the caller waits no longer.
+    async fn wait_for_change(
         &self,
         lease: &Lease,
-        place: &LockPlace,
-        span: Duration,
-    ) -> Result<Option<u64>, Error> {
-        let view = self.ask(place.request(), answered!(Viewed)).await?;
-        match place.look(&view)? {
-            // A node that was cut off does not know that others have the lock.
-            Turn::Holds(_) if lease.is_lost() && !is(Mutant::LossUnnoticed) => {
-                Err(Refusal::LeaseEnded.into())
+        [one, other]: [&KeyWatch; 2],
+        patience: Patience<'_>,
+    ) -> Result<bool, Error> {
+        let (mut one, mut other) = (pin!(one.wait()), pin!(other.wait()));
+        loop {
+            let left = patience.end.map_or(Duration::MAX, |end| end.since(self.now()));
+            if left.is_zero() || patience.has_left() {
+                return Ok(false);
             }
-            Turn::Holds(token) => Ok(Some(token)),
-            Turn::WaitsFor(key) => {
-                self.with_timeout(span).watched(KeyRange::one(key), view.position()).await?;
-                Ok(None)
+            let remaining = match lease.remaining() {
+                Duration::ZERO if is(Mutant::LossUnnoticed) => LOOK,
+                Duration::ZERO => return Err(Refusal::LeaseEnded.into()),
+                remaining => remaining,
+            };
+            let span = left.min(remaining).min(patience.is_awaited.map_or(Duration::MAX, |_| LOOK));
+            let changed = poll_fn(|context| match one.as_mut().poll(context) {
+                Poll::Pending => other.as_mut().poll(context),
+                ready => ready,
+            });
+            if let Some(changed) = self.within(span, changed).await {
+                return changed.map(|()| true);
             }
         }
     }

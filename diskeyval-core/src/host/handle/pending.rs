@@ -1,5 +1,6 @@
 //! The answer to a request that was sent.
 
+use std::boxed::Box;
 use std::fmt;
 use std::future::Future;
 use std::mem;
@@ -45,11 +46,14 @@ impl<T> Pending<T> {
     }
 
     fn understood(&self, answer: Result<Answer, Error>) -> Result<T, Error> {
-        (self.read)(answer?).unwrap_or_else(|| {
-            tracing::error!("an answer does not fit its request");
-            Err(Error::Unknown(Doubt::Stopped))
-        })
+        (self.read)(answer?).unwrap_or_else(|| Err(mismatch()))
     }
+}
+
+/// Logs that an answer does not fit its request, and returns the error for the caller.
+pub(super) fn mismatch() -> Error {
+    tracing::error!("an answer does not fit its request");
+    Error::Unknown(Doubt::Stopped)
 }
 
 impl<T> Future for Pending<T> {
@@ -81,6 +85,12 @@ impl Promise {
         let slot = Arc::new(Slot(Mutex::new(State::Open(None))));
         let pending = Pending { slot: slot.clone(), read };
         (Promise { slot: Some(slot), doubtful: false }, pending)
+    }
+
+    /// Creates a promise that passes its answer to a function, on the thread that gives the answer. The function must not block.
+    pub(super) fn calling(function: impl FnOnce(Result<Answer, Error>) + Send + 'static) -> Promise {
+        let slot = Arc::new(Slot(Mutex::new(State::Calls(Box::new(function)))));
+        Promise { slot: Some(slot), doubtful: false }
     }
 
     /// Sends the answer.
@@ -120,6 +130,8 @@ struct Slot(Mutex<State>);
 
 enum State {
     Open(Option<Waker>),
+    /// There is no [`Pending`].
+    Calls(Box<dyn FnOnce(Result<Answer, Error>) + Send>),
     Settled(Result<Answer, Error>),
     Taken,
 }
@@ -141,17 +153,25 @@ impl Slot {
         match mem::replace(&mut *state, State::Taken) {
             State::Settled(answer) => return Poll::Ready(answer),
             State::Open(_) => *state = State::Open(Some(context.waker().clone())),
-            State::Taken => {}
+            State::Calls(_) | State::Taken => {}
         }
         Poll::Pending
     }
 
     fn settle(&self, answer: Result<Answer, Error>) {
         let mut state = self.lock();
-        if let State::Open(waker) = mem::replace(&mut *state, State::Settled(answer)) {
-            // Woken outside the lock, or the woken thread would only run into it.
-            drop(state);
-            waker.into_iter().for_each(wake);
+        match mem::replace(&mut *state, State::Taken) {
+            State::Open(waker) => {
+                *state = State::Settled(answer);
+                // Woken outside the lock, or the woken thread would only run into it.
+                drop(state);
+                waker.into_iter().for_each(wake);
+            }
+            State::Calls(function) => {
+                drop(state);
+                function(answer);
+            }
+            State::Settled(_) | State::Taken => {}
         }
     }
 

@@ -3,10 +3,10 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::{Expect, Expiry, KeyRange, Read, Refusal};
+use diskeyval_core::{Expect, Expiry, KeyRange, Op, Read, Refusal};
 
 use super::super::AGES;
-use super::super::calls::{Change, Parcel, ParcelChange};
+use super::super::calls::{Change, Node, Parcel, ParcelChange};
 use super::super::fixture::{Fixture, end_all, refused, until, value};
 
 /// So short that a test can wait for it, and long enough for a busy machine to renew it.
@@ -119,6 +119,8 @@ pub(super) fn locks(fixture: &Fixture<'_>) {
     assert!(nodes[2].try_lock("jobs", TTL).expect("an answer").is_some());
     drop(other);
 
+    a_deleted_key_is_a_lost_lock(fixture, &nodes);
+
     // Without the others, a node cannot renew its lease. Its program gets to know that.
     let [released, lost] = ["released", "lost"].map(|name| nodes[0].lock(name, TTL).expect("it is free"));
     released.unlock().expect("it was held");
@@ -126,6 +128,28 @@ pub(super) fn locks(fixture: &Fixture<'_>) {
     assert!(lost.wait_lost(AGES) && lost.is_lost());
     assert_eq!(refused(lost.unlock()), Refusal::LeaseEnded);
     end_all(&nodes);
+}
+
+/// The leases outlive the case, so only the deletion can tell the holder.
+fn a_deleted_key_is_a_lost_lock(fixture: &Fixture<'_>, nodes: &[Node]) {
+    let delete = |by: &Node, queue: &'static str| {
+        let page = by.scan(KeyRange::prefix(queue), Read::Linearizable).expect("read");
+        assert!(by.batch(Op::delete(page.pairs[0].0.clone())).expect("committed").applied);
+    };
+    let here = nodes[0].lock("here", AGES * 10).expect("it is free");
+    delete(&nodes[0], "lock/4/here/");
+    assert!(here.is_lost(), "the node knows it before it answers");
+    let there = nodes[0].campaign("there", AGES * 10)().expect("the node runs").expect("elected");
+    delete(&nodes[1], "lock/5/there/");
+    assert!(there.wait_lost(AGES) && there.is_lost());
+    assert_eq!(refused(there.unlock()), Refusal::LeaseEnded);
+
+    // This node has room for one watch.
+    let node = fixture.alone_with(|config| config.limits.max_reads = 1);
+    let [kept, lost] = ["kept", "lost"].map(|name| node.lock(name, AGES * 10).expect("it is free"));
+    delete(&node, "lock/4/lost/");
+    assert!(lost.wait_lost(AGES) && !kept.is_lost());
+    node.end();
 }
 
 pub(super) fn elections(fixture: &Fixture<'_>) {

@@ -1,0 +1,227 @@
+//! The cost of locks, their order, and how their holders learn of a loss.
+
+use std::collections::VecDeque;
+use std::format;
+
+use bytes::Bytes;
+
+use super::*;
+use crate::host::{LockPlace, Turn};
+use crate::io::Read;
+use crate::types::{Error, Expiry, Op, Refusal};
+
+const TTL: Duration = Duration::from_secs(3600);
+
+/// More keys than have a request of their own.
+const MANY: usize = 300;
+
+type Waiter = Output<Result<Lock, Error>>;
+
+fn queue_up(world: &mut World, handle: &Handle, name: &str) -> Waiter {
+    let (handle, name) = (handle.clone(), name.to_string());
+    world.spawn(async move { handle.lock(name, TTL).await })
+}
+
+fn take(world: &mut World, handle: &Handle, name: &str) -> Lock {
+    let waiter = queue_up(world, handle, name);
+    world.settle();
+    waiter.take().expect("the lock is free").expect("no error")
+}
+
+fn key_of(name: &str, lock: &Lock) -> Bytes {
+    LockPlace::new(name.as_bytes(), lock.lease().id()).key().clone()
+}
+
+/// Returns the cost of 20 handovers, after each of which the former holder queues again. The waiters have entered all at once.
+fn cost_of_handovers(waiters: usize, processes: usize) -> Cost {
+    let mut world = World::new(|_| ());
+    let handles: Vec<Handle> = (0..processes).map(|_| world.process()).collect();
+    let handles = handles.iter().cycle().take(waiters + 1);
+    let mut queue: VecDeque<_> = handles.map(|handle| (handle, queue_up(&mut world, handle, "l"))).collect();
+    world.settle();
+    world.cost = Cost::default();
+    (0..30).for_each(|_| world.advance(Duration::from_secs(1)));
+    assert_eq!(world.cost.requests, 0, "waiting takes no requests");
+    world.cost = Cost::default();
+    for _ in 0..20 {
+        let (handle, first) = queue.pop_front().expect("a holder");
+        let lock = first.take().expect("the first one has the lock").expect("no error");
+        assert!(queue.iter().all(|(_, waiter)| waiter.borrow().is_none()), "the others wait");
+        world.run(lock.unlock()).expect("it was held");
+        queue.push_back((handle, queue_up(&mut world, handle, "l")));
+        world.settle();
+    }
+    world.cost
+}
+
+#[test]
+fn a_handover_costs_the_same_with_700_waiters_as_with_7() {
+    let few = cost_of_handovers(7, 8);
+    for many in [cost_of_handovers(700, 701), cost_of_handovers(700, 1)] {
+        let pairs = [(many.requests, few.requests), (many.keys, few.keys), (many.polls, few.polls)];
+        assert!(pairs.iter().all(|(many, few)| *many <= few + few / 4), "{many:?} and {few:?}");
+    }
+}
+
+/// A process in a queue.
+enum Queued {
+    /// Of an earlier release: it looks at the whole queue.
+    Earlier(Lease, LockPlace),
+    Present(Waiter),
+}
+
+#[test]
+fn processes_of_both_releases_get_a_lock_in_the_order_of_their_entries() {
+    let mut world = World::new(|_| ());
+    let (earlier, present) = (world.process(), world.process());
+    let mut early: Vec<Lease> =
+        (0..40).map(|_| world.run_alone(earlier.lease(TTL)).expect("granted")).collect();
+    let enter = |world: &mut World, lease: Lease| {
+        let place = LockPlace::new(b"l", lease.id());
+        world.run_alone(earlier.batch(place.enter(earlier.id(), false))).expect("entered");
+        Queued::Earlier(lease, place)
+    };
+    let mut queue = VecDeque::new();
+    for round in 0..20 {
+        // This one has its lease, and is overtaken by one with a later lease, and by two with much earlier ones.
+        let waiter = queue_up(&mut world, &present, "l");
+        world.poll();
+        world.turn();
+        let late = world.run_alone(earlier.lease(TTL)).expect("granted");
+        let mut overtaking = [late, early.remove(0), early.pop().expect("enough")];
+        overtaking.rotate_left(round % 3);
+        queue.extend(overtaking.map(|lease| enter(&mut world, lease)));
+        queue.push_back(Queued::Present(waiter));
+        world.settle();
+    }
+    while !queue.is_empty() {
+        world.settle();
+        let view = world.run_alone(earlier.view_with(Read::Local)).expect("read");
+        let holds = |queued: &Queued| match queued {
+            Queued::Earlier(_, place) => matches!(place.look(&view), Ok(Turn::Holds(_))),
+            Queued::Present(waiter) => waiter.borrow().as_ref().is_some_and(Result::is_ok),
+        };
+        assert!(holds(&queue[0]) && !queue.iter().skip(1).any(holds), "{} are left", queue.len());
+        // Some leave before their turn, so that the next one has to find who is before it.
+        let leaves = (1..queue.len()).find(|place| matches!(queue[*place], Queued::Earlier(..)));
+        match queue.remove(leaves.filter(|_| queue.len() % 3 != 0).unwrap_or(0)) {
+            Some(Queued::Earlier(lease, _)) => drop(lease),
+            Some(Queued::Present(waiter)) => drop(waiter.take()),
+            None => {}
+        }
+    }
+}
+
+#[test]
+fn a_lock_is_lost_with_any_change_of_its_key() {
+    let changes: [fn(Bytes) -> Op; 4] = [
+        Op::delete,
+        |key| Op::set(key, "other"),
+        |key| Op::set(key, "other").expires(Expiry::Keep),
+        |key| Op::expire(key, Expiry::Never),
+    ];
+    for other_locks in [0, MANY] {
+        let mut world = World::new(|_| ());
+        let (holder, other) = (world.process(), world.process());
+        let kept: Vec<Lock> = (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
+        assert!(world.open.len() < MANY, "the locks share requests");
+        for change in changes {
+            let tried =
+                world.run_alone(holder.try_lock("tried", TTL)).expect("no error").expect("it is free");
+            for (name, lock) in [("tried", tried), ("l", take(&mut world, &holder, "l"))] {
+                let key = key_of(name, &lock);
+                let (lease, _) = lock.into_parts();
+                let watching = world.spawn(async move { (lease.wait_lost(TTL).await, lease) });
+                world.settle();
+                world.run(other.batch(change(key))).expect("written");
+                let (is_lost, lease) = watching.take().expect("the holder was woken");
+                assert!(is_lost && lease.is_lost() && lease.remaining().is_zero());
+                let next = world.run_alone(other.try_lock(name, TTL)).expect("no error");
+                assert!(next.is_some(), "the key blocks nobody");
+                assert_eq!(world.run(lease.revoke()), Err(Refusal::LeaseEnded.into()));
+                drop(next);
+            }
+        }
+        assert!(!kept.iter().any(|lock| lock.lease().is_lost()));
+        drop(kept);
+        world.settle();
+        assert_eq!(world.open.len(), 0, "no request outlives its lock");
+    }
+}
+
+#[test]
+fn a_deletion_is_noticed_if_the_history_has_lost_it() {
+    for other_locks in [0, MANY] {
+        let mut world = World::new(|limits| limits.history_bytes = 1000);
+        let (holder, other) = (world.process(), world.process());
+        let kept: Vec<Lock> = (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
+        let lock = take(&mut world, &holder, "l");
+        drop((other.delete(key_of("l", &lock)), other.set("large", [0; 2000].to_vec())));
+        world.settle();
+        assert!(lock.lease().is_lost() && !kept.iter().any(|lock| lock.lease().is_lost()));
+    }
+}
+
+#[test]
+fn a_deletion_is_noticed_that_comes_before_the_watch() {
+    for other_locks in [0, MANY] {
+        let mut world = World::new(|_| ());
+        let (holder, other) = (world.process(), world.process());
+        let _kept: Vec<Lock> = (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
+        let taking = world.spawn(async move { holder.try_lock("l", TTL).await });
+        for _grant_and_entry in 0..2 {
+            world.poll();
+            world.turn();
+        }
+        let queue = world.run_alone(other.scan(KeyRange::prefix("lock/1/l/"), Read::Local)).expect("read");
+        world.run_alone(other.delete(queue.pairs[0].0.clone())).expect("written");
+        world.settle();
+        let lock = taking.take().expect("it does not wait").expect("no error").expect("it was free");
+        assert!(lock.lease().is_lost());
+    }
+}
+
+#[test]
+fn a_release_reports_a_deletion_that_no_watch_has_seen() {
+    let mut world = World::new(|limits| limits.max_reads = 1);
+    let (holder, other) = (world.process(), world.process());
+    let _with_the_only_watch = take(&mut world, &holder, "first");
+    let lock = take(&mut world, &holder, "l");
+    world.run(other.delete(key_of("l", &lock))).expect("written");
+    assert!(!lock.lease().is_lost(), "the next request is postponed");
+    assert_eq!(world.run(lock.unlock()), Err(Refusal::LeaseEnded.into()));
+}
+
+#[test]
+fn a_waiter_whose_key_is_deleted_queues_again() {
+    let mut world = World::new(|_| ());
+    let handle = world.process();
+    let first = take(&mut world, &handle, "l");
+    let [second, third] = [(); 2].map(|()| queue_up(&mut world, &handle, "l"));
+    world.settle();
+    let queue = world.run_alone(handle.scan(KeyRange::all(), Read::Local)).expect("read");
+    world.run(handle.delete(queue.pairs[1].0.clone())).expect("written");
+    assert_eq!(world.run_alone(handle.len()), Ok(3));
+    assert!(second.borrow().is_none() && third.borrow().is_none());
+    world.run(first.unlock()).expect("it was held");
+    assert!(second.borrow().is_none());
+    world.run(third.take().expect("its turn").expect("no error").unlock()).expect("it was held");
+    assert!(second.take().is_some_and(|lock| lock.is_ok()));
+}
+
+#[test]
+fn callers_that_give_up_leave_one_request_for_a_while() {
+    let mut world = World::new(|_| ());
+    let (holder, other) = (world.process(), world.process());
+    let _lock = take(&mut world, &holder, "l");
+    for _ in 0..100 {
+        queue_up(&mut world, &other, "l");
+        world.settle();
+        world.tasks.clear();
+        world.settle();
+    }
+    assert_eq!((world.open.len(), world.run_alone(other.len())), (2, Ok(1)));
+    world.advance(Duration::from_secs(61));
+    assert_eq!(world.open.len(), 1, "only the holder watches");
+    assert_eq!(Arc::strong_count(&other.link), 2, "only the test and its world have the link");
+}
