@@ -108,7 +108,10 @@ pub(super) fn outside(fixture: &Fixture<'_>) {
     assert!(is_update(watcher.next()));
     until("it sees the new value", || is_update(present.next()));
     assert!(!lease.is_lost() && !lock.is_lost() && !leads.is_lost());
-    leads.unlock().expect("given up");
+    let queue = client.scan(KeyRange::prefix("lock/6/leader/"), Read::Linearizable).expect("read");
+    cluster.nodes[1].batch(Op::delete(queue.pairs[0].0.clone())).expect("written");
+    assert!(leads.wait_lost(AGES), "the next node reports the deletion of its key");
+    assert_eq!(refused(leads.unlock()), Refusal::LeaseEnded);
     lock.unlock().expect("unlocked");
     lease.revoke().expect("ended");
     assert!(!client.exists("kept").expect("read"), "it was bound to the lease");
