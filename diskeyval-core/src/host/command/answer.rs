@@ -33,6 +33,10 @@ pub trait Held: Send {
     fn token(&self) -> u64;
     /// Returns `true` if another process can have the lock after [`COMMAND_GRACE`](super::COMMAND_GRACE), or has it.
     fn is_ending(&self) -> bool;
+    /// Returns how long the lock is held at least, if it is not renewed any more; `None` if that is not known.
+    fn remaining(&self) -> Option<Duration> {
+        None
+    }
     /// Releases the lock.
     ///
     /// # Errors

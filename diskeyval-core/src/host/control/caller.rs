@@ -1,9 +1,12 @@
 //! One connection of the control socket: its commands, and what belongs to it.
 //!
-//! `diskeyval ctl` sends two commands with the word `attached` before them, which need the connection:
+//! `diskeyval ctl` sends these commands with the word `attached` before them, which need the connection:
 //!
 //! - `attached lock K SECONDS` answers `ok TOKEN`. The caller holds the lock until its next line, which is answered as
 //!   `unlock`, or until it leaves. If the lock cannot be kept, a line says so in time.
+//! - `attached timed lock K SECONDS` is the same for a caller that counts the time itself, and so notices a node that hangs. The
+//!   node sends no line unasked. It answers each line `remaining` with `ok MILLISECONDS`, for which the lock is held at least, or
+//!   with `ok` if it only knows that the lock is not ending.
 //! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
 //!   followed by that many bytes, then the answer to `backup`.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
@@ -73,7 +76,8 @@ impl<'s> Caller<'s> {
                 None => self.say("refused: this node has no flight recorder: `limits.flightBytes` is 0"),
             };
         }
-        let request = match Request::parse(command) {
+        let timed = command.strip_prefix(b"timed ");
+        let request = match Request::parse(timed.unwrap_or(command)) {
             Ok(Some(request @ (Request::Lock { .. } | Request::Backup { .. }))) => request,
             Ok(_) => return self.say(&mistake("only `lock`, `backup` and `record` can be attached")),
             Err(why) => return self.say(&mistake(&why)),
@@ -90,7 +94,7 @@ impl<'s> Caller<'s> {
                 match node.hold(&name, COMMAND_LOCK_TTL, wait, is_there) {
                     Ok(Some(lock)) => {
                         drop(node);
-                        self.hold(&name, lock)
+                        self.hold(&name, lock, timed.is_some())
                     }
                     Ok(None) => self.say(&not_free(&name)),
                     Err(error) => self.say(&failed(error)),
@@ -106,18 +110,12 @@ impl<'s> Caller<'s> {
         }
     }
 
-    /// Holds a lock until the next line, or until the caller leaves.
-    fn hold(&mut self, name: &[u8], lock: Box<dyn Held>) -> io::Result<()> {
+    /// Holds a lock until the caller releases it, or leaves.
+    fn hold(&mut self, name: &[u8], lock: Box<dyn Held>, is_timed: bool) -> io::Result<()> {
         let token = lock.token();
         self.say(&format!("ok {token}"))?;
-        let mut is_told = false;
-        while self.input.buffer().is_empty() && wait(&[self.stream], Some(LOOK)).is_none() {
-            if !is_told && lock.is_ending() {
-                is_told = true;
-                self.say(&lost(name))?;
-            }
-        }
-        if read_line(&mut self.input, self.longest)? == Line::End {
+        let line = if is_timed { self.report_remaining(&*lock)? } else { self.report_loss(name, &*lock)? };
+        if line == Line::End {
             return Ok(());
         }
         match lock.unlock() {
@@ -125,6 +123,35 @@ impl<'s> Caller<'s> {
             Err(Error::Refused(Refusal::LeaseEnded)) => self.say(&lost(name)),
             Err(error) => self.say(&text::one_line(&format!("{error}"))),
         }
+    }
+
+    /// Answers each `remaining`, and returns the first other line.
+    fn report_remaining(&mut self, lock: &dyn Held) -> io::Result<Line> {
+        loop {
+            // While it reads, a connection counts as idle, and may be closed for another one.
+            if self.input.buffer().is_empty() {
+                wait(&[self.stream], None);
+            }
+            match read_line(&mut self.input, self.longest)? {
+                Line::Whole(line) if line == b"remaining" => match lock.remaining() {
+                    Some(remaining) => self.say(&format!("ok {}", remaining.as_millis()))?,
+                    None => self.say(if lock.is_ending() { "ok 0" } else { "ok" })?,
+                },
+                line => return Ok(line),
+            }
+        }
+    }
+
+    /// Returns the next line. Until then, says so if the lock cannot be kept.
+    fn report_loss(&mut self, name: &[u8], lock: &dyn Held) -> io::Result<Line> {
+        let mut is_told = false;
+        while self.input.buffer().is_empty() && wait(&[self.stream], Some(LOOK)).is_none() {
+            if !is_told && lock.is_ending() {
+                is_told = true;
+                self.say(&lost(name))?;
+            }
+        }
+        read_line(&mut self.input, self.longest)
     }
 
     fn send(&mut self, backup: BackupStream) -> io::Result<()> {

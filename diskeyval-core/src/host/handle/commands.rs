@@ -65,6 +65,10 @@ impl Held for Lock {
         self.lease().remaining() <= COMMAND_GRACE
     }
 
+    fn remaining(&self) -> Option<Duration> {
+        Some(self.lease().remaining())
+    }
+
     fn unlock(self: Box<Self>) -> Result<(), Error> {
         wait(Lock::unlock(*self))
     }
