@@ -4,67 +4,11 @@
 
 mod common;
 
-use std::fs::File;
-use std::io::Write;
-use std::process::{Child, Command};
+use std::process::Command;
 
-use common::terminal::{Screen, terminal};
+use common::terminal::Shell;
 use common::*;
-use rustix::process::{Pid, Signal, kill_process};
-
-/// An interactive shell in a terminal of its own.
-struct Shell {
-    child: Child,
-    terminal: File,
-    screen: Screen,
-    /// A job that has to end with the test.
-    job: Option<Pid>,
-}
-
-impl Shell {
-    /// Only a session that has a terminal has a foreground and a background. Where there is no `setsid`, there is no shell.
-    fn open() -> Option<Shell> {
-        let (terminal, theirs) = terminal();
-        let end = || theirs.try_clone().expect("a terminal");
-        let mut command = Command::new("setsid");
-        command
-            .args(["--ctty", "sh", "-i"])
-            .env_remove("ENV")
-            .env("LC_ALL", "C")
-            .env("TERM", "xterm")
-            .env("PS1", "$ ");
-        let child = command.stdin(end()).stdout(end()).stderr(end()).spawn().ok()?;
-        let screen = Screen::of(&terminal);
-        Some(Shell { child, terminal, screen, job: None })
-    }
-
-    fn types(&mut self, line: &str) {
-        self.terminal.write_all(format!("{line}\n").as_bytes()).expect("a terminal");
-    }
-
-    /// Waits until this is shown, and returns the rest of its line.
-    fn shows(&mut self, what: &str) -> String {
-        loop {
-            let found = self.screen.text.split_once(what).and_then(|(_, rest)| rest.split_once('\n'));
-            if let Some((line, rest)) = found {
-                let line = line.trim_end().to_owned();
-                self.screen.text = rest.to_owned();
-                return line;
-            }
-            self.screen.read_on(what);
-        }
-    }
-}
-
-impl Drop for Shell {
-    fn drop(&mut self) {
-        if let Some(job) = self.job {
-            let _ = kill_process(job, Signal::KILL);
-        }
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
+use rustix::process::Pid;
 
 #[test]
 fn a_node_in_the_background_of_a_terminal_goes_on() {

@@ -1,10 +1,12 @@
 //! A terminal, from the side of its user.
 
 use std::fs::File;
-use std::io::Read;
+use std::io::{Read, Write};
+use std::process::{Child, Command};
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 
+use rustix::process::{Pid, Signal, kill_process};
 use rustix::pty::{OpenptFlags, grantpt, ioctl_tiocgptpeer, openpt, unlockpt};
 
 use super::{PATIENCE, text};
@@ -51,5 +53,63 @@ impl Screen {
         while !self.text.contains(what) {
             self.read_on(what);
         }
+    }
+}
+
+/// An interactive shell in a terminal of its own.
+pub(crate) struct Shell {
+    child: Child,
+    terminal: File,
+    screen: Screen,
+    /// A job that has to end with the test.
+    pub(crate) job: Option<Pid>,
+}
+
+impl Shell {
+    /// Only a session that has a terminal has a foreground and a background. Where there is no `setsid`, there is no shell.
+    pub(crate) fn open() -> Option<Shell> {
+        let (terminal, theirs) = terminal();
+        let end = || theirs.try_clone().expect("a terminal");
+        let mut command = Command::new("setsid");
+        command
+            .args(["--ctty", "sh", "-i"])
+            .env_remove("ENV")
+            .env("LC_ALL", "C")
+            .env("TERM", "xterm")
+            .env("PS1", "$ ");
+        let child = command.stdin(end()).stdout(end()).stderr(end()).spawn().ok()?;
+        let screen = Screen::of(&terminal);
+        Some(Shell { child, terminal, screen, job: None })
+    }
+
+    pub(crate) fn types(&mut self, line: &str) {
+        self.presses(&format!("{line}\n"));
+    }
+
+    pub(crate) fn presses(&mut self, keys: &str) {
+        self.terminal.write_all(keys.as_bytes()).expect("a terminal");
+    }
+
+    /// Waits until this is shown, and returns the rest of its line.
+    pub(crate) fn shows(&mut self, what: &str) -> String {
+        loop {
+            let found = self.screen.text.split_once(what).and_then(|(_, rest)| rest.split_once('\n'));
+            if let Some((line, rest)) = found {
+                let line = line.trim_end().to_owned();
+                self.screen.text = rest.to_owned();
+                return line;
+            }
+            self.screen.read_on(what);
+        }
+    }
+}
+
+impl Drop for Shell {
+    fn drop(&mut self) {
+        if let Some(job) = self.job {
+            let _ = kill_process(job, Signal::KILL);
+        }
+        let _ = self.child.kill();
+        let _ = self.child.wait();
     }
 }
