@@ -3,6 +3,12 @@
 #![cfg(unix)]
 
 mod common;
+/// These modules are in a folder, since a file next to this one would be a separate test.
+#[cfg(target_os = "linux")]
+mod ctl {
+    mod lost_locks;
+    mod transparency;
+}
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
@@ -59,6 +65,15 @@ impl Service {
         let mut ctl = diskeyval();
         ctl.args(["ctl", "--data", &self.data]).args(command).stdin(Stdio::piped()).stdout(Stdio::piped());
         ctl.stderr(Stdio::piped()).spawn().expect("it runs")
+    }
+
+    /// Starts a shell script with the lock `job`, and waits for its first line.
+    #[cfg(target_os = "linux")]
+    fn job(&self, script: &str) -> Node {
+        let mut ctl = diskeyval();
+        let job = Node::of(ctl.args(["ctl", "--data", &self.data, "lock", "job", "60", "sh", "-c", script]));
+        job.error("started");
+        job
     }
 
     /// Waits until so many processes hold the only lock, or wait for it.

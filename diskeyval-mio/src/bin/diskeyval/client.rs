@@ -52,7 +52,7 @@ fn with_lock(args: &ClientArgs, job: &crate::locked::Job<'_>) -> Result<(), Fail
     let client = client.map_err(Failure::without_lock)?;
     let taken = client.hold(&job.name, COMMAND_LOCK_TTL, job.wait, &|| true);
     let done = match taken {
-        Ok(Some(lock)) => job.run(lock),
+        Ok(Some(lock)) => job.run(lock.token(), Box::new(lock)),
         Ok(None) => Err(Failure::not_free(job.not_free())),
         Err(error) => Err(Failure::failed(error).without_lock()),
     };

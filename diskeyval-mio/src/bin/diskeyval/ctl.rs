@@ -1,10 +1,11 @@
 //! `ctl`: commands for a node that runs in another process, through its control socket.
 
 mod attached;
+mod held;
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::os::unix::net::UnixStream;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use diskeyval_core::host::connect;
 use diskeyval_mio::command::line::{Line, read_line};
@@ -27,11 +28,11 @@ const WATCH_SECONDS: u64 = 60;
 
 pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
     if let Some(job) = Job::of(&args.command)? {
-        let stream = reach(args).map_err(Failure::without_lock)?;
-        return Connection::new(&stream).with_lock(&job);
+        let (stream, socket) = reach(args).map_err(Failure::without_lock)?;
+        return Connection::new(&stream).with_lock(&job, &socket);
     }
     let command = line_of(&args.command)?;
-    let stream = reach(args)?;
+    let (stream, _) = reach(args)?;
     let mut node = Connection::new(&stream);
     if let Ok(Some(Request::Watch { .. })) = Request::parse(&command) {
         return node.watch(&command);
@@ -53,14 +54,14 @@ pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
     }
 }
 
-/// Connects to the node.
-fn reach(args: &CtlArgs) -> Result<UnixStream, Failure> {
+/// Connects to the node. Returns the path of its control socket, too.
+fn reach(args: &CtlArgs) -> Result<(UnixStream, PathBuf), Failure> {
     let (at, path) = match (&args.control, &args.data) {
         (Some(path), _) => (path, path.clone()),
         (None, Some(dir)) => (dir, dir.join(CONTROL_SOCKET)),
         (None, None) => return Err(Failure::input("there is no node: give its directory as --data")),
     };
-    connect(&path).map_err(|error| unreachable(at, &error))
+    Ok((connect(&path).map_err(|error| unreachable(at, &error))?, path))
 }
 
 /// The answer to `changes`.

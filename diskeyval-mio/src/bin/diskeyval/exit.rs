@@ -35,6 +35,9 @@ const NO_LOCK: u8 = 125;
 const NOT_RUN: u8 = 126;
 /// There is no such command.
 const NOT_FOUND: u8 = 127;
+/// What a shell reports of a command that SIGINT has ended.
+#[cfg(unix)]
+const INTERRUPTED: u8 = 130;
 
 /// Answers of a node that are no success.
 #[derive(Clone, Copy, Debug)]
@@ -51,66 +54,79 @@ pub(crate) enum Answered {
 pub(crate) struct Failure {
     code: u8,
     why: String,
+    /// This process has to die of SIGINT.
+    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has signals"))]
+    is_interrupted: bool,
 }
 
 impl Failure {
+    fn new(code: u8, why: impl Display) -> Failure {
+        Failure { code, why: why.to_string(), is_interrupted: false }
+    }
+
     /// The operation has failed. It may succeed at another time or place.
     pub(crate) fn failed(why: impl Display) -> Failure {
-        Failure { code: FAILED, why: why.to_string() }
+        Failure::new(FAILED, why)
     }
 
     /// The input is invalid: options, names, configuration or certificates.
     pub(crate) fn input(why: impl Display) -> Failure {
-        Failure { code: BAD_INPUT, why: why.to_string() }
+        Failure::new(BAD_INPUT, why)
     }
 
     /// The node was removed from its cluster.
     pub(crate) fn removed(why: impl Display) -> Failure {
-        Failure { code: REMOVED, why: why.to_string() }
+        Failure::new(REMOVED, why)
     }
 
     /// The node has halted.
     pub(crate) fn halted(fault: &Fault) -> Failure {
         // A restart reads the state anew, and tries the disk again.
         let code = if matches!(fault, Fault::Storage(_) | Fault::Corrupted { .. }) { FAILED } else { HALTED };
-        Failure { code, why: format!("the node has halted: {fault}") }
+        Failure::new(code, format!("the node has halted: {fault}"))
     }
 
     /// Nothing was done, because data would be lost.
     pub(crate) fn not_accepted(why: impl Display) -> Failure {
-        Failure { code: NOT_ACCEPTED, why: why.to_string() }
+        Failure::new(NOT_ACCEPTED, why)
     }
 
     /// It is unknown whether a command took effect.
     pub(crate) fn unknown(why: impl Display) -> Failure {
-        Failure { code: UNKNOWN, why: why.to_string() }
+        Failure::new(UNKNOWN, why)
     }
 
     /// The answer of the node was already printed.
     pub(crate) fn answered(code: Answered) -> Failure {
-        Failure { code: code as u8, why: String::new() }
+        Failure::new(code as u8, "")
     }
 
     /// A command was run, and ended with this code.
     pub(crate) fn of_command(code: u8) -> Failure {
-        Failure { code, why: String::new() }
+        Failure::new(code, "")
+    }
+
+    /// SIGINT has ended a command that was run.
+    #[cfg(unix)]
+    pub(crate) fn interrupted() -> Failure {
+        Failure { is_interrupted: true, ..Failure::of_command(INTERRUPTED) }
     }
 
     /// The lock was lost while a command ran.
     pub(crate) fn lock_lost(why: impl Display) -> Failure {
-        Failure { code: LOCK_LOST, why: why.to_string() }
+        Failure::new(LOCK_LOST, why)
     }
 
     /// The lock was not free in time, so the command was not run.
     pub(crate) fn not_free(why: impl Display) -> Failure {
         let why = why.to_string();
-        Failure { code: NOT_FREE, why: why.trim_start_matches("refused: ").to_owned() }
+        Failure::new(NOT_FREE, why.trim_start_matches("refused: "))
     }
 
     /// The command for which there is a lock cannot be run.
     pub(crate) fn not_run(program: &str, error: &io::Error) -> Failure {
         let code = if error.kind() == io::ErrorKind::NotFound { NOT_FOUND } else { NOT_RUN };
-        Failure { code, why: format!("cannot run {program}: {error}") }
+        Failure::new(code, format!("cannot run {program}: {error}"))
     }
 
     /// The same failure, before a command could be run with a lock.
@@ -120,6 +136,11 @@ impl Failure {
 
     /// Prints the error to stderr.
     pub(crate) fn report(&self) -> ExitCode {
+        #[cfg(unix)]
+        if self.is_interrupted {
+            // A shell takes an exit code for a sign that the program has dealt with Ctrl-C, and goes on with its script.
+            let _ = signal_hook::low_level::emulate_default_handler(signal_hook::consts::SIGINT);
+        }
         if self.why.is_empty() {
             return ExitCode::from(self.code);
         }

@@ -1,28 +1,64 @@
 //! `lock K SECONDS COMMAND…`: runs a command while a lock is held.
 
-use std::ffi::OsString;
-use std::io;
-use std::os::unix::process::ExitStatusExt;
-use std::process::{Child, Command, ExitStatus};
-use std::sync::mpsc::{self, Receiver};
-use std::thread;
-use std::time::{Duration, Instant};
+mod launch;
+mod processes;
+mod supervisor;
 
+use std::ffi::OsString;
+use std::time::Duration;
+
+use diskeyval_core::Instant;
+use diskeyval_core::host::Clock;
 use diskeyval_mio::command::request::Request;
 use diskeyval_mio::command::{COMMAND_GRACE, Held, not_free, text};
 use diskeyval_mio::{Error, Refusal};
-use rustix::process::{Pid, Signal, kill_process};
-use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
-use signal_hook::iterator::Signals;
+use signal_hook::consts::SIGINT;
 
 use crate::commands::line_of;
 use crate::exit::Failure;
+use launch::Launcher;
+pub(crate) use launch::launch_if_asked;
+use processes::Descendants;
+use supervisor::{Ended, Supervisor};
 
 /// The environment variable with the fencing token.
 const TOKEN: &str = "DISKEYVAL_LOCK_TOKEN";
 
-/// How often to look whether the lock can be kept.
-const LOOK: Duration = Duration::from_millis(200);
+/// A lock that is held for a command.
+pub(crate) trait Tenure {
+    /// Returns until when the command may run if the lock is not renewed any more; `None` if the lock is lost.
+    fn validity(&mut self) -> Option<Validity>;
+
+    /// Releases the lock. Returns `false` if it was lost before.
+    fn release(self: Box<Self>) -> bool;
+}
+
+/// When a command has to get SIGTERM and SIGKILL, so that it has ended before another process can have the lock.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Validity {
+    pub(crate) terminate_at: Instant,
+    pub(crate) kill_at: Instant,
+}
+
+impl Validity {
+    /// Returns the validity of a lock that had this much time left; `None` if it had none.
+    pub(crate) fn of(at: Instant, remaining: Duration) -> Option<Validity> {
+        let terminate_at = at + remaining.saturating_sub(COMMAND_GRACE);
+        (!remaining.is_zero()).then_some(Validity { terminate_at, kill_at: at + remaining })
+    }
+}
+
+/// A lock of this process.
+impl Tenure for Box<dyn Held> {
+    fn validity(&mut self) -> Option<Validity> {
+        Validity::of(Clock::new().now(), self.remaining()?)
+    }
+
+    fn release(self: Box<Self>) -> bool {
+        // Without an answer the lock ends with its time to live, and the command had it all the time.
+        Held::unlock(*self) != Err(Error::Refused(Refusal::LeaseEnded))
+    }
+}
 
 /// A command that needs a lock.
 pub(crate) struct Job<'a> {
@@ -57,73 +93,28 @@ impl Job<'_> {
     }
 
     /// Runs the command, and releases the lock. If that cannot be kept, the command is ended before.
-    pub(crate) fn run(&self, lock: Box<dyn Held + '_>) -> Result<(), Failure> {
-        // A signal that comes while the command starts is for the command.
-        let signals = Signals::new([SIGCHLD, SIGTERM, SIGUSR1, SIGUSR2]);
-        let signals = signals.map_err(|error| Failure::failed(error).without_lock())?;
-        let mut command = Command::new(self.program);
-        let started = command.args(self.args).env(TOKEN, lock.token().to_string()).spawn();
-        let failed = |error| Failure::not_run(&self.program.to_string_lossy(), &error);
-        let (status, was_lost) = wait(started.map_err(failed)?, signals, &*lock).map_err(failed)?;
-        // Without an answer the lock ends with its time to live, and the command had it all the time.
-        if was_lost || lock.unlock() == Err(Error::Refused(Refusal::LeaseEnded)) {
-            let (name, program) = (text::escape(&self.name), self.program.to_string_lossy());
+    pub(crate) fn run(&self, token: u64, mut lock: Box<dyn Tenure + '_>) -> Result<(), Failure> {
+        let (name, program) = (text::escape(&self.name), self.program.to_string_lossy());
+        let Some(validity) = lock.validity().filter(|validity| Clock::new().now() < validity.terminate_at)
+        else {
+            let why = format!("the lock \"{name}\" was lost before {program} was started");
+            return Err(Failure::failed(why).without_lock());
+        };
+        let descendants = Descendants::adopt();
+        let supervisor = Launcher::start(self.program, self.args, (TOKEN, token.to_string()))
+            .and_then(|launcher| Supervisor::new(launcher, descendants, validity.kill_at))
+            .map_err(|error| Failure::not_run(&program, &error))?;
+        let Ended { status, was_lost } = supervisor.wait(&mut *lock);
+        if was_lost || !lock.release() {
             return Err(Failure::lock_lost(format!("the lock \"{name}\" was lost before {program} ended")));
         }
-        match status.code().or_else(|| status.signal().map(|signal| 128 + signal)) {
-            Some(0) => Ok(()),
-            code => {
+        match (status.exit_status(), status.terminating_signal()) {
+            (Some(0), _) => Ok(()),
+            (_, Some(SIGINT)) => Err(Failure::interrupted()),
+            (code, signal) => {
+                let code = code.or(signal.map(|signal| 128 + signal));
                 Err(Failure::of_command(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX)))
             }
         }
     }
-}
-
-/// Waits for the end of the command. Returns whether it was ended because of its lock.
-fn wait(mut child: Child, signals: Signals, lock: &dyn Held) -> io::Result<(ExitStatus, bool)> {
-    let received = receive(signals).inspect_err(|_| drop(child.kill()))?;
-    let mut lost_at = None;
-    loop {
-        match received.recv_timeout(LOOK) {
-            Ok(SIGCHLD) | Err(_) => {}
-            // The keyboard sends these to the command as well.
-            Ok(SIGINT | SIGQUIT) if is_in_foreground() => {}
-            Ok(signal) => send(&child, Signal::from_named_raw(signal)),
-        }
-        if let Some(status) = child.try_wait()? {
-            return Ok((status, lost_at.is_some()));
-        }
-        match lost_at {
-            None if lock.is_ending() => {
-                lost_at = Some(Instant::now());
-                send(&child, Some(Signal::TERM));
-            }
-            Some(lost_at) if lost_at.elapsed() >= COMMAND_GRACE => send(&child, Some(Signal::KILL)),
-            _ => {}
-        }
-    }
-}
-
-/// Returns the signals that this process gets.
-fn receive(mut signals: Signals) -> io::Result<Receiver<i32>> {
-    // Only now: the command has to ignore those that this process was started to ignore, as by `nohup`.
-    [SIGHUP, SIGINT, SIGQUIT].into_iter().try_for_each(|signal| signals.add_signal(signal))?;
-    let (sender, receiver) = mpsc::channel();
-    let forward = move || signals.forever().try_for_each(|signal| sender.send(signal));
-    thread::Builder::new().name("signals".to_owned()).spawn(forward)?;
-    Ok(receiver)
-}
-
-/// Sends a signal to a command whose end was not taken notice of, so that its process id is still its own.
-fn send(child: &Child, signal: Option<Signal>) {
-    // It may have ended just now.
-    let _ = signal.map(|signal| kill_process(Pid::from_child(child), signal));
-}
-
-/// Whether the keys of a terminal send signals to this process.
-fn is_in_foreground() -> bool {
-    let terminal = std::fs::File::open("/dev/tty");
-    terminal.is_ok_and(|terminal| {
-        rustix::termios::tcgetpgrp(terminal).is_ok_and(|front| front == rustix::process::getpgrp())
-    })
 }

@@ -40,13 +40,23 @@ use exit::Failure;
 static ALLOCATOR: MiMalloc = MiMalloc;
 
 fn main() -> ExitCode {
+    #[cfg(unix)]
+    if let Err(failure) = locked::launch_if_asked() {
+        return failure.report();
+    }
     let done = Args::read().and_then(run);
     done.map_or_else(|failure| failure.report(), |()| ExitCode::SUCCESS)
 }
 
 fn run(args: Args) -> Result<(), Failure> {
     log::start(args.log.unwrap_or_else(|| args.command.log_level()));
-    raise_file_limit();
+    match args.command {
+        // These need few files, and a command that they run with a lock would inherit the limit.
+        Command::Client(_) => {}
+        #[cfg(unix)]
+        Command::Ctl(_) => {}
+        _ => _ = raise_file_limit(),
+    }
     match args.command {
         Command::Bench(bench) => bench::run(&bench),
         Command::Certs(certs) => certs::run(&certs),

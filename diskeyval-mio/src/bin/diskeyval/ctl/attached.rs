@@ -1,43 +1,20 @@
-//! Commands that need the connection: a lock that is held while it exists, and backups and recordings that come through it.
+//! Backups and recordings, which come through the connection.
 
 use std::fs;
 use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::PermissionsExt;
 
 use diskeyval_core::host::save_chunks;
-use diskeyval_mio::command::{Held, lost};
-use diskeyval_mio::{BackupError, Bytes, Error, Refusal};
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use diskeyval_mio::{BackupError, Bytes};
 
 use super::Connection;
 use crate::commands::print;
 use crate::exit::Failure;
-use crate::locked::Job;
 
 /// What a node of an older version answers to commands with the word `attached` before them.
-const IS_OLDER: &[u8] = br#"error: "attached" is no command"#;
+pub(super) const IS_OLDER: &[u8] = br#"error: "attached" is no command"#;
 
 impl Connection<'_> {
-    /// Runs a command while the node holds a lock for it.
-    pub(super) fn with_lock(mut self, job: &Job<'_>) -> Result<(), Failure> {
-        let answer = self.request(&[b"attached ", &job.line[..]].concat()).map_err(Failure::without_lock)?;
-        let text = String::from_utf8_lossy(&answer);
-        let text = text.trim_end();
-        match text.strip_prefix("ok ").map(str::parse) {
-            Some(Ok(token)) => {
-                let lock = OfNode { node: self, token, lost: format!("{}\n", lost(&job.name)) };
-                job.run(Box::new(lock))
-            }
-            _ if answer.starts_with(IS_OLDER) => {
-                let why =
-                    "the node is of an older version, which cannot hold a lock for a command: update it";
-                Err(Failure::failed(why).without_lock())
-            }
-            _ if text == job.not_free() => Err(Failure::not_free(text)),
-            _ => Err(Failure::failed(text).without_lock()),
-        }
-    }
-
     /// Writes a backup to a new file here. The node may see other files.
     pub(super) fn backup(&mut self, file: &str) -> Result<(), Failure> {
         refuse_existing(file)?;
@@ -100,38 +77,6 @@ fn refuse_existing(file: &str) -> Result<(), Failure> {
     match fs::symlink_metadata(file) {
         Ok(_) => Err(BackupError::File { path: file.into(), source: ErrorKind::AlreadyExists.into() }.into()),
         Err(_) => Ok(()),
-    }
-}
-
-/// A lock that the node holds for this connection.
-struct OfNode<'a> {
-    node: Connection<'a>,
-    token: u64,
-    /// What the node says if the lock is lost.
-    lost: String,
-}
-
-impl Held for OfNode<'_> {
-    fn token(&self) -> u64 {
-        self.token
-    }
-
-    /// The node says nothing else before it is asked, and ends the connection when it stops.
-    fn is_ending(&self) -> bool {
-        let mut polled = [PollFd::new(self.node.stream, PollFlags::IN)];
-        let now = Timespec { tv_sec: 0, tv_nsec: 0 };
-        poll(&mut polled, Some(&now)).is_ok_and(|ready| ready > 0)
-    }
-
-    fn unlock(mut self: Box<Self>) -> Result<(), Error> {
-        match self.node.request(b"unlock") {
-            Ok(answer) if answer.starts_with(b"ok ") => Ok(()),
-            Ok(answer) if answer != self.lost.as_bytes() => {
-                let why = String::from_utf8_lossy(&answer).trim_end().to_owned();
-                Err(Refusal::ByNode { why, is_temporary: true }.into())
-            }
-            Ok(_) | Err(_) => Err(Refusal::LeaseEnded.into()),
-        }
     }
 }
 
