@@ -25,6 +25,9 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// How long a process takes part in an election.
 const CANDIDATE: Duration = Duration::from_secs(3);
 
+/// How long a holder may take to learn that its key is deleted: several renewals of its lease.
+const NOTICED_WITHIN: Duration = Duration::from_secs(2);
+
 /// The number of keys that are copied.
 const COPIED: u64 = 4;
 
@@ -40,6 +43,7 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     process.spawn(count(handle.clone(), choices(2), book.clone()));
     process.spawn(keep_copy(handle.clone(), place, book.clone()));
     process.spawn(write(handle.clone(), choices(3), book.clone()));
+    process.spawn(lose_locks(handle.clone(), place, choices(5), book.clone()));
     // Only nodes have a port for Redis clients.
     if let Place::Node(_) = place {
         process.spawn(transact(handle.clone(), choices(4), book.clone()));
@@ -80,6 +84,21 @@ async fn take_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
             }
         }
         handle.sleep(span(&mut choices, 300)).await;
+    }
+}
+
+/// Takes a lock that no other process wants, and deletes its key. The holder has to learn that, or fail to renew its lease.
+async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
+    let name = format!("of-{place}");
+    loop {
+        handle.sleep(span(&mut choices, 3_000)).await;
+        let Ok(Some(lock)) = handle.try_lock(name.clone(), Duration::from_millis(600)).await else {
+            continue;
+        };
+        let key = format!("lock/{}/{name}/{:016x}", name.len(), lock.lease().id().0);
+        if handle.delete(key).await.is_ok() && !lock.lease().wait_lost(NOTICED_WITHIN).await {
+            book.borrow_mut().blame("H7", format!("{place} still holds a lock whose key was deleted"));
+        }
     }
 }
 
