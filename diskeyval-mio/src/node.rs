@@ -91,8 +91,8 @@ impl Node {
     ///
     /// # Errors
     /// - [`Error::Refused`]: this node has no data yet, or has stopped.
-    /// - [`Error::Unknown`]: the snapshot was not finished in time, perhaps because the disk is full. The node
-    ///   continues to write it.
+    /// - [`Error::Unknown`]: the snapshot was not finished within 10 minutes, or the time of
+    ///   [`with_timeout`](Node::with_timeout), perhaps because the disk is full. The node continues to write it.
     #[doc(alias = "compact")]
     pub fn snapshot(&self) -> Result<u64, Error> {
         wait(self.handle.snapshot())

@@ -93,8 +93,8 @@ impl Node {
     ///
     /// # Errors
     /// - [`Error::Refused`]: this node has no data yet, or has stopped.
-    /// - [`Error::Unknown`]: the snapshot was not finished in time, perhaps because the disk is full. The node
-    ///   continues to write it.
+    /// - [`Error::Unknown`]: the snapshot was not finished within 10 minutes, or the time of
+    ///   [`with_timeout`](Node::with_timeout), perhaps because the disk is full. The node continues to write it.
     ///
     /// # Cancellation
     /// The snapshot is requested when the future is first polled. Dropping the future later does not stop it.

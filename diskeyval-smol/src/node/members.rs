@@ -11,7 +11,7 @@ use crate::store::Node;
 /// call ends as [`MembershipBusy`](crate::Refusal::MembershipBusy). A change that is already in force changes nothing,
 /// so you can repeat a call that ended as [`Error::Unknown`].
 ///
-/// A new voter has to catch up first. If that takes longer than the calls of this handle may take, use
+/// A new voter has to catch up first. A change waits for 60 s, or for `proposal_timeout` if that is longer. For another limit, use
 /// [`with_timeout`](Node::with_timeout), or add the node as a learner first.
 impl Node {
     /// Replaces the set of voters. New voters catch up first. The leader and this node may be among those removed;
@@ -65,7 +65,7 @@ impl Node {
     /// use diskeyval_smol::NodeId;
     ///
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), Box<dyn std::error::Error>> {
-    /// let patient = node.with_timeout(std::time::Duration::from_secs(60)); // n4 may have to catch up
+    /// let patient = node.with_timeout(std::time::Duration::from_secs(600)); // n4 may have to catch up
     /// patient.promote(&NodeId::new("n4")?).await?;
     /// # Ok(())
     /// # }
