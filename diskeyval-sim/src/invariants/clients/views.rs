@@ -73,7 +73,8 @@ impl Clients {
             .pairs
             .iter()
             .all(|(key, found)| expected.next().is_some_and(|next| next == (key, found.clone())));
-        let is_whole = page.next.is_some() || expected.next().is_none();
+        // A scan that only counts has no pairs.
+        let is_whole = page.next.is_some() || (page.pairs.len() + expected.count()) as u64 == page.count;
         if !(is_same_state && are_next && is_whole) {
             findings.broken("C5", || {
                 let (revision, pairs) = (page.revision, page.pairs.len());
