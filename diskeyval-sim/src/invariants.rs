@@ -11,6 +11,7 @@ mod expiry;
 mod facts;
 mod findings;
 mod limits;
+mod memory;
 mod promises;
 mod store;
 #[cfg(test)]
@@ -107,6 +108,7 @@ pub const RULES: &[(&str, &str)] = &[
     ),
     ("W3", "a watch of a client ends only with its program"),
     ("V7", "a node holds no more than its limits allow"),
+    ("M1", "the bytes that an engine holds are explained by its data, its log and its limits"),
     (
         "V11",
         "a leader tells its followers within a millisecond what is committed, and holds no entry for more than two",
@@ -355,8 +357,11 @@ impl Checker for Invariants {
             }
         }
         if self.clusters.of(turn.node).facts.is_up(turn.node) {
+            let before = self.clusters.of(turn.node).facts.vitals(turn.node);
             self.check_facts(turn);
             self.check_clients(turn);
+            let sizes = self.clusters.of(turn.node).clients.store.sizes();
+            memory::check(turn, &before, sizes, &self.caps.limits, &mut self.findings);
             self.clusters.check_cluster(turn, &mut self.findings);
         } else {
             self.check_opening(turn);

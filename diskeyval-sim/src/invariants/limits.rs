@@ -16,7 +16,7 @@ const FRAME: usize = (256 << 10) + (8 << 10);
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Caps {
-    limits: Limits,
+    pub(crate) limits: Limits,
     /// The term that each node led in its last turn, if any.
     leaderships: Vec<Option<Leadership>>,
     /// Whether the disk of each node was full after its last turn.

@@ -11,12 +11,13 @@
 //! 4. The operations of a batch are carried out in order. If one does not match, none has an effect, unless the batch is
 //!    independent. A check that does not match ends any batch. All changed keys get the revision of the batch.
 //! 5. A batch of a client also has a number in the client's session. It takes effect once, whatever nodes it was sent to.
-//! 6. Batches and ticks have a time. A key can expire at a time, or with its lease; a tick deletes what is due. Any other
-//!    write of a key lets it stay, except an addition.
+//! 6. Batches and ticks have a time. A key can expire at a time, or with its lease; a tick deletes what is due, up to
+//!    4096 keys and the other keys of the last lease. Any other write of a key lets it stay, except an addition.
 
 mod batch;
 mod clients;
 mod expiry;
+mod sizes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,6 +28,7 @@ use diskeyval_core::{
 };
 
 pub(crate) use expiry::Expired;
+pub(crate) use sizes::Sizes;
 
 /// The largest difference between the number of a write and the low-water mark of its session.
 const WINDOW: u64 = 1 << 20;
@@ -42,6 +44,7 @@ pub(crate) struct Store {
     /// The outcomes of writes, by index.
     decisions: BTreeMap<u64, Decision>,
     changes: Vec<Change>,
+    sizes: Sizes,
     expiries: expiry::Expiries,
     /// What has expired with the last entry, and what is wrong with its time.
     expired: Vec<Expired>,
@@ -107,6 +110,7 @@ impl Store {
     pub(crate) fn apply(&mut self, what: &What) -> Option<Bytes> {
         self.applied += 1;
         self.ended = None;
+        self.sizes.begin_entry();
         self.expired.clear();
         self.wrong_time = None;
         let decision = match what {
@@ -248,8 +252,15 @@ impl Store {
 
     fn change(&mut self, key: &Bytes, value: Option<Bytes>) {
         let revision = self.applied;
-        self.keys.entry(key.clone()).or_default().push((revision, value.clone()));
+        let versions = self.keys.entry(key.clone()).or_default();
+        let former = versions.last().and_then(|(_, value)| value.as_ref());
+        self.sizes.change(key.len(), former.map(Bytes::len), value.as_ref().map(Bytes::len));
+        versions.push((revision, value.clone()));
         self.changes.push(Change { key: key.clone(), value, revision });
+    }
+
+    pub(crate) fn sizes(&self) -> Sizes {
+        self.sizes
     }
 
     /// Returns the number of entries that were applied.

@@ -9,6 +9,9 @@ use diskeyval_core::{Expiry, LeaseId, OpResult};
 use super::Store;
 use super::clients::Written;
 
+/// A tick begins nothing more once it has deleted so many keys.
+const KEYS_OF_A_TICK: usize = 4096;
+
 /// When keys and leases end. Times are in milliseconds, by the clocks of the leaders.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Expiries {
@@ -152,7 +155,11 @@ impl Store {
         let leases = self.expiries.leases.iter().filter(|(_, lease)| lease.ends_at <= now);
         due.extend(leases.map(|(id, lease)| (lease.ends_at, true, Err(*id))));
         due.sort_by_key(|(time, is_lease, _)| (*time, *is_lease));
+        let most = self.changes.len() + KEYS_OF_A_TICK;
         for (_, _, what) in due {
+            if self.changes.len() >= most {
+                break;
+            }
             match what {
                 Ok(expired) => {
                     self.expiries.forget(&expired.key);
