@@ -8,6 +8,7 @@ use diskeyval_core::{Answer, Error, Outcome, Refusal};
 
 use crate::faults::Fault;
 use crate::plan::Rest;
+use crate::plan::extra::ExtraFault;
 
 /// The roles of a node, in the order of [`RoleName`](diskeyval_core::RoleName).
 const ROLES: [&str; 4] = ["follower", "pre-candidate", "candidate", "leader"];
@@ -96,6 +97,8 @@ const NAMED: &[&str] = &[
     "run: stable leader without faults",
     "run: one disk full, others with space",
     "run: a key has expired",
+    "run: many keys have expired at once",
+    "run: a far member has caught up under load",
     "run: a preferred leader has taken over",
     "run: a program with a lease has stopped",
     "run: all nodes have moved",
@@ -177,6 +180,10 @@ impl Coverage {
             self.faults = vec![0; Fault::ALL.len()];
         }
         self.faults[fault as usize] += 1;
+    }
+
+    pub(crate) fn count_extra_fault(&mut self, fault: ExtraFault) {
+        *self.named.entry(fault.name()).or_default() += 1;
     }
 
     pub(crate) fn count_inputs(&mut self, inputs: usize) {
@@ -280,6 +287,9 @@ impl Coverage {
         let mut rows = Vec::new();
         for (at, fault) in Fault::ALL.iter().enumerate() {
             rows.push((format!("fault: {fault}"), self.faults.get(at).copied().unwrap_or(0)));
+        }
+        for fault in ExtraFault::NAMES {
+            rows.push((format!("fault: {fault}"), self.named.get(fault).copied().unwrap_or(0)));
         }
         for (from, counts) in self.roles.iter().enumerate() {
             for (to, count) in

@@ -5,6 +5,7 @@
 //! would all find the same errors.
 
 mod budget;
+mod load;
 mod moments;
 mod scenarios;
 
@@ -17,6 +18,9 @@ use crate::plan::{
     Ask, Deed, Disturbance, OUTSIDE, Plan, Request, Reshape, Rest, Setting, Target, Targets, What,
 };
 use crate::procedures;
+
+/// The first seed of the runs under load: with large values, far links, and masses of keys. They end at twice this number.
+pub const FIRST_UNDER_LOAD: u64 = 1 << 61;
 
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,9 +38,13 @@ pub struct Wishes {
 /// Draws the plan of a seed, and keeps it cheap. `wishes` must be possible: 1 to 7 nodes.
 pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     let mut choices = Choices::from_seed(seed);
-    let mut plan = match (procedures::FIRST..2 * procedures::FIRST).contains(&seed) {
-        true => procedures::adapt(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() })),
-        false => draw(&mut choices, wishes),
+    let begins_at = |first: u64| (first..2 * first).contains(&seed);
+    let mut plan = if begins_at(procedures::FIRST) {
+        procedures::adapt(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() }))
+    } else if begins_at(FIRST_UNDER_LOAD) {
+        load::draw(&mut choices, wishes)
+    } else {
+        draw(&mut choices, wishes)
     };
     budget::limit_leases(&mut plan);
     if wishes.hostile.is_none() {
@@ -48,7 +56,11 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
 /// Draws a plan. `wishes` must be possible: 1 to 7 nodes.
 pub fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let setting = draw_setting(choices, wishes);
-    let mut deeds = Vec::new();
+    draw_deeds(choices, wishes, setting, Vec::new())
+}
+
+/// Draws the faults and requests of a plan, in addition to `deeds`.
+fn draw_deeds(choices: &mut Choices<'_>, wishes: &Wishes, setting: Setting, mut deeds: Vec<Deed>) -> Plan {
     draw_asks(choices, &setting, &mut deeds);
     draw_faults(choices, wishes, &setting, &mut deeds);
     scenarios::draw_renewals(choices, wishes, &setting, &mut deeds);

@@ -7,13 +7,14 @@ use std::sync::Mutex;
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::coverage::Coverage;
-use crate::draw::{Wishes, plan_of};
+use crate::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 use crate::observe::Violation;
 use crate::procedures;
 use crate::run::{Ran, Wanted, run_without};
 
-/// Every n-th seed has a second run, with [`procedures`].
-const WITH_PROCEDURES: u64 = 8;
+/// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`], and one under load. They find
+/// other faults than the standard clients do.
+const FURTHER_RUNS: [(u64, u64); 2] = [(8, procedures::FIRST), (10, FIRST_UNDER_LOAD)];
 
 /// The options of a hunt.
 #[derive(Clone, Debug)]
@@ -78,9 +79,9 @@ pub fn hunt(quarry: &Quarry, go_on: &(dyn Fn(&Bag) -> bool + Sync)) -> Bag {
             let wanted = Wanted { notes: None, history: searched };
             let ran = run_seed(seed, &quarry.wishes, wanted, &quarry.off);
             shared.lock().expect("no thread panics").1.add(seed, ran);
-            // Programs on the nodes find other faults than the standard clients.
-            if seed % WITH_PROCEDURES == 0 && seed < procedures::FIRST {
-                let seed = procedures::FIRST + seed;
+            let is_due = |(every, _): &(u64, u64)| seed % every == 0 && seed < FIRST_UNDER_LOAD;
+            for (_, first) in FURTHER_RUNS.into_iter().filter(is_due) {
+                let seed = first + seed;
                 let wanted = Wanted { notes: None, history: false };
                 let ran = run_seed(seed, &quarry.wishes, wanted, &quarry.off);
                 let (_, bag) = &mut *shared.lock().expect("no thread panics");

@@ -5,6 +5,7 @@
 
 #[cfg(feature = "arbitrary")]
 mod bytes;
+pub(crate) mod extra;
 pub mod text;
 
 use core::time::Duration;
@@ -206,6 +207,9 @@ pub enum What {
     /// A client sends a request to a node.
     Ask(Ask),
     /// A fault begins, and ends after a while.
+    ///
+    /// Schedules also have faults and settings that [`Fault`] and [`Setting`] lack. Each of those is a [`Fault::CutLink`] whose
+    /// second node does not exist. Keep such a deed as it is, or leave it out; its `Display` output says what it is.
     Disturb(Disturbance),
 }
 

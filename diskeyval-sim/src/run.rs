@@ -1,10 +1,12 @@
 //! Runs a plan: a fault phase, then a recovery phase in which a majority must make progress.
 
 mod addresses;
+mod catch_up;
 pub(crate) mod caught;
 mod expiry;
 mod leaders;
 mod leases;
+mod mass_expiry;
 mod outside;
 mod ranges;
 mod room;
@@ -23,6 +25,7 @@ use crate::history::History;
 use crate::invariants::Invariants;
 use crate::notes::{Note, What, name};
 use crate::observe::{Checker, Time, Violation};
+use crate::plan::extra::ExtraSetting;
 use crate::plan::{Plan, Rest, Setting};
 use crate::procedures::{self, Procedures};
 use crate::program::Program;
@@ -259,10 +262,27 @@ pub(crate) fn finish(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
     if world.setting.steady {
         leaders::stay(world, &core, &bounds)?;
     }
+    work_under_load(world, &core, &bounds)?;
     leases::end_with_a_node(world, &core, &bounds)?;
     // The node that answered last may know of its write before the others do.
     converge(world, &core, &bounds)?;
     world.finish(&core)
+}
+
+/// Runs the steps under load that the settings ask for.
+fn work_under_load(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+    for setting in world.extra_settings() {
+        match setting {
+            ExtraSetting::CatchUp { bytes, delay, rate, empty } => {
+                let member = catch_up::Member { bytes, delay, rate, empty };
+                catch_up::a_far_member_catches_up(world, core, bounds, member)?;
+            }
+            ExtraSetting::MassExpiry { keys } => {
+                mass_expiry::a_lock_does_not_wait_for_other_keys(world, core, bounds, keys)?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Returns the members once there is no change in progress. All other nodes are up, too, and must not disturb
@@ -316,12 +336,14 @@ fn must<'w, 'k, 'c>(
     if world.run(until, goal)? {
         return Ok(());
     }
+    Err(too_late(world, rule, within, otherwise))
+}
+
+/// Returns the violation of a time limit, with the state of all nodes.
+fn too_late(world: &World<'_, '_, '_>, rule: &'static str, within: Duration, otherwise: &str) -> Violation {
     let stands = (0..world.setting.nodes).map(|node| stand(world, node)).collect::<Vec<_>>().join("; ");
     let comes_to = explained(world);
-    Err(Violation {
-        rule,
-        what: format!("{otherwise} within {within:?}: {stands}. The nodes report: {comes_to}"),
-    })
+    Violation { rule, what: format!("{otherwise} within {within:?}: {stands}. The nodes report: {comes_to}") }
 }
 
 /// Explains the statuses of all nodes that are up.

@@ -9,8 +9,11 @@ mod clock;
 mod deeds;
 pub(crate) mod disk;
 pub(crate) mod disks;
+mod far;
+mod load;
 mod members;
 mod net;
+mod options;
 mod process_runs;
 mod programs;
 mod quorums;
@@ -26,8 +29,8 @@ use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 
 use diskeyval_core::inspect::Vitals;
 use diskeyval_core::{
-    Answer, Config, DialId, Engine, EntryId, Incarnation, Input, Instant, Limits, NodeId, Persistence,
-    Request, RoleName, Settings, Standing, Term, Ticket,
+    Answer, DialId, Engine, EntryId, Incarnation, Input, Instant, NodeId, Request, RoleName, Settings,
+    Standing, Term, Ticket,
 };
 use xxhash_rust::xxh3::Xxh3;
 
@@ -35,6 +38,7 @@ use crate::choice::Choices;
 use crate::coverage::Coverage;
 use crate::notes::{Note, What};
 use crate::observe::{Checker, Time, Violation};
+use crate::plan::extra::ExtraSetting;
 use crate::plan::{Deed, Plan, Setting};
 use crate::program::{Program, Wish};
 use crate::recordings::Recorders;
@@ -44,7 +48,11 @@ use clients::ClientDue;
 use clock::Clock;
 use disk::Disk;
 use disks::Log;
+pub(crate) use load::KEYS_OF_A_BATCH;
+use load::Load;
 use net::{Conn, Routes, node_id};
+pub(crate) use options::{DRIFT, limits, priority_of};
+use options::{host_of, settings};
 use process_runs::Wakes;
 pub(crate) use saved::Saved;
 pub(crate) use steps::Upcoming;
@@ -241,6 +249,7 @@ enum Due {
         life: u32,
     },
     Deed(usize),
+    Load(Load),
     Undo(u32, Undo),
     ByzantineStep(usize),
     Client(usize, ClientDue),
@@ -260,6 +269,7 @@ enum Undo {
     Thaw(usize),
     Unblock(Vec<(usize, usize)>),
     LinkSpeed(usize, usize),
+    FarLink(usize),
     DiskSpeed(usize),
     DiskRoom(usize),
     ClockRate(usize),
@@ -303,61 +313,6 @@ impl Ord for Entry {
     fn cmp(&self, other: &Entry) -> Ordering {
         (other.at, other.order).cmp(&(self.at, self.order))
     }
-}
-
-/// The largest difference in clock rate where there are leases, in per mille.
-pub(crate) const DRIFT: u32 = 100;
-
-/// Returns the limits of simulated nodes, which are small enough to be reached.
-pub(crate) fn limits(log_bytes: usize) -> Limits {
-    let mut limits = Limits::default();
-    limits.max_key = 64;
-    limits.max_value = 32 << 10;
-    limits.max_writes = 64;
-    limits.max_reads = 64;
-    limits.max_write_bytes = 128 << 10;
-    limits.max_uncommitted = 128 << 10;
-    limits.append_window = 96 << 10;
-    limits.send_buffer = 384 << 10;
-    limits.max_strangers = 8;
-    limits.max_per_identity = 5;
-    limits.history_bytes = 3_000;
-    limits.log_bytes = log_bytes;
-    limits
-}
-
-/// Returns the host on which a node listens at first.
-fn host_of(node: usize) -> String {
-    format!("host-{}", node + 1)
-}
-
-/// Returns the leader priority of a node. In one run of five, they differ.
-pub(crate) fn priority_of(setting: &Setting, node: usize) -> u8 {
-    match (setting.variant() % 5, (setting.variant() / 5 + node as u64) % 3) {
-        (2, 1) => 1,
-        (2, 2) => 2,
-        _ => 0,
-    }
-}
-
-fn settings(setting: &Setting, node: usize, hosts: &[String], clients: &[u64]) -> Settings {
-    let founders = setting.founders();
-    let own = node_id(setting.namesake(node));
-    let mut config = Config::new(own.as_str()).expect("a good name").listen(&hosts[node], 1);
-    for peer in (0..founders).filter(|peer| node_id(*peer) != own) {
-        config = config.peer(node_id(peer).as_str(), &hosts[peer], 1).expect("a good name");
-    }
-    config.join = node >= founders;
-    config.election_timeout = setting.election_timeout;
-    config.heartbeat = setting.heartbeat;
-    config.leader_priority = priority_of(setting, node);
-    config.max_clock_drift = setting.lease.then_some(DRIFT);
-    config.limits = limits(setting.log_bytes);
-    config.clients = clients.iter().map(|client| clients::access(*client)).collect();
-    let mut persistence = Persistence::in_dir("disk");
-    persistence.compact_every = setting.compact_every;
-    config.persistence = Some(persistence).filter(|_| !setting.memory);
-    config.validate().expect("a setting that was checked")
 }
 
 impl<'w, 'k, 'c> World<'w, 'k, 'c> {
@@ -523,6 +478,7 @@ impl<'w, 'k, 'c> World<'w, 'k, 'c> {
             Due::DialSilent { node, life, dial } => self.dial_silent(node, life, dial),
             Due::Disk { node, life } => self.disk_completes(node, life),
             Due::Deed(deed) => self.start_planned(deed),
+            Due::Load(load) => self.go_on_with(load),
             Due::Undo(phase, undo) if phase == self.phase => self.undo(undo),
             Due::Undo(..) => {}
             Due::ByzantineStep(peer) => self.step_byzantine_peer(peer),
@@ -569,6 +525,16 @@ impl<'w, 'k, 'c> World<'w, 'k, 'c> {
             (!self.has_own_cluster(node) && vitals.role == RoleName::Leader).then_some((node, vitals.term))
         };
         self.nodes.iter().enumerate().filter_map(leads).max_by_key(|(_, term)| *term)
+    }
+
+    /// Returns the further settings of the plan.
+    pub(crate) fn extra_settings(&self) -> Vec<ExtraSetting> {
+        ExtraSetting::all_of(&self.deeds).collect()
+    }
+
+    /// Returns whether a node runs the program of the release before.
+    pub(crate) fn has_old_programs(&self) -> bool {
+        self.nodes.iter().any(|node| node.is_old)
     }
 
     /// Returns the name of a node.

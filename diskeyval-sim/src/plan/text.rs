@@ -12,6 +12,7 @@
 use core::fmt::{self, Write as _};
 use core::time::Duration;
 
+use super::extra::{Extra, ExtraFault, ExtraSetting};
 use super::{
     Ask, Deed, Disturbance, EXACT, HOLDS, Plan, Request, Reshape, Rest, Setting, TIMES_OUT, Target, Targets,
     What,
@@ -93,12 +94,18 @@ impl fmt::Display for Setting {
 
 impl fmt::Display for Deed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "at {} {}", Span(self.at), self.what)
+        match Extra::unpack(&self.what) {
+            Some(setting @ Extra::Setting(_)) => setting.fmt(f),
+            Some(Extra::Fault { .. }) | None => write!(f, "at {} {}", Span(self.at), self.what),
+        }
     }
 }
 
 impl fmt::Display for What {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(extra) = Extra::unpack(self) {
+            return extra.fmt(f);
+        }
         match self {
             What::Ask(ask) => {
                 let (verb, size) = verb(ask.request);
@@ -234,7 +241,10 @@ impl Plan {
                     .map(|node| read_node(node))
                     .collect::<Result<_, _>>()
                     .map(|nodes| core = Some(nodes)),
-                words => read_setting(&mut plan.setting, words),
+                words => match words.split_first().and_then(|(name, rest)| ExtraSetting::parse(name, rest)) {
+                    Some(extra) => extra.map(|extra| plan.deeds.push(extra.deed())),
+                    None => read_setting(&mut plan.setting, words),
+                },
             };
             read.map_err(|why| Misread { line, why })?;
         }
@@ -259,7 +269,8 @@ impl Plan {
             let named = match &deed.what {
                 What::Ask(ask) => [Some(ask.node), None],
                 What::Disturb(Disturbance { nodes, .. }) => {
-                    [nodes.one, nodes.other].map(|target| match target {
+                    let other = if Extra::unpack(&deed.what).is_some() { nodes.one } else { nodes.other };
+                    [nodes.one, other].map(|target| match target {
                         Target::Node(node) => Some(node),
                         Target::Leader | Target::Candidate => None,
                     })
@@ -274,7 +285,7 @@ impl Plan {
     }
 }
 
-fn number<T: core::str::FromStr>(text: &str) -> Result<T, String> {
+pub(super) fn number<T: core::str::FromStr>(text: &str) -> Result<T, String> {
     text.parse().map_err(|_| format!("{text:?} is no number that fits here: say a whole one"))
 }
 
@@ -325,6 +336,9 @@ fn read_setting(setting: &mut Setting, words: &[&str]) -> Result<(), String> {
 
 fn read_deed(at: &str, words: &[&str]) -> Result<Deed, String> {
     let at = parse_span(at)?;
+    if let Some(extra) = ExtraFault::read(at, words) {
+        return extra;
+    }
     let what = match words {
         ["client", client, "asks", node, verb, key, rest @ ..] => {
             let (size, rest) = match rest {
@@ -364,10 +378,13 @@ fn read_deed(at: &str, words: &[&str]) -> Result<Deed, String> {
             ));
         }
     };
+    if Extra::unpack(&what).is_some() {
+        return Err("the second node does not exist: say n1, n2, …".into());
+    }
     Ok(Deed { at, what })
 }
 
-fn read_target(text: &str) -> Result<Target, String> {
+pub(super) fn read_target(text: &str) -> Result<Target, String> {
     match text {
         "leader" => Ok(Target::Leader),
         "candidate" => Ok(Target::Candidate),
@@ -508,12 +525,12 @@ pub fn write(plan: &Plan) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::draw::{Wishes, draw};
+    use crate::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 
     #[test]
     fn a_written_schedule_is_parsed_to_the_same_plan() {
-        for seed in 0..50 {
-            let plan = draw(&mut crate::choice::Choices::from_seed(seed), &Wishes::default());
+        for seed in (0..50).flat_map(|seed| [seed, FIRST_UNDER_LOAD + seed]) {
+            let plan = plan_of(seed, &Wishes::default());
             assert_eq!(Plan::parse(&write(&plan)).as_ref(), Ok(&plan), "seed {seed}");
         }
     }

@@ -12,6 +12,7 @@ use super::{Due, Time, Undo, World};
 use crate::faults::Fault;
 use crate::notes::{What as Noted, name};
 use crate::observe::Violation;
+use crate::plan::extra::Extra;
 use crate::plan::{Disturbance, ENDS_PROCESS, HOLDS, Rest, TIMES_OUT, Target, What};
 
 /// How long a node may take to stop gracefully before its process is killed.
@@ -31,9 +32,14 @@ impl World<'_, '_, '_> {
         if self.phase > 0 {
             return;
         }
-        match self.deeds[deed].what.clone() {
-            What::Ask(ask) => self.with_program(|program, hands| program.planned(hands, &ask)),
-            What::Disturb(disturbance) => self.disturb(&disturbance),
+        let what = self.deeds[deed].what.clone();
+        match (Extra::unpack(&what), what) {
+            (Some(Extra::Fault { fault, target, lasting }), _) => {
+                self.begin_extra_fault(fault, self.resolve(target, 0), lasting);
+            }
+            (Some(Extra::Setting(_)), _) => {}
+            (None, What::Ask(ask)) => self.with_program(|program, hands| program.planned(hands, &ask)),
+            (None, What::Disturb(disturbance)) => self.disturb(&disturbance),
         }
     }
 
@@ -160,6 +166,7 @@ impl World<'_, '_, '_> {
             Undo::Thaw(node) => self.thaw(node),
             Undo::Unblock(pairs) => self.unblock(&pairs),
             Undo::LinkSpeed(from, to) => self.routes.set_slower(from, to, Duration::ZERO),
+            Undo::FarLink(node) => self.move_back(node),
             Undo::DiskRoom(node) => self.nodes[node].disk.set_full(false),
             Undo::DiskSpeed(node) => self.nodes[node].disk.set_slower(Duration::ZERO),
             Undo::ClockRate(node) => self.change_clock(node, |clock, at| clock.set_rate(at, PROPER)),
@@ -240,6 +247,12 @@ impl World<'_, '_, '_> {
         }
     }
 
+    /// Ends the process of a node that the cluster can spare, until it is started again. It may lose its disk, too.
+    pub(crate) fn take_down(&mut self, node: usize, wiped: bool) {
+        self.nodes[node].was_reset |= wiped || self.setting.memory;
+        self.kill(node, if wiped { Death::Wipe } else { Death::Process });
+    }
+
     /// Restarts a node with the program of the release before, and later with the present one. In memory, that would cost its
     /// state.
     fn run_old_program(&mut self, node: usize, lasting: Duration) {
@@ -272,7 +285,7 @@ impl World<'_, '_, '_> {
     /// Returns whether the cluster can do without the state of a node. A node that has lost its state is
     /// admitted again only by a majority of members that still have theirs, so there must be such a majority
     /// without it.
-    pub(super) fn can_lose_state(&self, node: usize) -> bool {
+    pub(crate) fn can_lose_state(&self, node: usize) -> bool {
         if self.setting.reshape.is_some() {
             return self.can_lose_state_during_changes(node);
         }
@@ -451,6 +464,7 @@ impl World<'_, '_, '_> {
         });
         let free = self.routes.blocked();
         self.routes.heal();
+        (0..self.nodes.len()).for_each(|node| self.move_back(node));
         for (from, to) in free {
             self.resume(from, to);
         }

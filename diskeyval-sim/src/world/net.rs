@@ -10,6 +10,7 @@ use bytes::Bytes;
 use diskeyval_core::inspect::Ear;
 use diskeyval_core::{ConnId, NodeId};
 
+use super::far::Far;
 use crate::observe::Time;
 
 /// An endpoint of a connection.
@@ -79,6 +80,10 @@ impl Conn {
         (left, right) == (one, other) || (left, right) == (other, one)
     }
 
+    pub(super) fn has_end_at(&self, node: usize) -> bool {
+        self.sides.iter().any(|side| side.party == Party::Node(node))
+    }
+
     /// Drops all bytes in transit. Returns the messages that were lost.
     pub(super) fn drop_pieces(&mut self) -> Vec<(u64, usize)> {
         let pipes = self.sides.iter_mut().map(|side| &mut side.pipe);
@@ -108,11 +113,17 @@ pub(super) struct Routes {
     /// The number of faults that block each direction, by sender and receiver.
     blocks: Vec<u32>,
     slower: Vec<Duration>,
+    /// The nodes that are far from all others.
+    far: Vec<Option<Far>>,
+    /// Until when each direction of a far link is busy with the bytes that were sent.
+    busy: Vec<Time>,
 }
 
 impl Routes {
     pub(super) fn new(nodes: usize) -> Routes {
-        Routes { nodes, blocks: vec![0; nodes * nodes], slower: vec![Duration::ZERO; nodes * nodes] }
+        let pairs = nodes * nodes;
+        let (far, busy) = (vec![None; nodes], vec![Time(0); pairs]);
+        Routes { nodes, blocks: vec![0; pairs], slower: vec![Duration::ZERO; pairs], far, busy }
     }
 
     pub(super) fn is_blocked(&self, from: usize, to: usize) -> bool {
@@ -135,7 +146,29 @@ impl Routes {
     }
 
     pub(super) fn slower(&self, from: usize, to: usize) -> Duration {
-        self.slower[from * self.nodes + to]
+        self.slower[from * self.nodes + to] + self.far_ends(from, to).map(|far| far.delay).sum::<Duration>()
+    }
+
+    /// Returns the ends of a link that are far. A client outside the cluster stands beside its node.
+    fn far_ends(&self, from: usize, to: usize) -> impl Iterator<Item = Far> {
+        [self.far[from], self.far[to]].into_iter().flatten().filter(move |_| from != to)
+    }
+
+    /// Makes a node far, or near again. Returns whether it was far.
+    pub(super) fn set_far(&mut self, node: usize, far: Option<Far>) -> bool {
+        for other in (0..self.nodes).filter(|_| far.is_none()) {
+            self.busy[node * self.nodes + other] = Time(0);
+            self.busy[other * self.nodes + node] = Time(0);
+        }
+        core::mem::replace(&mut self.far[node], far).is_some()
+    }
+
+    /// Queues bytes in a direction. Returns how long it takes until the last of them has left.
+    pub(super) fn transmit(&mut self, from: usize, to: usize, now: Time, bytes: usize) -> Duration {
+        let Some(rate) = self.far_ends(from, to).map(|far| far.rate).min() else { return Duration::ZERO };
+        let busy = &mut self.busy[from * self.nodes + to];
+        *busy = now.max(*busy) + Duration::from_secs(bytes as u64) / rate;
+        busy.since(now)
     }
 
     pub(super) fn set_slower(&mut self, from: usize, to: usize, by: Duration) {

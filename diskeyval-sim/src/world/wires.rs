@@ -216,11 +216,14 @@ impl World<'_, '_, '_> {
         while rest.len() > 1 && self.setting.torn > 0 && self.noise.chance(self.setting.torn, 1000) {
             let at = 1 + self.noise.place(rest.len() - 1);
             let torn = rest.split_to(at);
-            let takes = self.draw_span(self.setting.delay) + slower;
+            let takes =
+                self.draw_span(self.setting.delay) + slower + self.routes.transmit(from, to, self.now, at);
             self.coverage.count("stream: torn");
             self.put_piece(conn, side, takes, torn, Vec::new());
         }
-        let takes = self.draw_span(self.setting.delay) + slower;
+        let takes = self.draw_span(self.setting.delay)
+            + slower
+            + self.routes.transmit(from, to, self.now, rest.len());
         self.put_piece(conn, side, takes, rest, words);
     }
 

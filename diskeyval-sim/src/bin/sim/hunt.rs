@@ -4,8 +4,8 @@ use std::process::ExitCode;
 use std::thread::{self, available_parallelism};
 use std::time::Instant;
 
+use diskeyval_sim::draw::FIRST_UNDER_LOAD;
 use diskeyval_sim::hunt::{Bag, Quarry, hunt as hunt_seeds};
-use diskeyval_sim::procedures;
 
 use crate::args::{HuntArgs, list_faults};
 use crate::exit::{Failure, VIOLATED, say};
@@ -23,8 +23,8 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
         list_faults();
         return Ok(ExitCode::SUCCESS);
     };
-    // Programs on the nodes do not ask for everything that the standard clients do.
-    let all = wishes == Default::default() && args.seeds.0.start < procedures::FIRST;
+    // Runs under load, and programs on the nodes, do not come to everything that the standard runs do.
+    let all = wishes == Default::default() && args.seeds.0.start < FIRST_UNDER_LOAD;
     let quarry = Quarry {
         seeds: args.seeds.0.clone(),
         wishes,

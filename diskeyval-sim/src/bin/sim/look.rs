@@ -17,7 +17,7 @@ use crate::exit::{Failure, VIOLATED, say};
 
 /// Runs a plan. `command` is the command that runs it again.
 pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Result<ExitCode, Failure> {
-    say(format_args!("{}", plan.setting).to_string().trim_end());
+    say(settings(plan).join("\n"));
     let started = Instant::now();
     let ran = observe(plan, seed, command, args)?;
     // The speed goes to stderr, since the rest of the output is the same each time.
@@ -28,6 +28,11 @@ pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Re
     );
     say(&ran);
     Ok(tell(&ran, command))
+}
+
+/// Returns the lines of a schedule that are settings.
+fn settings(plan: &Plan) -> Vec<String> {
+    plan.to_string().lines().skip(1).filter(|line| !line.starts_with("at ")).map(ToOwned::to_owned).collect()
 }
 
 /// Prints the violation, and how to reproduce it.
@@ -84,7 +89,7 @@ pub(crate) fn observe(plan: &Plan, seed: u64, command: &str, args: &LookArgs) ->
         let title = Title {
             command: command.to_owned(),
             seed,
-            settings: plan.setting.to_string().lines().map(ToOwned::to_owned).collect(),
+            settings: settings(plan),
             verdict: verdict.map_or(Verdict::Passed, |violation| Verdict::Failed(violation.to_string())),
         };
         let page = draw(&title, plan.setting.nodes, &notes);

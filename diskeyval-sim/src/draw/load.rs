@@ -1,0 +1,139 @@
+//! Draws runs at the limits of a cluster: large values, far links, more writes than it can take, and masses of short-lived keys.
+//!
+//! These runs have seeds of their own, so a change here leaves the plans of all other seeds as they are.
+
+use core::time::Duration;
+
+use super::{Wishes, draw_deeds, draw_setting, draw_target};
+use crate::choice::Choices;
+use crate::clients::BATCHED_KEYS;
+use crate::faults::Fault;
+use crate::plan::extra::{ExtraFault, ExtraSetting};
+use crate::plan::{Ask, Deed, Disturbance, Plan, Request, Rest, Setting, Target, Targets, What};
+use crate::program::BUDGET;
+
+/// The length of the fault phase. The load makes up for it.
+const HOSTILE: Duration = Duration::from_secs(4);
+
+/// The most keys that one entry lets expire.
+const KEYS_OF_A_TICK: u32 = 4096;
+
+/// What a run is about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Theme {
+    Overload,
+    CatchUp,
+    Expiry,
+}
+
+/// Runs with masses of keys cost several times as much as the others.
+const THEMES: &[Theme] = &[
+    Theme::Overload,
+    Theme::CatchUp,
+    Theme::Overload,
+    Theme::CatchUp,
+    Theme::Overload,
+    Theme::Overload,
+    Theme::CatchUp,
+    Theme::Expiry,
+];
+
+pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
+    let theme = *choices.pick(THEMES);
+    let nodes = match theme {
+        Theme::Overload => *choices.pick(&[3, 3, 3, 3, 5, 4, 2, 1]),
+        Theme::CatchUp => *choices.pick(&[3, 3, 3, 5]),
+        Theme::Expiry => 3,
+    };
+    let wishes = &Wishes {
+        nodes: wishes.nodes.or(Some(nodes)),
+        hostile: wishes.hostile.or(Some(HOSTILE)),
+        whole: true,
+        ..wishes.clone()
+    };
+    let mut setting = Setting { doomed: false, ruin: false, steady: false, ..draw_setting(choices, wishes) };
+    let mut deeds = Vec::new();
+    match theme {
+        Theme::Overload => setting.log_bytes = *choices.pick(&[1 << 30, 1 << 20, 200_000]),
+        Theme::CatchUp => {
+            keep_all_nodes(&mut setting);
+            setting.log_bytes = *choices.pick(&[1 << 30, 8 << 20]);
+            let (bytes, empty) = (between(choices, 400_000, 800_000), choices.chance(1, 2));
+            let (delay, rate) = (millis(choices, 5, 60), between(choices, 300_000, 3_000_000));
+            deeds.push(ExtraSetting::CatchUp { bytes, delay, rate, empty }.deed());
+        }
+        Theme::Expiry => {
+            keep_all_nodes(&mut setting);
+            let Setting { log_bytes, delay, disk, .. } = Setting::plain(nodes);
+            setting = Setting { log_bytes, delay, disk, lease: false, ..setting };
+            let keys = 3 * KEYS_OF_A_TICK + between(choices, 0, 200);
+            deeds.push(ExtraSetting::MassExpiry { keys }.deed());
+        }
+    }
+    match theme {
+        Theme::Overload => draw_overload(choices, wishes, &setting, &mut deeds),
+        Theme::CatchUp => {}
+        Theme::Expiry => draw_burst(choices, &setting, &mut deeds),
+    }
+    draw_deeds(choices, wishes, setting, deeds)
+}
+
+/// Lets all nodes be members, and work in the recovery phase.
+fn keep_all_nodes(setting: &mut Setting) {
+    (setting.core, setting.rest, setting.reshape) = ((0..setting.nodes).collect(), Rest::Fine, None);
+}
+
+/// Draws a load. Meanwhile, links are far, a disk is slow, or a node starts again, empty or far behind.
+fn draw_overload(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+    let (begin, lasting) = (setting.hostile / 4, setting.hostile * between(choices, 3, 7) / 10);
+    let (rate, size) = *choices.pick(&[(50, 32 << 10), (100, 16 << 10), (150, 4_000), (200, 500)]);
+    let load = ExtraFault::Load { rate, size, keys: *choices.pick(&[1, 1, 4, 16]) };
+    deeds.push(load.deed(begin, draw_target(choices, setting), lasting));
+    if wishes.faults.is_some() {
+        return;
+    }
+    for _ in 0..choices.between(1, 3) {
+        let (at, one) = (begin + lasting * between(choices, 0, 7) / 10, draw_target(choices, setting));
+        let lasting = millis(choices, 300, 2_000);
+        let may_wipe = setting.reshape.is_none_or(|reshape| reshape.least > 2);
+        let fault = match choices.below(6) {
+            0 if may_wipe => Fault::Wipe,
+            1 => Fault::Crash,
+            2 => Fault::SlowDisk,
+            _ => {
+                let (delay, rate) = (millis(choices, 10, 150), between(choices, 30_000, 1_000_000));
+                deeds.push(ExtraFault::FarLink { delay, rate }.deed(at, one, lasting * 2));
+                continue;
+            }
+        };
+        let (nodes, strength) = (Targets { one, other: one, group: 0 }, choices.below(1 << 16));
+        deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
+    }
+}
+
+/// Draws more short-lived keys than one entry lets expire, and a lease and a short-lived key after them.
+fn draw_burst(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+    let at = setting.hostile * between(choices, 3, 8) / 10;
+    let burst = ExtraFault::Burst { keys: KEYS_OF_A_TICK + between(choices, 1, 900) };
+    // The keys are written over some time. Long round trips let them be due together.
+    let ttl = millis(choices, 60, 200);
+    deeds.push(burst.deed(at, Target::Leader, ttl));
+    deeds.push(ExtraFault::FarLink { delay: millis(choices, 30, 100), rate: u32::MAX }.deed(
+        at + ttl / 2,
+        Target::Leader,
+        ttl * 3,
+    ));
+    let node = choices.place(setting.nodes);
+    for request in [Request::Lease, Request::SetExpiring] {
+        let ask = Ask { client: 1, node, key: BATCHED_KEYS, request, budget: BUDGET };
+        deeds.push(Deed { at: at + ttl / 2, what: What::Ask(ask) });
+    }
+}
+
+fn between(choices: &mut Choices<'_>, from: u32, to: u32) -> u32 {
+    u32::try_from(choices.between(from.into(), to.into())).expect("at most `to`")
+}
+
+fn millis(choices: &mut Choices<'_>, from: u64, to: u64) -> Duration {
+    Duration::from_millis(choices.between(from, to))
+}
