@@ -323,6 +323,9 @@ pub(crate) struct MutantsArgs {
     /// Run only the recorded seeds, images and cases, one for each mutant.
     #[arg(long)]
     pub(crate) recorded: bool,
+    /// Search again for the mutants that their recorded lines do not find, and rewrite those lines of `recorded.txt`.
+    #[arg(long, conflicts_with_all = ["recorded", "by", "explore", "table", "seed", "file", "shrink"])]
+    pub(crate) renew: bool,
     /// For each mutant, print which rule finds it first, and whether others find it without that rule.
     #[arg(long, conflicts_with = "recorded")]
     pub(crate) table: bool,

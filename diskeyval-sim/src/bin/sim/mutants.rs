@@ -6,6 +6,8 @@ mod armed;
 mod disk;
 #[cfg(feature = "mutants")]
 mod explored;
+#[cfg(feature = "mutants")]
+mod renew;
 
 #[cfg(not(feature = "mutants"))]
 use std::process::ExitCode;

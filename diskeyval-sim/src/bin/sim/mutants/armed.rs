@@ -5,10 +5,9 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use diskeyval_core::mutants::{ALL, Mutant, arm, hits};
-use diskeyval_sim::draw::{Wishes, plan_of};
+use diskeyval_sim::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 use diskeyval_sim::hunt::{Quarry, hunt};
 use diskeyval_sim::observe::Violation;
-use diskeyval_sim::procedures;
 use diskeyval_sim::run::{Wanted, run};
 
 use super::disk::{self, By};
@@ -38,6 +37,9 @@ pub(crate) fn mutants(args: &MutantsArgs) -> Result<ExitCode, Failure> {
     if let Some(scopes) = &args.explore {
         return super::explored::kill_all(&chosen, scopes, args);
     }
+    if args.renew {
+        return super::renew::renew(&chosen, args);
+    }
     let look = args.look.trace.is_some()
         || args.look.html.is_some()
         || args.look.history.is_some()
@@ -59,14 +61,27 @@ fn find(name: &str) -> Result<Mutant, Failure> {
 }
 
 /// How a mutant was found.
-struct Killed {
+pub(super) struct Killed {
     seed: u64,
     violation: Violation,
     /// How many times the mutant had acted by then.
     hits: u64,
 }
 
-fn quarry(args: &MutantsArgs, off: Vec<&'static str>) -> Quarry {
+impl Killed {
+    /// Returns the line for the recorded file.
+    pub(super) fn line(&self, mutant: Mutant) -> String {
+        format!(
+            "{:<30} {:>6} {:<7} ({} times wrong)",
+            mutant.name(),
+            self.seed,
+            self.violation.rule,
+            self.hits
+        )
+    }
+}
+
+pub(super) fn quarry(args: &MutantsArgs, off: Vec<&'static str>) -> Quarry {
     Quarry {
         seeds: 0..args.seeds,
         wishes: Wishes::default(),
@@ -77,7 +92,7 @@ fn quarry(args: &MutantsArgs, off: Vec<&'static str>) -> Quarry {
     }
 }
 
-fn kill(mutant: Mutant, quarry: &Quarry) -> (Option<Killed>, u64) {
+pub(super) fn kill(mutant: Mutant, quarry: &Quarry) -> (Option<Killed>, u64) {
     arm(Some(mutant));
     let bag = hunt(quarry, &|_| true);
     let hits = hits();
@@ -98,7 +113,12 @@ fn kill(mutant: Mutant, quarry: &Quarry) -> (Option<Killed>, u64) {
 
 /// Returns what is recorded for a mutant: a seed, `image:` or `rot:` with a number, `file:` with a schedule.
 fn recorded_text(mutant: Mutant) -> Option<&'static str> {
-    let line = RECORDED.lines().find(|line| line.split_whitespace().next() == Some(mutant.name()))?;
+    what_finds(RECORDED, mutant)
+}
+
+/// The same, from the text of a recorded file.
+pub(super) fn what_finds(text: &str, mutant: Mutant) -> Option<&str> {
+    let line = text.lines().find(|line| line.split_whitespace().next() == Some(mutant.name()))?;
     line.split_whitespace().nth(1)
 }
 
@@ -161,15 +181,9 @@ fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> 
         }
         match kill(*mutant, &quarry) {
             (Some(killed), _) => {
-                // A run with programs belongs to the seed before it.
-                seeds.push(killed.seed % procedures::FIRST + 1);
-                let rule = killed.violation.rule;
-                say(format_args!(
-                    "{:<30} {:>6} {rule:<7} ({} times wrong)",
-                    mutant.name(),
-                    killed.seed,
-                    killed.hits
-                ));
+                // A run with programs, or under load, belongs to the seed before it.
+                seeds.push(killed.seed % FIRST_UNDER_LOAD + 1);
+                say(killed.line(*mutant));
             }
             (None, 0) => say(format_args!("{:<30} SURVIVES: it never came to act", mutant.name())),
             (None, hits) => say(format_args!("{:<30} SURVIVES, although {hits} times wrong", mutant.name())),
@@ -191,7 +205,7 @@ fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> 
 }
 
 /// Runs a stored schedule, for a case that random faults hardly ever produce.
-fn is_killed_by(mutant: Mutant, name: &str) -> Result<bool, Failure> {
+pub(super) fn is_killed_by(mutant: Mutant, name: &str) -> Result<bool, Failure> {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules").join(name);
     let plan = read_plan(&file)?;
     arm(Some(mutant));
