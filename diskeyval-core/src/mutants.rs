@@ -196,6 +196,7 @@ mutants! {
     LongLogIsLeft, "long-log-is-left", "80d", "A long log does not trigger a snapshot.";
     ReleasedEntriesStay, "released-entries-stay", "80e", "Released log entries stay in memory until 1024 of them are released.";
     LogReleasedUnderCatchUp, "log-released-under-catch-up", "80e", "A leader releases the log that a follower needs after its snapshot.";
+    FarFollowerNeverCounts, "far-follower-never-counts", "80e", "Under steady writes, a follower with a long round trip never counts as caught up.";
     QuotaIgnored, "quota-ignored", "80e", "A leader appends writes that take the state above the quota.";
     LogUnbounded, "log-unbounded", "80d", "The log has no limit.";
 

@@ -196,9 +196,11 @@ impl Leader {
         self.followers.iter()
     }
 
-    /// Returns `true` if a follower holds what was committed at the last heartbeat.
+    /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up from afar.
     pub(super) fn has_caught_up(&self, follower: &Follower) -> bool {
-        follower.progress.matched >= self.committed_at_beat.max(self.first)
+        let Progress { matched, lag, .. } = &follower.progress;
+        let keeps_up = || lag.is_short() && !is(Mutant::FarFollowerNeverCounts);
+        *matched >= self.first && (*matched >= self.committed_at_beat || keeps_up())
     }
 
     /// Returns `true` if the admitted incarnation of a member, whose node id another process uses now, was
@@ -249,7 +251,10 @@ impl Leader {
 
     fn beat(&mut self, common: &mut Common) {
         self.heartbeat_at = common.now + common.settings.heartbeat;
-        self.committed_at_beat = common.commit;
+        let wanted = core::mem::replace(&mut self.committed_at_beat, common.commit);
+        for Follower { progress, .. } in self.followers.values_mut() {
+            progress.lag.beat(common.now, progress.matched, wanted, common.settings.election_timeout);
+        }
         if common.commit == common.log.last().index {
             self.moved_at = common.now;
         }

@@ -12,6 +12,7 @@ mod commit_message;
 mod common;
 mod eligibility;
 mod follower;
+mod lag;
 mod leader;
 mod lease;
 mod levels;

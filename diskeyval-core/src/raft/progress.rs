@@ -3,6 +3,7 @@
 use alloc::collections::VecDeque;
 
 use crate::mutants::{Mutant, is};
+use crate::raft::lag::Lag;
 use crate::types::{EntryId, Incarnation, Index, Instant};
 
 /// The replication state of a follower.
@@ -12,6 +13,7 @@ pub(crate) struct Progress {
     /// The follower's log equals ours up to this index. It never decreases within a term.
     pub(crate) matched: Index,
     pub(crate) replication: Replication,
+    pub(super) lag: Lag,
     /// The highest commit index that was sent.
     pub(crate) told_commit: Index,
     /// The follower waits until this entry is committed.
@@ -71,6 +73,7 @@ impl Progress {
             incarnation,
             matched,
             replication: Replication::Probe { next, asked: None },
+            lag: Lag::default(),
             told_commit: Index(0),
             awaited: Index(0),
             is_spare: false,

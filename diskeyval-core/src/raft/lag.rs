@@ -1,0 +1,53 @@
+//! Whether a far follower keeps up with the log.
+//!
+//! Under steady writes, a follower whose round trip is longer than a heartbeat never holds what was committed at the last one. So
+//! the leader also measures rounds, as in section 4.2.1 of the dissertation: a round ends when the follower holds what was
+//! committed at its beginning, and the follower has caught up if that took less than an election timeout.
+
+use core::time::Duration;
+
+use crate::types::{Index, Instant};
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Lag {
+    /// The commit index at the beginning of the round, and the time at which the round has taken too long. `None` while the
+    /// follower needs less than a heartbeat.
+    round: Option<(Index, Instant)>,
+    /// A round has ended in time at the last heartbeat.
+    is_short: bool,
+}
+
+impl Lag {
+    /// Ends and begins rounds at a heartbeat. `wanted` is what was committed at the heartbeat before.
+    pub(super) fn beat(&mut self, now: Instant, matched: Index, wanted: Index, timeout: Duration) {
+        let ended = self.round.take_if(|(goal, _)| matched >= *goal);
+        self.is_short = ended.is_some_and(|(_, too_late)| now < too_late);
+        if matched < wanted {
+            self.round.get_or_insert((wanted, now + timeout));
+        }
+    }
+
+    pub(super) fn is_short(&self) -> bool {
+        self.is_short
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns whether a follower ever counts that is so many heartbeats behind. An election timeout has six.
+    fn counts(behind: u64) -> bool {
+        let (mut lag, heartbeat) = (Lag::default(), Duration::from_millis(50));
+        (0..100u32).any(|beat| {
+            let (now, wanted) = (Instant::ZERO + heartbeat * beat, 100 + u64::from(beat));
+            lag.beat(now, Index(wanted - behind), Index(wanted), heartbeat * 6);
+            lag.is_short()
+        })
+    }
+
+    #[test]
+    fn a_follower_keeps_up_if_it_lags_by_less_than_an_election_timeout() {
+        assert_eq!([1, 5, 6, 50].map(counts), [true, true, false, false]);
+    }
+}
