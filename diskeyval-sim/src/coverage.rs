@@ -39,6 +39,8 @@ const NAMED: &[&str] = &[
     "answer: compare-and-set, mismatch",
     "answer: write, refused",
     "answer: write, refused because the log is full",
+    "answer: write, refused at the quota",
+    "answer: write, refused because the queue takes too long",
     "answer: write, unknown",
     "answer: batch, applied",
     "answer: batch, not applied",
@@ -97,6 +99,7 @@ const NAMED: &[&str] = &[
     "run: stable leader without faults",
     "run: one disk full, others with space",
     "run: a key has expired",
+    "run: the state has reached its quota",
     "run: many keys have expired at once",
     "run: a far member has caught up under load",
     "run: a preferred leader has taken over",
@@ -224,6 +227,12 @@ impl Coverage {
             Answer::Written(Ok(Outcome::Mismatch { .. })) => "answer: compare-and-set, mismatch",
             Answer::Written(Err(Error::Refused(Refusal::LogFull { .. }))) => {
                 "answer: write, refused because the log is full"
+            }
+            Answer::Written(Err(Error::Refused(Refusal::OutOfMemory { .. }))) => {
+                "answer: write, refused at the quota"
+            }
+            Answer::Written(Err(Error::Refused(Refusal::Overloaded { limit: "proposalTimeoutMs" }))) => {
+                "answer: write, refused because the queue takes too long"
             }
             Answer::Written(Err(Error::Refused(_))) => "answer: write, refused",
             Answer::Written(Err(Error::Unknown(_))) => "answer: write, unknown",

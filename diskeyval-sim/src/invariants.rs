@@ -13,6 +13,7 @@ mod findings;
 mod limits;
 mod memory;
 mod promises;
+mod quota;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -34,7 +35,9 @@ pub use facts::Comparisons;
 pub(crate) use facts::LEAP;
 use findings::Findings;
 use limits::Caps;
+use memory::Memory;
 use promises::Promises;
+pub(crate) use store::KEYS_OF_A_TICK;
 
 /// Every rule, with its description. Rules that only the schedule of a run can check (how soon a leader is
 /// elected, for example) are not here.
@@ -109,6 +112,7 @@ pub const RULES: &[(&str, &str)] = &[
     ("W3", "a watch of a client ends only with its program"),
     ("V7", "a node holds no more than its limits allow"),
     ("M1", "the bytes that an engine holds are explained by its data, its log and its limits"),
+    ("M2", "the state stays within the quota, and nodes count its bytes correctly"),
     (
         "V11",
         "a leader tells its followers within a millisecond what is committed, and holds no entry for more than two",
@@ -124,6 +128,9 @@ pub struct Invariants {
     entries: Delays,
     promises: Option<Promises>,
     expiry: Option<Expiry>,
+    /// The largest quota, if every node has one.
+    quota: Option<usize>,
+    memory: Memory,
     /// What went wrong on the disk of each node.
     disks: Vec<Disk>,
     findings: Findings,
@@ -150,6 +157,8 @@ impl Invariants {
             entries: Delays::new(names.len(), "entry", Duration::from_millis(2)),
             promises: None,
             expiry: None,
+            quota: None,
+            memory: Memory::default(),
             disks: vec![Disk::default(); names.len()],
             findings: Findings::default(),
         }
@@ -168,6 +177,12 @@ impl Invariants {
     pub fn with_expiry(mut self, election_timeout: Duration, has_even_clocks: bool) -> Invariants {
         self.expiry = Some(Expiry::new(self.disks.len(), election_timeout, has_even_clocks));
         self
+    }
+
+    /// Also checks the size of the state, if every node has a quota. This is the largest.
+    #[must_use]
+    pub(crate) fn with_quota(self, quota: Option<usize>) -> Invariants {
+        Invariants { quota, ..self }
     }
 
     /// Ignores violations of these rules. Unknown names are skipped.
@@ -295,6 +310,9 @@ impl Invariants {
         let Cluster { facts, clients, .. } = clusters.of(turn.node);
         while let Some(place) = facts.committed_entry(clients.store.applied() + 1) {
             clients.committed(&facts.tree.entry(place).what, findings);
+            if let Some(quota) = self.quota {
+                quota::check_state(&clients.store, quota, findings);
+            }
         }
         let is_replaced = turn.records.iter().any(|record| matches!(record, Record::Base { .. }));
         clients.applied(turn.node, turn.vitals.applied.0, is_replaced);
@@ -360,8 +378,14 @@ impl Checker for Invariants {
             let before = self.clusters.of(turn.node).facts.vitals(turn.node);
             self.check_facts(turn);
             self.check_clients(turn);
-            let sizes = self.clusters.of(turn.node).clients.store.sizes();
-            memory::check(turn, &before, sizes, &self.caps.limits, &mut self.findings);
+            let store = &self.clusters.of(turn.node).clients.store;
+            self.memory.check(turn, &before, store.sizes(), &self.caps.limits, &mut self.findings);
+            if self.quota.is_some()
+                && before.applied != turn.vitals.applied
+                && turn.vitals.applied.0 == store.applied()
+            {
+                quota::check_count(turn, store, &mut self.findings);
+            }
             self.clusters.check_cluster(turn, &mut self.findings);
         } else {
             self.check_opening(turn);
@@ -431,6 +455,7 @@ impl Checker for Invariants {
         ticket: Ticket,
         request: &Request,
     ) -> Result<(), Violation> {
+        self.memory.client_asked(request);
         self.expiry.iter_mut().for_each(|expiry| expiry.client_asked(client, ticket, request));
         self.clusters.of_client(client).clients.client_asked(client, ticket, request);
         self.findings.take()

@@ -8,6 +8,7 @@ mod leaders;
 mod leases;
 mod mass_expiry;
 mod outside;
+mod quota;
 mod ranges;
 mod room;
 
@@ -105,7 +106,10 @@ pub(crate) fn invariants(plan: &Plan) -> Invariants {
     let names: Vec<NodeId> = (0..setting.nodes)
         .map(|node| NodeId::new(&name(setting.namesake(node))).expect("a good name"))
         .collect();
+    let quotas: Option<Vec<usize>> =
+        (0..setting.nodes).map(|node| ExtraSetting::quota_of(&plan.deeds, node)).collect();
     let invariants = Invariants::new(&names, setting.founders(), limits(setting.log_bytes))
+        .with_quota(quotas.and_then(|quotas| quotas.into_iter().max()))
         .with_expiry(setting.election_timeout, plan.has_even_clocks());
     match setting.lease && plan.has_even_clocks() {
         true => invariants.with_leases(setting.election_timeout * (1000 - DRIFT) / 1000),
@@ -218,6 +222,9 @@ pub(crate) fn finish(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
         // A node that has lost its disk is admitted again, since a majority has its data and is up.
         must(world, "V4", bounds.leader, "a node is not admitted", World::all_are_admitted)?;
     }
+    if world.has_quota() {
+        quota::make_room(world, core[0], &bounds)?;
+    }
     if world.setting.rest == Rest::Flapping {
         world.let_flap(&core);
     }
@@ -280,9 +287,19 @@ fn work_under_load(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bound
             ExtraSetting::MassExpiry { keys } => {
                 mass_expiry::a_lock_does_not_wait_for_other_keys(world, core, bounds, keys)?;
             }
+            ExtraSetting::Quota { .. } => {}
         }
     }
-    Ok(())
+    quota::work_goes_on_at_the_quota(world, core, bounds)
+}
+
+/// Returns the leader, and a follower whose data the others can spare, if all nodes are members of the present release.
+fn leader_and_spare_follower(world: &World<'_, '_, '_>, core: &[usize]) -> Option<(usize, usize)> {
+    let setting = &world.setting;
+    let is_simple = setting.reshape.is_none() && core.len() == setting.nodes && !world.has_old_programs();
+    let (leader, _) = world.leader().filter(|_| is_simple && settled(world, core))?;
+    let follower = core.iter().find(|node| **node != leader && world.can_lose_state(**node))?;
+    Some((leader, *follower))
 }
 
 /// Returns the members once there is no change in progress. All other nodes are up, too, and must not disturb

@@ -48,8 +48,8 @@ use clients::ClientDue;
 use clock::Clock;
 use disk::Disk;
 use disks::Log;
-pub(crate) use load::KEYS_OF_A_BATCH;
 use load::Load;
+pub(crate) use load::{KEYS_OF_A_BATCH, LOAD_PREFIX};
 use net::{Conn, Routes, node_id};
 pub(crate) use options::{DRIFT, limits, priority_of};
 use options::{host_of, settings};
@@ -337,7 +337,7 @@ impl<'w, 'k, 'c> World<'w, 'k, 'c> {
         };
         let node = |node| Node {
             engine: None,
-            settings: settings(&setting, node, &hosts, &outside),
+            settings: settings(&setting, node, &hosts, &deeds),
             life: 0,
             disk: Disk::default(),
             log: Log::default(),
@@ -530,6 +530,16 @@ impl<'w, 'k, 'c> World<'w, 'k, 'c> {
     /// Returns the further settings of the plan.
     pub(crate) fn extra_settings(&self) -> Vec<ExtraSetting> {
         ExtraSetting::all_of(&self.deeds).collect()
+    }
+
+    /// Returns the quota of a node.
+    pub(crate) fn quota(&self, node: usize) -> Option<usize> {
+        self.nodes[node].settings.limits().state_bytes
+    }
+
+    /// Returns whether any node has a quota.
+    pub(crate) fn has_quota(&self) -> bool {
+        (0..self.nodes.len()).any(|node| self.quota(node).is_some())
     }
 
     /// Returns whether a node runs the program of the release before.

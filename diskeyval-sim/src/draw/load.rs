@@ -1,4 +1,5 @@
-//! Draws runs at the limits of a cluster: large values, far links, more writes than it can take, and masses of short-lived keys.
+//! Draws runs at the limits of a cluster: large values, far links, more writes than it can take, small quotas, and masses of
+//! short-lived keys.
 //!
 //! These runs have seeds of their own, so a change here leaves the plans of all other seeds as they are.
 
@@ -8,42 +9,35 @@ use super::{Wishes, draw_deeds, draw_setting, draw_target};
 use crate::choice::Choices;
 use crate::clients::BATCHED_KEYS;
 use crate::faults::Fault;
-use crate::plan::extra::{ExtraFault, ExtraSetting};
+use crate::invariants::KEYS_OF_A_TICK;
+use crate::plan::extra::{ExtraFault, ExtraSetting, Group};
 use crate::plan::{Ask, Deed, Disturbance, Plan, Request, Rest, Setting, Target, Targets, What};
 use crate::program::BUDGET;
 
 /// The length of the fault phase. The load makes up for it.
 const HOSTILE: Duration = Duration::from_secs(4);
 
-/// The most keys that one entry lets expire.
-const KEYS_OF_A_TICK: u32 = 4096;
+/// The smallest quota. It has room for the keys of the standard clients and of the recovery phase.
+const LEAST_QUOTA: u32 = 50_000;
 
 /// What a run is about.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Theme {
     Overload,
     CatchUp,
-    Expiry,
+    Quota,
+    Burst,
+    MassExpiry,
 }
 
-/// Runs with masses of keys cost several times as much as the others.
-const THEMES: &[Theme] = &[
-    Theme::Overload,
-    Theme::CatchUp,
-    Theme::Overload,
-    Theme::CatchUp,
-    Theme::Overload,
-    Theme::Overload,
-    Theme::CatchUp,
-    Theme::Expiry,
-];
-
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
-    let theme = *choices.pick(THEMES);
-    let nodes = match theme {
-        Theme::Overload => *choices.pick(&[3, 3, 3, 3, 5, 4, 2, 1]),
-        Theme::CatchUp => *choices.pick(&[3, 3, 3, 5]),
-        Theme::Expiry => 3,
+    // Runs with masses of keys cost several times as much as the others.
+    let (theme, nodes) = match choices.below(16) {
+        0..=5 => (Theme::Overload, *choices.pick(&[3, 3, 3, 3, 5, 4, 2, 1])),
+        6..=9 => (Theme::CatchUp, *choices.pick(&[3, 3, 3, 5])),
+        10..=13 => (Theme::Quota, *choices.pick(&[3, 3, 3, 5, 4, 1])),
+        14 => (Theme::Burst, 3),
+        _ => (Theme::MassExpiry, 3),
     };
     let wishes = &Wishes {
         nodes: wishes.nodes.or(Some(nodes)),
@@ -54,7 +48,11 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let mut setting = Setting { doomed: false, ruin: false, steady: false, ..draw_setting(choices, wishes) };
     let mut deeds = Vec::new();
     match theme {
-        Theme::Overload => setting.log_bytes = *choices.pick(&[1 << 30, 1 << 20, 200_000]),
+        Theme::Overload => {
+            setting.log_bytes = *choices.pick(&[1 << 30, 1 << 20, 200_000]);
+            let keys = *choices.pick(&[1, 1, 4, 16]);
+            draw_overload(choices, wishes, &setting, keys, &mut deeds);
+        }
         Theme::CatchUp => {
             keep_all_nodes(&mut setting);
             setting.log_bytes = *choices.pick(&[1 << 30, 8 << 20]);
@@ -62,20 +60,46 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
             let (delay, rate) = (millis(choices, 5, 60), between(choices, 300_000, 3_000_000));
             deeds.push(ExtraSetting::CatchUp { bytes, delay, rate, empty }.deed());
         }
-        Theme::Expiry => {
+        Theme::Quota => {
+            if choices.chance(1, 2) {
+                keep_all_nodes(&mut setting);
+            }
+            draw_quotas(choices, &setting, &mut deeds);
+            draw_overload(choices, wishes, &setting, 1 << 20, &mut deeds);
+        }
+        Theme::Burst => draw_burst(choices, &setting, &mut deeds),
+        Theme::MassExpiry => {
             keep_all_nodes(&mut setting);
             let Setting { log_bytes, delay, disk, .. } = Setting::plain(nodes);
             setting = Setting { log_bytes, delay, disk, lease: false, ..setting };
-            let keys = 3 * KEYS_OF_A_TICK + between(choices, 0, 200);
+            let keys = 5 * KEYS_OF_A_TICK + between(choices, 0, 200);
             deeds.push(ExtraSetting::MassExpiry { keys }.deed());
         }
     }
-    match theme {
-        Theme::Overload => draw_overload(choices, wishes, &setting, &mut deeds),
-        Theme::CatchUp => {}
-        Theme::Expiry => draw_burst(choices, &setting, &mut deeds),
+    let mut plan = draw_deeds(choices, wishes, setting, deeds);
+    if theme == Theme::Quota {
+        leave_room(&mut plan);
     }
-    draw_deeds(choices, wishes, setting, deeds)
+    plan
+}
+
+/// Draws a small quota for all nodes. In half of the runs, some have a smaller one.
+fn draw_quotas(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+    let (all, bytes) = ((1 << setting.nodes) - 1, between(choices, LEAST_QUOTA, 4 * LEAST_QUOTA));
+    deeds.push(ExtraSetting::Quota { group: Group(all), bytes }.deed());
+    if choices.chance(1, 2) {
+        let (group, bytes) = (Group(between(choices, 1, all)), between(choices, LEAST_QUOTA, bytes));
+        deeds.push(ExtraSetting::Quota { group, bytes }.deed());
+    }
+}
+
+/// Keeps the values of the standard clients small. The recovery phase deletes only the keys of the load.
+fn leave_room(plan: &mut Plan) {
+    for deed in &mut plan.deeds {
+        if let What::Ask(Ask { request: Request::SetLarge(size), .. }) = &mut deed.what {
+            *size %= 2_000;
+        }
+    }
 }
 
 /// Lets all nodes be members, and work in the recovery phase.
@@ -84,10 +108,16 @@ fn keep_all_nodes(setting: &mut Setting) {
 }
 
 /// Draws a load. Meanwhile, links are far, a disk is slow, or a node starts again, empty or far behind.
-fn draw_overload(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_overload(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    keys: u32,
+    deeds: &mut Vec<Deed>,
+) {
     let (begin, lasting) = (setting.hostile / 4, setting.hostile * between(choices, 3, 7) / 10);
     let (rate, size) = *choices.pick(&[(50, 32 << 10), (100, 16 << 10), (150, 4_000), (200, 500)]);
-    let load = ExtraFault::Load { rate, size, keys: *choices.pick(&[1, 1, 4, 16]) };
+    let load = ExtraFault::Load { rate, size, keys };
     deeds.push(load.deed(begin, draw_target(choices, setting), lasting));
     if wishes.faults.is_some() {
         return;

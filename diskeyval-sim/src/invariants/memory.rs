@@ -7,7 +7,7 @@
 use core::hash::{Hash, Hasher};
 
 use diskeyval_core::inspect::Vitals;
-use diskeyval_core::{Engine, Limits, RoleName};
+use diskeyval_core::{Engine, Limits, Request, RoleName};
 
 use super::findings::Findings;
 use super::store::Sizes;
@@ -20,44 +20,58 @@ const EVERY: u64 = 32;
 /// Names, addresses, members, sessions, the keys of reads and watches, and the headers of files.
 const SMALL_THINGS: usize = 32 << 10;
 
-/// Checks a node now and then. `before` is its state before the turn.
-pub(super) fn check(
-    turn: &Turn<'_>,
-    before: &Vitals,
-    sizes: Sizes,
-    limits: &Limits,
-    findings: &mut Findings,
-) {
-    let steps = |vitals: &Vitals| (vitals.last.index.0 / EVERY, vitals.applied.0 / EVERY);
-    if steps(before) == steps(&turn.vitals) {
-        return;
-    }
-    let (held, terms) = (held_by(turn.engine), formula(turn, sizes, limits));
-    let allowed: usize = terms.iter().map(|(_, bytes)| bytes).sum();
-    if held > allowed {
-        findings.broken("M1", || {
-            let terms = terms.map(|(what, bytes)| format!("{bytes} for {what}")).join(", ");
-            format!("{} holds {held} bytes, but only {allowed} are explained: {terms}", name(turn.node))
-        });
-    }
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Memory {
+    /// The number of pages that clients outside the cluster have asked for. Each may keep a former state alive.
+    scans: usize,
 }
 
-/// Returns what a node may hold, term by term.
-fn formula(turn: &Turn<'_>, sizes: Sizes, limits: &Limits) -> [(&'static str, usize); 7] {
-    let burden = turn.engine.burden();
-    // A leader may send a snapshot to each follower, and any other node receives one.
-    let transfers = if turn.vitals.role == RoleName::Leader { turn.engine.beliefs().count() } else { 1 };
-    [
-        // The state, the snapshot that is being written, and its encoded form.
-        ("data", 3 * sizes.peak),
-        ("snapshots in transfer", transfers * (sizes.peak + sizes.peak.min(limits.append_window))),
-        // Entries that are not applied yet are also on their way to the disk.
-        ("the log", burden.log + burden.uncommitted),
-        ("the history", limits.history_bytes + sizes.largest_entry),
-        ("pending writes", 2 * burden.write_bytes),
-        ("connections", burden.unread * (transfers + limits.max_strangers)),
-        ("small things", SMALL_THINGS),
-    ]
+impl Memory {
+    pub(super) fn client_asked(&mut self, request: &Request) {
+        self.scans += usize::from(matches!(request, Request::Scan { .. }));
+    }
+
+    /// Checks a node now and then. `before` is its state before the turn.
+    pub(super) fn check(
+        &self,
+        turn: &Turn<'_>,
+        before: &Vitals,
+        sizes: Sizes,
+        limits: &Limits,
+        findings: &mut Findings,
+    ) {
+        let steps = |vitals: &Vitals| (vitals.last.index.0 / EVERY, vitals.applied.0 / EVERY);
+        if steps(before) == steps(&turn.vitals) {
+            return;
+        }
+        let (held, terms) = (held_by(turn.engine), self.formula(turn, sizes, limits));
+        let allowed: usize = terms.iter().map(|(_, bytes)| bytes).sum();
+        if held > allowed {
+            findings.broken("M1", || {
+                let terms = terms.map(|(what, bytes)| format!("{bytes} for {what}")).join(", ");
+                format!("{} holds {held} bytes, but only {allowed} are explained: {terms}", name(turn.node))
+            });
+        }
+    }
+
+    /// Returns what a node may hold, term by term.
+    fn formula(&self, turn: &Turn<'_>, sizes: Sizes, limits: &Limits) -> [(&'static str, usize); 8] {
+        let burden = turn.engine.burden();
+        // A leader may send a snapshot to each follower, and any other node receives one.
+        let transfers = if turn.vitals.role == RoleName::Leader { turn.engine.beliefs().count() } else { 1 };
+        [
+            // The state, the snapshot that is being written, and its encoded form.
+            ("data", 3 * sizes.peak),
+            ("snapshots in transfer", transfers * (sizes.peak + sizes.peak.min(limits.append_window))),
+            // Entries that are not applied yet are also on their way to the disk, and so may be some that were replaced.
+            ("the log", burden.log + burden.uncommitted + limits.max_uncommitted),
+            ("the history", limits.history_bytes + sizes.largest_entry),
+            ("pinned views", (self.scans * sizes.peak).min(limits.buffer_bytes.max(sizes.peak))),
+            ("pending writes", 2 * burden.write_bytes),
+            ("connections", burden.unread * (transfers + limits.max_strangers)),
+            ("small things", SMALL_THINGS),
+        ]
+    }
 }
 
 /// Returns the bytes that an engine holds, without the records that it keeps only for checkers.

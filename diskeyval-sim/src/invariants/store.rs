@@ -27,7 +27,7 @@ use diskeyval_core::{
     Batch, BatchResult, Change, Command, Expect, Incarnation, NodeId, OpResult, Outcome, Versioned,
 };
 
-pub(crate) use expiry::Expired;
+pub(crate) use expiry::{Expired, KEYS_OF_A_TICK};
 pub(crate) use sizes::Sizes;
 
 /// The largest difference between the number of a write and the low-water mark of its session.
@@ -257,6 +257,11 @@ impl Store {
         self.sizes.change(key.len(), former.map(Bytes::len), value.as_ref().map(Bytes::len));
         versions.push((revision, value.clone()));
         self.changes.push(Change { key: key.clone(), value, revision });
+    }
+
+    /// Returns the size of the state as it counts for a quota.
+    pub(crate) fn bytes_for_quota(&self) -> usize {
+        self.sizes.for_quota(self.expiries.keys().map(Bytes::len))
     }
 
     pub(crate) fn sizes(&self) -> Sizes {

@@ -15,6 +15,7 @@ use super::{Deed, Target};
 #[cfg(doc)]
 use crate::faults::Fault;
 use packing::kinds;
+pub(crate) use parameter::Group;
 
 const SHORT: core::ops::RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(1);
 
@@ -43,6 +44,8 @@ kinds! {
         },
         /// In the recovery phase, so many keys expire at the same time.
         MassExpiry = "mass-expiry" { keys: u32 [1..=100_000] },
+        /// The nodes of the group have this quota. A later line overrides an earlier one.
+        Quota = "quota" { group: Group, bytes: u32 [1 << 10..=16 << 20] },
     }
 }
 
@@ -74,6 +77,15 @@ impl ExtraSetting {
     /// Returns the deed that stands for this setting. Its time means nothing.
     pub(crate) fn deed(self) -> Deed {
         Deed { at: Duration::ZERO, what: Extra::Setting(self).pack() }
+    }
+
+    /// Returns the quota of a node.
+    pub(crate) fn quota_of(deeds: &[Deed], node: usize) -> Option<usize> {
+        let quotas = ExtraSetting::all_of(deeds).filter_map(|setting| match setting {
+            ExtraSetting::Quota { group, bytes } if group.contains(node) => Some(bytes as usize),
+            _ => None,
+        });
+        quotas.last()
     }
 
     /// Returns the settings among the deeds of a plan.

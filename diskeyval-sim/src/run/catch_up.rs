@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use diskeyval_core::{Answer, Engine, Request};
 
-use super::{Bounds, RECONNECT, must, settled, too_late};
+use super::{Bounds, RECONNECT, leader_and_spare_follower, must, settled, too_late};
 use crate::notes::name;
 use crate::observe::Violation;
 use crate::program::BUDGET;
@@ -35,7 +35,11 @@ pub(super) fn a_far_member_catches_up(
     bounds: &Bounds,
     member: Member,
 ) -> Result<(), Violation> {
-    let Some((leader, far)) = choose(world, core, member) else { return Ok(()) };
+    // The leader gives up the entries for a follower when its log is nearly full.
+    let has_room = world.setting.log_bytes / 8 >= (member.bytes as usize).max(1 << 17);
+    let Some((leader, far)) = leader_and_spare_follower(world, core).filter(|_| has_room) else {
+        return Ok(());
+    };
     let keys = (member.bytes / SIZE).max(1);
     world.take_down(far, member.empty);
     for key in 0..keys {
@@ -44,8 +48,8 @@ pub(super) fn a_far_member_catches_up(
             world.own_answer(write).is_some()
         })?;
         if !matches!(world.own_answer(write), Some(Answer::Written(Ok(_)))) {
-            world.start(far);
-            return Ok(());
+            // The state has reached a quota.
+            break;
         }
     }
     let snapshot = world.ask(leader, Request::Snapshot, BUDGET);
@@ -89,18 +93,4 @@ pub(super) fn a_far_member_catches_up(
     world.coverage.count("run: a far member has caught up under load");
     world.move_back(far);
     must(world, "V1", bounds.leader, "the members have no leader", |world| settled(world, core))
-}
-
-/// Returns the leader, and a follower that the others can spare.
-fn choose(world: &World<'_, '_, '_>, core: &[usize], member: Member) -> Option<(usize, usize)> {
-    let setting = &world.setting;
-    // The leader gives up the entries for a follower when its log is half full.
-    let has_room = setting.log_bytes / 8 >= (member.bytes as usize).max(1 << 17);
-    let is_simple = setting.reshape.is_none() && core.len() == setting.nodes && !world.has_old_programs();
-    if !has_room || !is_simple || !settled(world, core) {
-        return None;
-    }
-    let (leader, _) = world.leader()?;
-    let far = core.iter().find(|node| **node != leader && world.can_lose_state(**node))?;
-    Some((leader, *far))
 }

@@ -1,10 +1,11 @@
-//! T5: what is due expires within a few round trips, however many other keys are due before it.
+//! T5: what is due expires within a few round trips, also if masses of other keys are due before it.
 
 use core::time::Duration;
 
 use diskeyval_core::{Answer, Op, Read, Request, Ticket};
 
 use super::{Bounds, must, settled};
+use crate::invariants::KEYS_OF_A_TICK;
 use crate::notes::name;
 use crate::observe::Violation;
 use crate::plan::Rest;
@@ -35,7 +36,7 @@ pub(super) fn a_lock_does_not_wait_for_other_keys(
     let Some((leader, _)) = leads else { return Ok(()) };
     // A flush may wait for the one before, and for a part of a snapshot.
     let near = setting.delay.1 * 2 + setting.disk.1 * 8;
-    let delay = setting.election_timeout / 8;
+    let delay = setting.election_timeout / 6;
     // The first batch of a cluster takes longer.
     let first = world.write_short_lived(leader, 1, PAUSE);
     if !is_applied(world, first, bounds)? {
@@ -56,8 +57,8 @@ pub(super) fn a_lock_does_not_wait_for_other_keys(
         return Ok(());
     }
     world.move_away(leader, delay, u32::MAX);
-    // An entry may be under way when the lock is due, and the next one has to delete it.
-    let within = (delay * 2 + near + PAUSE) * 2 + LATER;
+    // A round may be under way when the lock is due.
+    let within = (delay * 2 + near + PAUSE) * (1 + rounds_for(keys + 1)) + LATER;
     world.run(due + within, |_| false)?;
     let read = world.ask(leader, Request::Get { key: LOCK.into(), read: Read::Local }, BUDGET);
     must(world, "V2", bounds.request, "a read is not answered", |world| world.own_answer(read).is_some())?;
@@ -72,6 +73,14 @@ pub(super) fn a_lock_does_not_wait_for_other_keys(
     }
     world.coverage.count("run: many keys have expired at once");
     Ok(())
+}
+
+/// Returns how many rounds a leader may take for so many keys. Each has twice the ticks of the one before, and eight at most.
+fn rounds_for(keys: u32) -> u32 {
+    match keys.div_ceil(KEYS_OF_A_TICK) {
+        ticks @ ..=7 => ticks.ilog2() + 1,
+        ticks => 3 + (ticks - 7).div_ceil(8),
+    }
 }
 
 /// Waits for the answer to a batch. Returns `false` if it is refused, as it is before an upgrade or at a quota.

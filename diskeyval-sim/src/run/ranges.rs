@@ -23,7 +23,7 @@ const ONE_OF: u64 = 12;
 pub(super) fn end_together(world: &mut World<'_, '_, '_>, bounds: &Bounds) -> Result<(), Violation> {
     let Some(client) = world.client_numbers().first().copied() else { return Ok(()) };
     let within = time_to_be_served(world.setting.nodes, bounds);
-    if world.setting.log_bytes < 1 << 20 || !world.chance(1, ONE_OF) {
+    if world.setting.log_bytes < 1 << 20 || world.has_quota() || !world.chance(1, ONE_OF) {
         return Ok(());
     }
     let key = |number: usize| format!("range{number:04}");

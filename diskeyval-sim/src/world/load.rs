@@ -11,7 +11,7 @@ use crate::plan::extra::ExtraFault;
 use crate::program::BUDGET;
 
 /// The first byte of the keys of a load.
-const LOAD_PREFIX: &str = "w";
+pub(crate) const LOAD_PREFIX: &str = "w";
 
 /// The number of short-lived keys in one batch.
 pub(crate) const KEYS_OF_A_BATCH: u32 = 1000;

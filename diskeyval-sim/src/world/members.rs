@@ -27,7 +27,7 @@ impl World<'_, '_, '_> {
         self.kill(node, Death::Process);
         self.hosts[node].push_str("-b");
         self.say(&[node], || format!("{} moves to another address", name(node)));
-        self.nodes[node].settings = settings(&self.setting, node, &self.hosts, &self.client_numbers());
+        self.nodes[node].settings = settings(&self.setting, node, &self.hosts, &self.deeds);
         self.start(node);
     }
 

@@ -4,7 +4,8 @@ use diskeyval_core::{Config, Limits, Persistence, Settings};
 
 use super::clients;
 use super::net::node_id;
-use crate::plan::Setting;
+use crate::plan::extra::ExtraSetting;
+use crate::plan::{Deed, Plan, Setting};
 
 /// The largest difference in clock rate where there are leases, in per mille.
 pub(crate) const DRIFT: u32 = 100;
@@ -41,7 +42,7 @@ pub(crate) fn priority_of(setting: &Setting, node: usize) -> u8 {
     }
 }
 
-pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], clients: &[u64]) -> Settings {
+pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: &[Deed]) -> Settings {
     let founders = setting.founders();
     let own = node_id(setting.namesake(node));
     let mut config = Config::new(own.as_str()).expect("a good name").listen(&hosts[node], 1);
@@ -54,7 +55,8 @@ pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], clients
     config.leader_priority = priority_of(setting, node);
     config.max_clock_drift = setting.lease.then_some(DRIFT);
     config.limits = limits(setting.log_bytes);
-    config.clients = clients.iter().map(|client| clients::access(*client)).collect();
+    config.limits.state_bytes = ExtraSetting::quota_of(deeds, node);
+    config.clients = Plan::outside_clients(deeds).into_iter().map(clients::access).collect();
     let mut persistence = Persistence::in_dir("disk");
     persistence.compact_every = setting.compact_every;
     config.persistence = Some(persistence).filter(|_| !setting.memory);

@@ -10,7 +10,7 @@ use super::Store;
 use super::clients::Written;
 
 /// A tick begins nothing more once it has deleted so many keys.
-const KEYS_OF_A_TICK: usize = 4096;
+pub(crate) const KEYS_OF_A_TICK: u32 = 4096;
 
 /// When keys and leases end. Times are in milliseconds, by the clocks of the leaders.
 #[derive(Clone, Debug, Default, Hash)]
@@ -75,6 +75,11 @@ impl Expiries {
             End::At { time, .. } => Some(Duration::from_millis(*time)),
             End::With(_) => None,
         }
+    }
+
+    /// Returns the keys that expire.
+    pub(super) fn keys(&self) -> impl Iterator<Item = &Bytes> {
+        self.keys.keys()
     }
 
     pub(super) fn forget(&mut self, key: &Bytes) {
@@ -155,7 +160,7 @@ impl Store {
         let leases = self.expiries.leases.iter().filter(|(_, lease)| lease.ends_at <= now);
         due.extend(leases.map(|(id, lease)| (lease.ends_at, true, Err(*id))));
         due.sort_by_key(|(time, is_lease, _)| (*time, *is_lease));
-        let most = self.changes.len() + KEYS_OF_A_TICK;
+        let most = self.changes.len() + KEYS_OF_A_TICK as usize;
         for (_, _, what) in due {
             if self.changes.len() >= most {
                 break;

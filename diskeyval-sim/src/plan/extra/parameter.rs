@@ -81,3 +81,31 @@ impl Parameter for Duration {
         write_span(self)
     }
 }
+
+/// A set of nodes, as bits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
+pub(crate) struct Group(pub(crate) u32);
+
+impl Group {
+    pub(crate) fn contains(self, node: usize) -> bool {
+        self.0 & (1 << node) != 0
+    }
+}
+
+impl Parameter for Group {
+    fn to_bits(self) -> u32 {
+        self.0
+    }
+
+    fn from_bits(bits: u32) -> Group {
+        Group(bits)
+    }
+
+    fn parse(word: &str) -> Result<Group, String> {
+        u32::from_str_radix(word, 2).map(Group).map_err(|_| format!("{word:?} is no set of bits"))
+    }
+
+    fn text(self) -> String {
+        format!("{:b}", self.0)
+    }
+}
