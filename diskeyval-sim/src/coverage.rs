@@ -365,6 +365,12 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     ("too-new", "pre-candidate"),
     ("too-new", "candidate"),
     ("too-new", "leader"),
+    // The same holds for a write that is refused at the quota.
+    ("out-of-memory", "pre-candidate"),
+    ("out-of-memory", "candidate"),
+    ("out-of-memory", "leader"),
+    // Only the few runs with a quota send this, on a new link.
+    ("limits", "candidate"),
     // The node that asked for the transfer would have to be elected meanwhile.
     ("not-transferred", "leader"),
     // The same holds for a change of the members, and for its answers.

@@ -442,10 +442,12 @@ mod tests {
     #[test]
     fn every_plan_is_possible_and_in_order() {
         for seed in 0..300 {
-            let plan = draw(&mut Choices::from_seed(seed), &Wishes::default());
-            assert_eq!(plan.setting.check(), Ok(()), "seed {seed}");
-            assert!(plan.deeds.is_sorted_by_key(|deed| deed.at));
-            assert!(plan.deeds.iter().all(|deed| deed.at < plan.setting.hostile));
+            for draw in [draw, load::draw] {
+                let plan = draw(&mut Choices::from_seed(seed), &Wishes::default());
+                assert_eq!(plan.check(), Ok(()), "seed {seed}");
+                assert!(plan.deeds.is_sorted_by_key(|deed| deed.at));
+                assert!(plan.deeds.iter().all(|deed| deed.at < plan.setting.hostile));
+            }
         }
     }
 

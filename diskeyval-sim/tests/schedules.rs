@@ -127,6 +127,22 @@ fn a_stored_schedule_has_every_fault() {
 }
 
 #[test]
+fn stored_schedules_have_load_and_a_quota() {
+    let name = "load-at-a-quota.schedule";
+    let wanted = [
+        "fault: load",
+        "fault: burst",
+        "fault: far-link",
+        "answer: write, refused at the quota",
+        "answer: write, refused because the queue takes too long",
+        "run: the state has reached its quota",
+    ];
+    comes_to(name, &replay(name).0, &wanted);
+    let name = "a-far-member-under-steady-writes.schedule";
+    comes_to(name, &replay(name).0, &["run: a far member has caught up under load"]);
+}
+
+#[test]
 fn a_stored_schedule_has_clients_outside_the_cluster() {
     let name = "clients-outside.schedule";
     let wanted = [
