@@ -447,6 +447,7 @@ const MOST_FIELDS: usize = 20;
 const LARGE_TYPES: &[(&str, &str)] = &[
     ("Config", "each option is a field, for programs that set it"),
     ("Status", "each figure is a field, for programs that read it"),
+    ("StoredStatus", "serde needs each field of `Status`"),
 ];
 
 // ---- The tests -----------------------------------------------------------------------------------------

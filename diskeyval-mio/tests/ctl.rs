@@ -353,7 +353,7 @@ fn a_node_is_recorded_in_both_ways_and_the_commands_read_the_recordings() {
 
     let shown = text(&run(&["timeline", dir.path(), "--html", &page, "--at", "0"]).stdout);
     assert!(
-        ["Elections\n", "write of key #", "At second 0.000\n"].iter().all(|part| shown.contains(part)),
+        ["Elections\n", "write (2 bytes)", "At second 0.000\n"].iter().all(|part| shown.contains(part)),
         "{shown}"
     );
     assert!(fs::read_to_string(&page).expect("the page").contains("<title>timeline of n1</title>"));

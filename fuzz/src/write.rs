@@ -375,7 +375,7 @@ impl Writer<'_, '_, '_> {
 
     fn service(&mut self) -> Result<()> {
         self.kind(7);
-        let kind = self.any_kind(14)?;
+        let kind = self.any_kind(16)?;
         match kind {
             0 => Ok(()),
             1 => self.fields([Self::number, Self::attempt, Self::entry]),
@@ -396,6 +396,11 @@ impl Writer<'_, '_, '_> {
             10 => self.fields([Self::number, Self::obstacle, Self::text]),
             12 | 14 => self.bool(),
             13 => self.fields([Self::number, Self::attempt, Self::text]),
+            15 => {
+                self.option(Self::number)?;
+                self.number()
+            }
+            16 => self.fields([Self::number, Self::attempt, Self::number, Self::number, Self::node]),
             _ => self.list(Self::member),
         }
     }

@@ -333,22 +333,22 @@ impl Clients {
                 };
                 server.transport.clients.answer(conn, ClientMessage::Session(session));
             }
-            (
-                Asked::Write { seq, attempt, .. },
-                Answer::Batched(Err(Error::Refused(Refusal::OutOfMemory { used, quota, member }))),
-            ) if server.transport.clients.knows_quotas(conn) => {
-                server
-                    .transport
-                    .clients
-                    .answer(conn, ClientMessage::OutOfMemory { seq, attempt, used, quota, member });
-            }
             (Asked::Write { seq, attempt, .. }, Answer::Batched(mut result)) => {
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
-                let message = match (result.map_err(|error| failure(&error)), value) {
+                let message = match (result, value) {
+                    (Err(Error::Refused(Refusal::OutOfMemory { used, quota, member })), _)
+                        if server.transport.clients.knows_quotas(conn) =>
+                    {
+                        ClientMessage::OutOfMemory { seq, attempt, used, quota, member }
+                    }
                     (Ok(result), Some(value)) if server.transport.clients.takes_values(conn) => {
                         ClientMessage::ReadBack { seq, attempt, result, value }
                     }
-                    (result, _) => ClientMessage::Written { seq, attempt, result },
+                    (result, _) => ClientMessage::Written {
+                        seq,
+                        attempt,
+                        result: result.map_err(|error| failure(&error)),
+                    },
                 };
                 server.transport.clients.answer(conn, message);
             }

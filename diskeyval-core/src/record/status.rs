@@ -17,7 +17,7 @@ use crate::types::{
 #[non_exhaustive]
 pub struct StatusNote {
     /// The status, without certificates. Its `state_hash` is 0, except in recordings of 0.1.2.
-    #[serde(with = "Stored")]
+    #[serde(with = "StoredStatus")]
     pub status: Status,
     /// The time since the status before, in microseconds.
     pub period: u64,
@@ -27,7 +27,7 @@ pub struct StatusNote {
 
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Status")]
-struct Stored {
+struct StoredStatus {
     node_id: NodeId,
     incarnation: Incarnation,
     cluster_id: Option<ClusterId>,

@@ -52,8 +52,9 @@ fn camel(snake: &str) -> String {
 #[test]
 fn options_and_commands_are_read_from_the_sources() {
     assert_eq!(camel("max_write_bytes"), "maxWriteBytes");
-    let config = fs::read_to_string(crate::root().join("diskeyval-core/src/types/config.rs"))
-        .expect("types/config.rs");
+    let read =
+        |file| fs::read_to_string(crate::root().join("diskeyval-core/src/types").join(file)).expect(file);
+    let config = read("config.rs") + &read("config/limits.rs");
     let options = options(&config);
     assert!(
         options.iter().any(|o| o == "electionTimeoutMs") && options.iter().any(|o| o == "logBytes"),
