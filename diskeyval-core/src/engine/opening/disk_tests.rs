@@ -280,6 +280,28 @@ fn a_snapshot_without_room_is_repeated_after_a_pause() {
     assert!(matches!(node.answers.pop(), Some(Answer::Snapshot(Ok(_)))));
 }
 
+/// A disk that finishes one batch of operations in each turn would need 16 turns for the next segment, and the log needs 4.
+#[test]
+fn the_next_segment_keeps_pace_with_large_writes() {
+    let mut settings = Settings { compact_every: 16 << 20, ..settings() };
+    settings.limits = crate::types::Limits::default();
+    let mut node = Node::start(settings, Folder::default(), 1);
+    let value = bytes::Bytes::from(alloc::vec![1; 1_000_000]);
+    let mut longest = 0;
+    for ticket in 100..110 {
+        let request = Request::Write(crate::types::Command::set("k", value.clone()));
+        let budget = Duration::from_secs(1);
+        node.inputs.push(crate::io::Input::Ask { ticket: crate::types::Ticket(ticket), request, budget });
+        let turns = (1..100).find(|_| {
+            node.turn();
+            node.answers.pop().is_some()
+        });
+        longest = longest.max(turns.expect("it is answered"));
+    }
+    // Two for a flush, and two to name a segment in both slots of the superblock.
+    assert_eq!(longest, 4);
+}
+
 /// Flushes have to wait while a part is written, so a large segment is not written at once.
 #[test]
 fn a_large_segment_is_preallocated_in_parts_and_a_crash_meanwhile_is_harmless() {

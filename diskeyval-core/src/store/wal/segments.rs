@@ -12,7 +12,7 @@ use crate::store::format::{ZEROS, blocks};
 use crate::store::superblock::{MANY_SEGMENTS, MAX_SEGMENTS, Named};
 use crate::types::{FileName, Index};
 
-/// How much of a preallocated segment is written at once.
+/// How much of a preallocated segment is written at once, unless the log grows faster.
 const PIECE: u64 = 256 << 10;
 
 /// With more segments than this, a snapshot should be written, however small the log is. Each start creates a
@@ -118,6 +118,12 @@ impl Wal {
         self.ops.ask(DiskOp::Create { file, size: filled }, Purpose::Spare(number));
     }
 
+    /// Returns how much of the segment that is written to is used, or about to be.
+    fn used_bytes(&self) -> u64 {
+        let head = self.flight.as_ref().map_or(self.head, |flight| flight.end);
+        if self.is_rotating() || head == u64::MAX { 0 } else { head }
+    }
+
     /// Continues to fill the preallocated segment.
     pub(super) fn fill_spare(&mut self, of: u64) {
         let Spare::Asked { number, size, filled: at } = self.room.spare else { return };
@@ -131,7 +137,9 @@ impl Wal {
             self.room.reserve_is_refused = false;
             return;
         }
-        let filled = size.min(at + PIECE);
+        // The segment has to be ready before the last one is full. A leader whose flushes wait for it would step down.
+        let used = if self.stuck_since.is_some() && !self.is_rotating() { size } else { self.used_bytes() };
+        let filled = size.min((at + PIECE).max(used + used / 2));
         self.room.spare = Spare::Asked { number, size, filled };
         let file = FileName::Segment(number);
         let mut parts = Vec::new();
