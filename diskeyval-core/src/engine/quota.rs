@@ -6,6 +6,7 @@
 //!    write and all entries before it take effect. So no entry depends on a quota, and members with different ones agree.
 //! 3. Giving keys a time to live makes room in the end, so such writes may use an eighth more.
 //! 4. A node that starts with more data than its default quota has worked without that quota so far, and takes a higher one.
+//!    The steps are fixed, so a restart at a quota does not raise it again.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -32,10 +33,7 @@ pub(super) struct Quota {
 enum OwnQuota {
     None,
     /// The choice waits until the node has its data.
-    Open {
-        default: usize,
-        raised: usize,
-    },
+    Open([usize; 3]),
     Is(usize),
 }
 
@@ -50,9 +48,9 @@ struct Reported {
 
 impl Quota {
     pub(super) fn new(limits: &Limits) -> Quota {
-        let own = match (limits.state_bytes, limits.default_quota().zip(limits.raised_quota())) {
+        let own = match (limits.state_bytes, limits.default_quotas()) {
             (Some(quota), _) => OwnQuota::Is(quota),
-            (None, Some((default, raised))) => OwnQuota::Open { default, raised },
+            (None, Some(quotas)) => OwnQuota::Open(quotas),
             (None, None) => OwnQuota::None,
         };
         Quota { own, log_bytes: limits.log_bytes, peers: BTreeMap::new(), least: None, checked: None }
@@ -80,12 +78,12 @@ impl Quota {
 
     /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members.
     pub(super) fn choose(&mut self, raft: &Raft, kv: &Machine, transport: &mut Transport) -> Option<Event> {
-        let OwnQuota::Open { default, raised } = self.own else { return None };
+        let OwnQuota::Open(quotas @ [default, .., highest]) = self.own else { return None };
         if kv.applied() < raft.recalled().min(raft.log().last().index) {
             return None;
         }
         let used = kv.bytes();
-        let quota = if used > default { raised } else { default };
+        let quota = quotas.into_iter().find(|quota| used <= *quota).unwrap_or(highest);
         (self.own, self.checked) = (OwnQuota::Is(quota), None);
         transport.send_to_all(|| self.report());
         (used > default).then_some(Event::QuotaRaised { used, default, quota })

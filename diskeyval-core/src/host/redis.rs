@@ -162,7 +162,7 @@ impl RedisPort {
             max_key: limits.max_key,
             max_value: limits.max_value,
             buffer_bytes: Some(limits.buffer_bytes),
-            quota: limits.state_bytes.or(limits.default_quota()).unwrap_or(0),
+            quota: limits.state_bytes.or(limits.default_quotas().map(|[default, ..]| default)).unwrap_or(0),
         };
         let now = since_1970();
         // Cursors are no secrets: any start will do.

@@ -167,21 +167,20 @@ impl Limits {
         }
     }
 
-    /// Returns the quota of a node without `state_bytes`. A snapshot can take as much again, and log and buffers have the rest.
-    pub(crate) fn default_quota(&self) -> Option<usize> {
-        self.memory_bytes.map(|memory| memory / 4)
-    }
-
-    /// Returns the quota of a node that already holds more than the default: the memory that log and buffers leave.
-    pub(crate) fn raised_quota(&self) -> Option<usize> {
+    /// Returns the quotas of a node without `state_bytes`. It takes the first one that holds its data at the start.
+    ///
+    /// 1. The default. A snapshot can take as much again, and log and buffers have the rest.
+    /// 2. What log, buffers and the allocator leave at the highest load, while no snapshot is sent.
+    /// 3. Nearly all memory.
+    pub(crate) fn default_quotas(&self) -> Option<[usize; 3]> {
         /// Code, stacks, connections between members and the flight recorder.
         const PROGRAM: usize = 48 << 20;
         let memory = self.memory_bytes?;
-        // The allocator wastes some, and log and buffers are rarely full at once if they are configured to be large.
         let others =
-            [self.log_bytes, self.max_write_bytes, self.history_bytes, self.buffer_bytes, memory / 16];
-        let others = others.into_iter().fold(PROGRAM, usize::saturating_add);
-        Some(memory.saturating_sub(others).max(memory / 2))
+            [self.log_bytes, self.max_write_bytes, self.history_bytes, self.buffer_bytes, memory / 4];
+        let left = memory.saturating_sub(others.into_iter().fold(PROGRAM, usize::saturating_add));
+        // Log and buffers that are configured to be large are rarely full at once.
+        Some([memory / 4, left.max(memory / 8 * 3), memory / 8 * 7])
     }
 
     pub(super) fn check(&self) -> Result<(), ConfigError> {
@@ -289,8 +288,7 @@ mod tests {
         let small = Limits { history_bytes: 100 * MIB, ..with_memory(512 * MIB) }.fitted();
         let sizes = [small.log_bytes, small.max_write_bytes, small.buffer_bytes, small.history_bytes];
         assert_eq!(sizes.map(|size| size / MIB), [64, 16, 32, 100]);
-        assert_eq!(small.default_quota(), Some(128 * MIB));
-        assert_eq!(with_memory(512 * MIB).fitted().raised_quota(), Some(304 * MIB));
+        assert_eq!(with_memory(512 * MIB).fitted().default_quotas(), Some([128 * MIB, 208 * MIB, 448 * MIB]));
         assert_eq!(with_memory(8192 * MIB).fitted(), with_memory(8192 * MIB));
         assert_eq!(Limits::default().fitted(), Limits::default());
     }
