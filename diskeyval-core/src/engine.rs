@@ -31,7 +31,7 @@ use crate::bootstrap::{Bootstrap, BootstrapStatus};
 use crate::io::{Answer, Change, Effect, Event, Input, Needs, Read, Request};
 use crate::kv::{Applied, BackupStream};
 use crate::mutants::{Mutant, is};
-use crate::raft::Raft;
+use crate::raft::{Raft, Received};
 use crate::requests::{AdminAction, AdminRequests, PendingRequests, PendingWatch, Route, Wanted, check_part};
 use crate::snapshot::{Snapshots, freeze};
 use crate::transport::{Delivery, PeerState, Transport};
@@ -473,7 +473,10 @@ impl Engine {
                 self.effects.push_back(Effect::Event(Event::Removed));
             }
             Delivery::Raft(from, message) => {
-                self.disk.times.received(&from, &message, self.now);
+                if let Received::Pledge(pledge) = &message {
+                    // With a reference to the pledge, the compiler would copy each whole message.
+                    self.disk.times.received(&from, &pledge.clone(), self.now);
+                }
                 if let Err(why) =
                     self.raft.receive(&from, message).and_then(|()| self.handle_snapshot_messages())
                 {
@@ -530,7 +533,9 @@ impl Engine {
             self.state.answer_watches(self.now, &mut self.requests);
             self.answer_admin_requests();
             self.expire();
-            self.effects.extend(self.reported.change_of_leader(&self.raft).map(Effect::Event));
+            if let Some(event) = self.reported.change_of_leader(&self.raft) {
+                self.effects.push_back(Effect::Event(event));
+            }
             self.report_not_admitted();
             self.finish_stop();
             self.check_fault();
@@ -582,13 +587,21 @@ impl Engine {
         before != after || queued != self.transport.queued()
     }
 
+    #[inline]
     fn expire(&mut self) {
         if self.requests.has_expired() || self.admin.has_expired(self.now) {
-            let refusal = refusal(self);
-            self.requests.expire(&refusal);
-            self.admin.expire(self.now, &refusal, &mut self.requests);
+            self.expire_requests();
         }
-        self.recovery.expire(self.now, &mut self.requests);
+        if self.recovery.is_under_way() {
+            self.recovery.expire(self.now, &mut self.requests);
+        }
+    }
+
+    #[cold]
+    fn expire_requests(&mut self) {
+        let refusal = refusal(self);
+        self.requests.expire(&refusal);
+        self.admin.expire(self.now, &refusal, &mut self.requests);
     }
 
     fn check_bootstrap(&mut self) {
@@ -674,9 +687,11 @@ impl Engine {
             self.report_resync();
         }
         self.note_cluster();
-        if self.seat.admitted {
-            let raised = self.state.quota.choose(&self.raft, &self.state.kv, &mut self.transport);
-            self.effects.extend(raised.map(Effect::Event));
+        if self.state.quota.is_open()
+            && self.seat.admitted
+            && let Some(raised) = self.state.quota.choose(&self.raft, &self.state.kv, &mut self.transport)
+        {
+            self.effects.push_back(Effect::Event(raised));
         }
         self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
         advance

@@ -243,10 +243,15 @@ impl PendingRequests {
 
     /// Sets the leader that requests are sent to. Writes that were sent on the former route may or may not
     /// take effect.
+    #[inline]
     pub(crate) fn set_route(&mut self, route: Option<Route>) {
-        if self.route == route {
-            return;
+        if self.route != route {
+            self.change_route(route);
         }
+    }
+
+    #[cold]
+    fn change_route(&mut self, route: Option<Route>) {
         self.route = route;
         self.to_send.clear();
         self.to_send.end_pause();
@@ -487,11 +492,12 @@ impl PendingRequests {
         let Some(place) = seq.checked_sub(self.floor).and_then(|place| usize::try_from(place).ok()) else {
             return;
         };
-        let Some(write) = self.writes.get_mut(place).and_then(Option::take) else { return };
-        self.note_end(seq, &write, &result);
-        if write.sent {
-            self.window.ended(&write, self.now);
+        let Some(slot) = self.writes.get_mut(place) else { return };
+        if let Some(write) = slot.as_ref().filter(|write| write.sent) {
+            self.window.ended(write, self.now);
         }
+        let Some(write) = slot.take() else { return };
+        self.note_end(seq, &write, &result);
         if write.purpose.is_limited() {
             self.pending_writes -= 1;
             if result.is_ok() || !is(Mutant::PendingBytesLeak) {

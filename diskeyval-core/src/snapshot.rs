@@ -175,7 +175,7 @@ impl Snapshots {
         }
         self.compaction.write_slice(raft);
         self.compaction.note_durable(raft, kv, requests);
-        self.finish_install(raft, kv)
+        (self.incoming.is_some() || self.installing.is_some()) && self.finish_install(raft, kv)
     }
 
     /// Compacts the log, and answers expired requests for snapshots.
@@ -188,9 +188,6 @@ impl Snapshots {
 
     /// Replaces state and log by the received snapshot, once that is durable.
     fn finish_install(&mut self, raft: &mut Raft, kv: &mut Machine) -> bool {
-        if self.incoming.is_none() && self.installing.is_none() {
-            return false;
-        }
         // A partial snapshot is of no use once its entries are applied.
         self.incoming.take_if(|incoming| incoming.last.index <= kv.applied());
         let durable = raft.store().durable_snapshot();

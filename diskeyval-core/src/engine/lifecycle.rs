@@ -271,6 +271,7 @@ impl Engine {
 
     // Another state, or other members.
 
+    #[inline]
     pub(super) fn note_cluster(&mut self) {
         let genesis = self.raft.log().genesis().filter(|_| self.raft.is_bootstrapped());
         if let Some(cluster) = genesis.map(|genesis| genesis.cluster) {
@@ -492,8 +493,9 @@ impl Engine {
     }
 
     /// Links to other nodes again once the recovered state has replaced the log.
+    #[inline]
     pub(super) fn finish_recovery(&mut self) {
-        if self.recovery.finish(self.state.kv.applied(), &mut self.requests) {
+        if self.recovery.is_under_way() && self.recovery.finish(self.state.kv.applied(), &mut self.requests) {
             self.transport.set_ready(self.own.incarnation);
             self.raft.continue_alone();
         }

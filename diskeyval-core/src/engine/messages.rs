@@ -233,16 +233,20 @@ impl Engine {
 
     /// Sends the pending requests to the leader, or appends them to the log if this node leads.
     pub(super) fn send_requests(&mut self) {
-        let route = match self.raft.leader() {
+        let term = self.raft.term();
+        match self.raft.leader() {
             Some(leader) if *leader == self.own.id => {
-                self.raft.takes_proposals().then(|| Route::Here(self.raft.term()))
+                self.requests.set_route(self.raft.takes_proposals().then_some(Route::Here(term)));
             }
             Some(leader) if self.transport.is_linked(leader) => {
-                Some(Route::There(leader.clone(), self.raft.term()))
+                // A clone of the id costs two atomic operations.
+                if !matches!(self.requests.route(), Some(Route::There(to, of)) if to == leader && *of == term)
+                {
+                    self.requests.set_route(Some(Route::There(leader.clone(), term)));
+                }
             }
-            Some(_) | None => None,
-        };
-        self.requests.set_route(route);
+            Some(_) | None => self.requests.set_route(None),
+        }
         if self.requests.has_nothing_to_send() {
             return;
         }

@@ -76,7 +76,13 @@ impl Quota {
         self.least.as_ref().map(|(quota, _)| *quota)
     }
 
+    /// Returns `true` until this member has chosen its quota.
+    pub(super) fn is_open(&self) -> bool {
+        matches!(self.own, OwnQuota::Open(_))
+    }
+
     /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members.
+    #[cold]
     pub(super) fn choose(&mut self, raft: &Raft, kv: &Machine, transport: &mut Transport) -> Option<Event> {
         let OwnQuota::Open(quotas @ [default, .., highest]) = self.own else { return None };
         if kv.applied() < raft.recalled().min(raft.log().last().index) {
@@ -121,6 +127,7 @@ impl Quota {
         }
     }
 
+    #[cold]
     fn find_least(&mut self, own: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
         let members = raft.configuration();
         // A linked node may be about to become a member.

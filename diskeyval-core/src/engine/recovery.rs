@@ -73,10 +73,8 @@ impl Recovery {
     }
 
     /// Answers the request once the state has replaced the log. Returns `true` at that time.
+    #[cold]
     pub(super) fn finish(&mut self, applied: Index, requests: &mut PendingRequests) -> bool {
-        if self.under_way.is_none() {
-            return false;
-        }
         let is_done = |under_way: &mut UnderWay| {
             under_way.report.as_ref().is_some_and(|report| report.revision <= applied.0)
         };

@@ -9,11 +9,12 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::io::DiskOp;
-use crate::raft::{Directive, Outgoing, Pledge, Received};
+use crate::raft::{Directive, Outgoing, Pledge};
 use crate::types::{EntryId, Index, Instant, NodeId, OpId, SlowDisks, Term};
 
 /// A measurement counts for so many election timeouts, and at least so long. An idle node takes no new one.
@@ -30,8 +31,8 @@ pub(super) struct DiskTimes {
     syncs: VecDeque<(OpId, Instant)>,
     /// The last fsync, and the one before.
     own: [Measurement; 2],
-    /// Only those that are linked.
-    peers: BTreeMap<NodeId, Peer>,
+    /// The linked peers, ordered by id.
+    peers: Vec<(NodeId, Peer)>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -78,15 +79,25 @@ impl DiskTimes {
     }
 
     pub(super) fn link_up(&mut self, peer: &NodeId) {
-        self.peers.insert(peer.clone(), Peer::default());
+        self.link_down(peer);
+        let place = self.peers.partition_point(|(id, _)| id < peer);
+        self.peers.insert(place, (peer.clone(), Peer::default()));
     }
 
     pub(super) fn link_down(&mut self, peer: &NodeId) {
-        self.peers.remove(peer);
+        self.peers.retain(|(id, _)| id != peer);
+    }
+
+    fn peer(&mut self, wanted: &NodeId) -> Option<&mut Peer> {
+        self.peers.iter_mut().find_map(|(id, peer)| (id == wanted).then_some(peer))
     }
 
     pub(super) fn sent(&mut self, to: &NodeId, message: &Outgoing, now: Instant) {
-        let Some(peer) = self.peers.get_mut(to) else { return };
+        if matches!(message, Outgoing::Pledge(Pledge::Appended { .. })) {
+            // Most messages of a follower: the peer need not be looked up.
+            return;
+        }
+        let Some(peer) = self.peer(to) else { return };
         match message {
             Outgoing::Pledge(Pledge::VoteRequest(request)) if !request.pre => {
                 if peer.asked.len() == MOST_ASKED {
@@ -104,8 +115,8 @@ impl DiskTimes {
         }
     }
 
-    pub(super) fn received(&mut self, from: &NodeId, message: &Received, now: Instant) {
-        let (Received::Pledge(pledge), Some(peer)) = (message, self.peers.get_mut(from)) else { return };
+    pub(super) fn received(&mut self, from: &NodeId, pledge: &Pledge, now: Instant) {
+        let Some(peer) = self.peer(from) else { return };
         let began = match pledge {
             // A pre-vote or a refusal may need no fsync.
             Pledge::VoteReply { term, pre: false, granted: true } => {
@@ -131,7 +142,7 @@ impl DiskTimes {
         let least = if before.took >= timeout / 2 { timeout / 2 } else { timeout };
         let took = Some(last.recent(now, timeout)).filter(|took| *took >= least);
         let fsync = took.max(waiting.filter(|waiting| *waiting >= timeout));
-        let slow = |(id, peer): (&NodeId, &Peer)| {
+        let slow = |(id, peer): &(NodeId, Peer)| {
             let waiting =
                 peer.appended.filter(|(last, _)| Some(last.term) == leads).map(|(_, at)| now.since(at));
             let took = peer.answer.recent(now, timeout).max(waiting.unwrap_or_default());

@@ -64,15 +64,20 @@ impl State {
     }
 
     /// Answers the watches for which there is something to report, and those whose time is over.
+    #[inline]
     pub(super) fn answer_watches(&mut self, now: Instant, requests: &mut PendingRequests) {
         if self.watches.go_on_to(self.kv.applied()) {
-            let mut answers = self.watches.take_answers(&self.kv);
-            answers.append(&mut self.watches.expire(now, &self.kv));
-            for (ticket, watched) in answers {
-                requests.answer(ticket, Answer::Watched(Ok(watched)));
-            }
+            self.answer_waiting_watches(now, requests);
         }
         self.watches.history.drop_oversized(self.largest_updates);
+    }
+
+    fn answer_waiting_watches(&mut self, now: Instant, requests: &mut PendingRequests) {
+        let mut answers = self.watches.take_answers(&self.kv);
+        answers.append(&mut self.watches.expire(now, &self.kv));
+        for (ticket, watched) in answers {
+            requests.answer(ticket, Answer::Watched(Ok(watched)));
+        }
     }
 
     /// Refuses all watches, because the node ends.

@@ -92,9 +92,19 @@ impl ExpiryClock {
 
     /// Returns when this leader has to append an entry with the time: when something expires, and otherwise often enough that a
     /// next leader knows it well.
+    #[inline]
     pub(super) fn tick_at(&self, now: Instant, raft: &Raft, kv: &Machine) -> Option<Instant> {
+        if !raft.is_leader() {
+            return None;
+        }
+        let first = kv.expiries().first().or(is(Mutant::TicksUnasked).then_some(u64::MAX))?;
+        self.tick_for(first, now, raft, kv)
+    }
+
+    /// Returns the time of the next tick if `first` is the earliest expiry.
+    #[inline(never)]
+    fn tick_for(&self, first: u64, now: Instant, raft: &Raft, kv: &Machine) -> Option<Instant> {
         let expiries = kv.expiries();
-        let first = expiries.first().or(is(Mutant::TicksUnasked).then_some(u64::MAX))?;
         let due = first.min(expiries.time().saturating_add(expiries.most_ahead() / 2));
         let is_under_way = self.round.term == raft.term() && self.round.last > kv.applied();
         let is_ready = !is_under_way && raft.takes_proposals() && self.stamp(raft, kv).is_some();

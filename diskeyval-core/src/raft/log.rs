@@ -105,7 +105,6 @@ impl Log {
         let EntryId { index: last, term } = self.last();
         assert!(entry.term >= term, "terms never decrease");
         self.bytes += entry.size();
-        self.untaken_growth += entry.payload.most_growth();
         match &entry.payload {
             Payload::Genesis(genesis) => {
                 self.genesis.get_or_insert_with(|| genesis.clone());
@@ -126,7 +125,7 @@ impl Log {
         }
         self.last = EntryId { index: last.next(), term: entry.term };
         self.entries.push(Stored { term: entry.term, bytes: entry.bytes });
-        self.fresh.push_back(entry.payload);
+        self.untaken_growth += self.fresh.push_back_mut(entry.payload).most_growth();
         last.next()
     }
 

@@ -51,8 +51,8 @@ impl CatchUps {
     ) -> Index {
         let log = raft.log();
         let base = log.base().index;
-        if wanted <= base || !raft.is_leader() {
-            self.followers.clear();
+        let has_nothing_to_keep = wanted <= base || !raft.is_leader();
+        if has_nothing_to_keep && self.followers.is_empty() {
             return wanted;
         }
         let mut former = core::mem::take(&mut self.followers);

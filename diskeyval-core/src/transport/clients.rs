@@ -300,7 +300,12 @@ impl Transport {
     }
 
     /// Disconnects the clients that are gone, or read nothing.
+    #[inline]
     pub(super) fn tick_clients(&mut self) {
+        if self.clients.links.is_empty() {
+            self.clients.until = None;
+            return;
+        }
         for (conn, why) in self.clients.take_overdue(self.now) {
             self.close_client(conn, why);
         }

@@ -220,6 +220,7 @@ impl Link {
 }
 
 /// Empties a send buffer. A large one is replaced, so that a connection does not keep memory for its largest message.
+#[inline]
 pub(super) fn take_bytes(out: &mut BytesMut) -> Bytes {
     let bytes = out.split().freeze();
     if bytes.len() > ROOM {

@@ -10,6 +10,7 @@ use crate::types::{CloseReason, ConnId, Deadline, DialId, Instant, Timer};
 
 impl Transport {
     /// Dials peers, sends pings, and closes links that have timed out.
+    #[inline]
     pub(crate) fn tick(&mut self) {
         if self.not_ready.is_some() {
             return;
@@ -22,6 +23,12 @@ impl Transport {
             }
             return;
         }
+        self.tick_peers();
+    }
+
+    // Most turns are idle, and need not set up its large frame.
+    #[inline(never)]
+    fn tick_peers(&mut self) {
         for (id, peer) in &mut self.peers {
             if let (Dial::At(at), true, Some(address)) =
                 (peer.dial, peer.wants_link(&self.links), peer.dials.next())
