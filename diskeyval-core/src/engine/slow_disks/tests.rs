@@ -136,7 +136,7 @@ fn a_vote_is_measured_although_the_next_election_has_begun() {
         times.sent(&voter, &Outgoing::Pledge(Pledge::VoteRequest(request)), at(millis));
     }
     let vote = Pledge::VoteReply { term: Term(1), pre: false, granted: true };
-    times.received(&voter, &Received::Pledge(vote), at(700));
+    times.received(&voter, &vote, at(700));
     assert_eq!(times.too_slow(at(700), TIMEOUT, None).peers, [(voter.clone(), Duration::from_millis(700))]);
     times.link_down(&voter);
     assert_eq!(times.too_slow(at(700), TIMEOUT, None).peers, []);
