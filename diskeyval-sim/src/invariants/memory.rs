@@ -22,13 +22,13 @@ const SMALL_THINGS: usize = 32 << 10;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Memory {
-    /// The number of pages that clients outside the cluster have asked for. Each may keep a former state alive.
+    /// The number of scans that clients outside the cluster have asked for. Each may keep a former state alive, and its answer.
     scans: usize,
 }
 
 impl Memory {
     pub(super) fn client_asked(&mut self, request: &Request) {
-        self.scans += usize::from(matches!(request, Request::Scan { .. }));
+        self.scans += usize::from(matches!(request, Request::Scan { .. } | Request::ViewWith { .. }));
     }
 
     /// Checks a node now and then. `before` is its state before the turn.
@@ -55,7 +55,7 @@ impl Memory {
     }
 
     /// Returns what a node may hold, term by term.
-    fn formula(&self, turn: &Turn<'_>, sizes: Sizes, limits: &Limits) -> [(&'static str, usize); 8] {
+    fn formula(&self, turn: &Turn<'_>, sizes: Sizes, limits: &Limits) -> [(&'static str, usize); 9] {
         let burden = turn.engine.burden();
         // A leader may send a snapshot to each follower, and any other node receives one.
         let transfers = if turn.vitals.role == RoleName::Leader { turn.engine.beliefs().count() } else { 1 };
@@ -67,6 +67,7 @@ impl Memory {
             ("the log", burden.log + burden.uncommitted + limits.max_uncommitted),
             ("the history", limits.history_bytes + sizes.largest_entry),
             ("pinned views", (self.scans * sizes.peak).min(limits.buffer_bytes.max(sizes.peak))),
+            ("unread pages", (self.scans * sizes.peak).min(limits.buffer_bytes + sizes.peak)),
             ("pending writes", 2 * burden.write_bytes),
             ("connections", burden.unread * (transfers + limits.max_strangers)),
             ("small things", SMALL_THINGS),
