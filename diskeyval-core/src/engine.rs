@@ -27,14 +27,14 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use core::time::Duration;
 
-use crate::bootstrap::{Bootstrap, BootstrapStatus};
+use crate::bootstrap::Bootstrap;
 use crate::io::{Answer, Change, Effect, Event, Input, Needs, Read, Request};
 use crate::kv::{Applied, BackupStream};
 use crate::mutants::{Mutant, is};
 use crate::raft::{Raft, Received};
 use crate::requests::{AdminAction, AdminRequests, PendingRequests, PendingWatch, Route, Wanted, check_part};
 use crate::snapshot::{Snapshots, freeze};
-use crate::transport::{Delivery, PeerState, Transport};
+use crate::transport::{Delivery, Transport};
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
     Asker, CloseReason, Configuration, Deadline, Error, Fault, Instant, Membership, Metrics, NodeId, Payload,
@@ -602,24 +602,6 @@ impl Engine {
         let refusal = refusal(self);
         self.requests.expire(&refusal);
         self.admin.expire(self.now, &refusal, &mut self.requests);
-    }
-
-    fn check_bootstrap(&mut self) {
-        if self.raft.is_bootstrapped() {
-            return;
-        }
-        let status = self.bootstrap.check(self.now, self.transport.peers());
-        if let Some(own) = self.raft.log().genesis().map(|genesis| genesis.cluster)
-            && self
-                .transport
-                .peers()
-                .any(|peer| matches!(peer.state, PeerState::InCluster(other) if other != own))
-        {
-            self.raft.drop_bootstrap();
-        }
-        self.raft.allow_bootstrap(
-            status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins,
-        );
     }
 
     fn report_not_admitted(&mut self) {

@@ -14,7 +14,7 @@ use super::own::{EngineSettings, Own, OwnSeat};
 use super::recovery::{Recovery, check_healthy, nothing, restored, whole_state, why_nothing};
 use super::reported::Reported;
 use super::state::State;
-use crate::bootstrap::Bootstrap;
+use crate::bootstrap::{Bootstrap, BootstrapStatus};
 use crate::io::{Answer, DiskDone, DiskError, Effect, Event, Request};
 use crate::kv::{Backup, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
@@ -24,7 +24,7 @@ use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
 use crate::storage::{NoRecovery, Recoverer};
 use crate::store::{Opening, Origin};
-use crate::transport::Transport;
+use crate::transport::{PeerState, Transport};
 use crate::types::{
     Asker, CloseReason, Damage, Doubt, Error, Fault, Incarnation, Instant, OpId, Owner, Refusal, Settings,
     StorageFault, StorageKind,
@@ -325,6 +325,25 @@ impl Engine {
         if self.snapshots.install(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
             self.state_replaced();
         }
+    }
+
+    /// Lets this node found the cluster once its peers allow that.
+    pub(super) fn check_bootstrap(&mut self) {
+        if self.raft.is_bootstrapped() {
+            return;
+        }
+        let status = self.bootstrap.check(self.now, self.transport.peers());
+        if let Some(own) = self.raft.log().genesis().map(|genesis| genesis.cluster)
+            && self
+                .transport
+                .peers()
+                .any(|peer| matches!(peer.state, PeerState::InCluster(other) if other != own))
+        {
+            self.raft.drop_bootstrap();
+        }
+        self.raft.allow_bootstrap(
+            status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins,
+        );
     }
 
     /// Continues to write snapshots to the disk.

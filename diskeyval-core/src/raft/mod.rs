@@ -286,7 +286,7 @@ impl Raft {
         }
     }
 
-    /// Appends an entry with the time. Unlike other entries, this is possible in a leadership transfer until the successor is told.
+    /// Appends an entry with the time. Unlike other entries, this is possible in a leadership transfer until `TimeoutNow` is sent.
     pub(crate) fn propose_tick(&mut self, time: u64) -> Result<Index, NotNow> {
         match &mut self.role {
             Role::Leader(leader) if leader.may_append(&self.common) && !leader.has_told_successor() => {
