@@ -1,0 +1,346 @@
+"""Writes `tests/released_api/names.rs` of each package from the sources of a release.
+
+    python3 diskeyval-core/tests/released_api/generate.py DIRECTORY_OF_THE_RELEASE
+
+The output names every public path, and uses every function, field, variant and trait with its released signature.
+Rustdoc's JSON output is the source. A stable compiler writes it with RUSTC_BOOTSTRAP, which this script sets.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import tomllib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+Json = dict[str, Any]
+
+# An item gets the first of these feature sets that has it. Mutants are not for programs.
+FEATURES = {
+    "core": ["", "tls", "ring", "host", "dev-certs", "inspect", "host,inspect"],
+    "mio": ["", "dev-certs", "parsers"],
+    "smol": ["", "dev-certs"],
+    "sim": ["", "processes", "timeline", "simulator", "proptest", "arbitrary", "conformance"],
+}
+
+PRELUDE = set(
+    "AsRef Box Clone Copy Default Eq Fn FnMut FnOnce From FromIterator Future Into IntoIterator Iterator Option Ord "
+    "PartialEq PartialOrd Result Send Sized String Sync TryFrom Vec DoubleEndedIterator Extend".split()
+)
+
+# The public paths of foreign items, where `CRATE::NAME` or `std::MODULE::NAME` is wrong.
+FOREIGN = {
+    "AsFd": "std::os::fd::AsFd",
+    "AtomicBool": "std::sync::atomic::AtomicBool",
+    "AtomicU64": "std::sync::atomic::AtomicU64",
+    "CryptoProvider": "rustls::crypto::CryptoProvider",
+    "CertificateDer": "rustls::pki_types::CertificateDer",
+    "DeserializeOwned": "serde::de::DeserializeOwned",
+    "PrivateKeyDer": "rustls::pki_types::PrivateKeyDer",
+    "Receiver": "std::sync::mpsc::Receiver",
+    "Sender": "std::sync::mpsc::Sender",
+    "ServerName": "rustls::pki_types::ServerName",
+    "Source": "mio::event::Source",
+    "Strategy": "proptest::strategy::Strategy",
+    "Stream": "futures_lite::Stream",
+    "UnixStream": "std::os::unix::net::UnixStream",
+    "ValueTree": "proptest::strategy::ValueTree",
+}
+
+# Programs cannot name these traits, or do not rely on them.
+UNCHECKED_TRAITS = set("Drop Freeze RefUnwindSafe StructuralPartialEq TrivialClone Unpin UnsafeUnpin UnwindSafe".split())
+
+# Items that exist on Unix only.
+UNIX = ["std::os::", "mio::event::Source", "break_connections"]
+
+
+class Crate:
+    """The documentation of one package with one set of features."""
+
+    def __init__(self, doc: Json, core: "Crate | None") -> None:
+        self.index: Json = doc["index"]
+        self.paths: Json = doc["paths"]
+        self.exports = list(self.walk(self.index[str(doc["root"])], "api"))
+        # The shortest public path of each item, by the path of its definition.
+        self.public: dict[str, str] = {}
+        if core:
+            self.public = {key: path.replace("api", "diskeyval_core", 1) for key, path in core.public.items()}
+        for path, item in sorted(self.exports, key=lambda export: -export[0].count("::")):
+            if item and str(item["id"]) in self.paths:
+                self.public["::".join(self.paths[str(item["id"])]["path"])] = path
+        self.own_type = "Self"
+
+    def walk(self, module: Json, prefix: str) -> Iterator[tuple[str, Json | None]]:
+        """Yields each public path with its item, which is `None` if another crate defines it."""
+        for child in self.items(module["inner"]["module"]["items"]):
+            name, item = child["name"], child
+            if use := child["inner"].get("use"):
+                name, item = use["name"], self.index.get(str(use["id"]), {})
+                if use["is_glob"]:
+                    yield from self.walk(item, prefix)
+                    continue
+            yield f"{prefix}::{name}", item or None
+            if item and "module" in item["inner"]:
+                yield from self.walk(item, f"{prefix}::{name}")
+
+    def items(self, ids: list[int | None]) -> list[Json]:
+        return [self.index[str(one)] for one in ids if str(one) in self.index]
+
+    def path(self, path: Json) -> str:
+        parts = self.paths[str(path["id"])]["path"]
+        name, is_std = parts[-1], parts[0] in ("core", "alloc", "std")
+        if parts[0].startswith("diskeyval"):
+            text = self.public.get("::".join(parts), "_")
+        elif is_std and name in PRELUDE and parts[1] not in ("io", "fmt"):
+            text = name
+        elif parts[0] == "proptest" and name == "Arbitrary":
+            text = "proptest::arbitrary::Arbitrary"
+        elif name in FOREIGN:
+            text = FOREIGN[name]
+        else:
+            text = f"std::{parts[1]}::{name}" if is_std else f"{parts[0].removesuffix('_core')}::{name}"
+        return text if text == "_" else text + self.arguments(path["args"])
+
+    def arguments(self, args: Json | None) -> str:
+        if not args:
+            return ""
+        if call := args.get("parenthesized"):
+            output = f" -> {self.type(call['output'])}" if call["output"] else ""
+            return f"({', '.join(map(self.type, call['inputs']))}){output}"
+        angle = args["angle_bracketed"]
+        given = [arg.get("lifetime") or self.type(arg["type"]) for arg in angle["args"]]
+        for constraint in angle["constraints"]:
+            name, binding = constraint["name"], constraint["binding"]
+            if "equality" in binding:
+                given.append(f"{name} = {self.type(binding['equality']['type'])}")
+            else:
+                given.append(f"{name}: {self.bounds(binding['constraint'])}")
+        return f"<{', '.join(given)}>" if given else ""
+
+    def bounds(self, bounds: list[Json]) -> str:
+        def one(bound: Json) -> str:
+            if "outlives" in bound:
+                return str(bound["outlives"])
+            trait = bound["trait_bound"]
+            names = ", ".join(param["name"] for param in trait["generic_params"])
+            maybe = "?" if trait["modifier"] == "maybe" else ""
+            return (f"for<{names}> " if names else "") + maybe + self.path(trait["trait"])
+
+        return " + ".join(one(bound) for bound in bounds if "use" not in bound)
+
+    def type(self, of: Json) -> str:
+        [(kind, inner)] = of.items()
+        match kind:
+            case "resolved_path":
+                return self.path(inner)
+            case "generic":
+                return self.own_type if inner == "Self" else str(inner)
+            case "primitive":
+                return "!" if inner == "never" else str(inner)
+            case "tuple":
+                return f"({', '.join(map(self.type, inner))}{',' if len(inner) == 1 else ''})"
+            case "slice":
+                return f"[{self.type(inner)}]"
+            case "array":
+                return f"[{self.type(inner['type'])}; {inner['len']}]"
+            case "impl_trait":
+                return f"impl {self.bounds(inner)}"
+            case "borrowed_ref":
+                target = self.type(inner["type"])
+                target = f"({target})" if target.startswith(("dyn ", "impl ")) and " + " in target else target
+                lifetime = f"{inner['lifetime']} " if inner["lifetime"] else ""
+                return f"&{lifetime}{'mut ' if inner['is_mutable'] else ''}{target}"
+            case "dyn_trait":
+                traits = [self.path(trait["trait"]) for trait in inner["traits"]]
+                return "dyn " + " + ".join(traits + ([inner["lifetime"]] if inner["lifetime"] else []))
+            case "function_pointer":
+                output = f" -> {self.type(inner['sig']['output'])}" if inner["sig"]["output"] else ""
+                return f"fn({', '.join(self.type(arg) for _, arg in inner['sig']['inputs'])}){output}"
+            case "qualified_path":
+                return f"{self.type(inner['self_type'])}::{inner['name']}"
+        raise ValueError(f"no rule for the type {of}")
+
+    def generics(self, *all_generics: Json) -> tuple[str, str]:
+        """Returns the list of parameters and the `where` clause."""
+        lifetimes, types, clauses = [], [], []
+        for generics in all_generics:
+            for param in generics["params"]:
+                if "lifetime" in param["kind"]:
+                    lifetimes.append(param["name"])
+                elif not param["kind"]["type"]["is_synthetic"]:
+                    bounds = self.bounds(param["kind"]["type"]["bounds"])
+                    types.append(f"{param['name']}: {bounds}" if bounds else param["name"])
+            for clause in generics["where_predicates"]:
+                bound = clause["bound_predicate"]
+                clauses.append(f"{self.type(bound['type'])}: {self.bounds(bound['bounds'])}")
+        params = ", ".join(lifetimes + types)
+        return f"<{params}>" if params else "", f" where {', '.join(clauses)}" if clauses else ""
+
+    def call(self, name: str, callee: str, function: Json, *outer: Json) -> str:
+        """Returns a function that calls another one with its released signature."""
+        params, clauses = self.generics(*outer, function["generics"])
+        inputs = [self.type(of) for _, of in function["sig"]["inputs"]]
+        names = "abcdefghijk"[: len(inputs)]
+        explicit = [param["name"] for param in type_params(function["generics"])]
+        call = callee + (f"::<{', '.join(explicit)}>" if explicit else "") + f"({', '.join(names)})"
+        output = self.type(function["sig"]["output"]) if function["sig"]["output"] else "()"
+        is_async = function["header"]["is_async"]
+        body = f"let _{'' if 'impl ' in output else ': ' + output} = {call}{'.await' if is_async else ''};"
+        arguments = ", ".join(f"{arg}: {of}" for arg, of in zip(names, inputs, strict=True))
+        return f"{'async ' if is_async else ''}fn {name}{params}({arguments}){clauses} {{ {body} }}"
+
+    def pattern(self, path: str, item: Json, kind: Json | str) -> str:
+        """Returns a match arm that checks the fields of a struct or variant."""
+        ids: list[int | None] = []
+        is_open = "non_exhaustive" in item["attrs"]
+        if isinstance(kind, dict):
+            [shape] = kind.values()
+            ids = shape if isinstance(shape, list) else shape["fields"]
+            is_open |= None in ids if isinstance(shape, list) else shape["has_stripped_fields"]
+        fields = [(field["name"], self.type(field["inner"]["struct_field"])) for field in self.items(ids)]
+        bound = [f"{name}: _{name}" if name.isdigit() else name for name, _ in fields] + [".."] * is_open
+        checks = " ".join(f"let _: &{of} = {'_' * name.isdigit()}{name};" for name, of in fields)
+        return f"{path} {{ {', '.join(bound)} }} => {{ {checks} }}".replace("{  }", "{}")
+
+    def of_type(self, path: str, item: Json) -> Iterator[str]:
+        [(kind, inner)] = item["inner"].items()
+        if kind == "struct":
+            arms = [self.pattern(path, item, inner["kind"])]
+        else:
+            variants = self.items(inner["variants"])
+            arms = [self.pattern(f"{path}::{v['name']}", v, v["inner"]["variant"]["kind"]) for v in variants]
+            arms += ["_ => {}"] * ("non_exhaustive" in item["attrs"])
+        params, clauses = self.generics(inner["generics"])
+        names = ", ".join(param["name"] for param in inner["generics"]["params"])
+        if arms and arms != [f"{path} {{ .. }} => {{}}"]:
+            head = f"fn _shape{params}(a: &{path}{f'<{names}>' if names else ''}){clauses} {{ match a {{"
+            yield "\n        ".join([head, *arms]) + "\n    } }"
+        traits = []
+        for block in (one["inner"]["impl"] for one in self.items(inner["impls"])):
+            self.own_type = self.type(block["for"])
+            if not block["trait"]:
+                yield from self.of_impl(block)
+            elif self.is_checked(block) and self.own_type == path:
+                traits.append(self.path(block["trait"]).replace("<'de>", "<'static>"))
+        traits = [trait.replace("&", "&'static ").replace("'static '", "'") for trait in traits if trait != "_"]
+        if traits := [trait for trait in traits if "'a" not in trait]:
+            yield f"fn _traits() where {path}: {' + '.join(sorted(traits))} {{}}"
+
+    def is_checked(self, block: Json) -> bool:
+        """Returns whether this is an implementation of a trait for one concrete type, on which programs rely."""
+        name = self.paths[str(block["trait"]["id"])]["path"][-1]
+        is_generic = any("lifetime" not in param["kind"] for param in block["generics"]["params"])
+        return not (block["blanket_impl"] or block["is_negative"] or is_generic or name in UNCHECKED_TRAITS)
+
+    def of_impl(self, block: Json) -> Iterator[str]:
+        for member in self.items(block["items"]):
+            callee = f"<{self.own_type}>::{member['name']}"
+            if function := member["inner"].get("function"):
+                yield self.call("_", callee, function, block["generics"])
+            else:
+                params, clauses = self.generics(block["generics"])
+                of = self.type(member["inner"]["assoc_const"]["type"])
+                yield f"fn _{params}(){clauses} {{ let _: {of} = {callee}; }}"
+
+    def of_trait(self, trait: Json) -> Iterator[str]:
+        """Calls each method, and implements the trait with the items that the release requires."""
+        generics = trait["inner"]["trait"]["generics"]
+        arguments = [{"type": {"generic": param["name"]}} for param in generics["params"]]
+        named = {"id": trait["id"], "args": {"angle_bracketed": {"args": arguments, "constraints": []}}}
+        bound = {"trait_bound": {"trait": named, "generic_params": [], "modifier": ""}}
+        subject = {"name": "S", "kind": {"type": {"bounds": [bound], "is_synthetic": False}}}
+        outer, path = generics | {"params": [*generics["params"], subject]}, self.path(named)
+        required = []
+        for member in self.items(trait["inner"]["trait"]["items"]):
+            name = member["name"]
+            if function := member["inner"].get("function"):
+                self.own_type = "S"
+                yield self.call("_", f"<S as {path}>::{name}", function, outer)
+                self.own_type = "Self"
+                required += [] if function["has_body"] else [self.required(name, function)]
+            elif constant := member["inner"].get("assoc_const"):
+                required.append(f"const {name}: {self.type(constant['type'])} = S::{name};")
+            else:
+                required.append(f"type {name} = S::{name};")
+        supertraits = self.bounds(trait["inner"]["trait"]["bounds"])
+        clause = f" where Own<S>: {supertraits}" if supertraits else ""
+        head = f"struct Own<S>(S); impl{self.generics(outer)[0]} {path} for Own<S>{clause} {{"
+        yield "\n        ".join([head, *required]) + "\n    }"
+
+    def required(self, name: str, function: Json) -> str:
+        params, clauses = self.generics(function["generics"])
+        inputs = [(arg, self.type(of)) for arg, of in function["sig"]["inputs"]]
+        output = self.type(function["sig"]["output"]) if function["sig"]["output"] else "()"
+        forwarded = f"self.0.{name}({', '.join(arg for arg, _ in inputs[1:])})"
+        body = forwarded if "impl " in output else "unreachable!()"
+        arguments = ", ".join(f"{arg}: {of}" for arg, of in inputs)
+        return f"fn {name}{params}({arguments}) -> {output}{clauses} {{ {body} }}"
+
+    def checks(self) -> Iterator[tuple[str, str]]:
+        """Yields each check, with the path that it is about."""
+        for path, item in self.exports:
+            yield path, f"use {path} as _;"
+            if not item or self.public.get("::".join(self.paths[str(item["id"])]["path"])) != path:
+                continue
+            [(kind, inner)] = item["inner"].items()
+            if kind in ("struct", "enum"):
+                yield from ((path, check) for check in self.of_type(path, item))
+            elif kind == "trait":
+                yield from ((path, check) for check in self.of_trait(item))
+            elif kind == "function":
+                yield path, self.call("_", path, inner)
+            elif kind == "constant":
+                yield path, f"const _: {self.type(inner['type'])} = {path};"
+
+
+def type_params(generics: Json) -> list[Json]:
+    return [p for p in generics["params"] if "type" in p["kind"] and not p["kind"]["type"]["is_synthetic"]]
+
+
+def document(release: Path, package: str, features: str) -> Json:
+    target = Path(os.environ.get("CARGO_TARGET_DIR", release / "target"))
+    command = f"cargo rustdoc --quiet --locked --lib --package diskeyval-{package} --no-default-features".split()
+    options = "-- -Z unstable-options --output-format json --document-hidden-items --cap-lints allow".split()
+    environment = os.environ | {"RUSTC_BOOTSTRAP": "1"}
+    subprocess.run([*command, "--features", features, *options], cwd=release, env=environment, check=True)
+    doc: Json = json.loads((target / "doc" / f"diskeyval_{package}.json").read_text())
+    return doc
+
+
+def source(package: str, crates: list[tuple[str, Crate]]) -> str:
+    blocks: dict[tuple[str, str], list[str]] = {}
+    seen = set()
+    for features, crate in crates:
+        conditions = [f'feature = "{feature}"' for feature in features.split(",") if feature]
+        for path, check in crate.checks():
+            if check not in seen:
+                seen.add(check)
+                unix = ["unix"] * (any(word in check for word in UNIX) or path.endswith("::connect"))
+                blocks.setdefault((path, ", ".join(conditions + unix)), []).append(check)
+    lines = ["// Written by diskeyval-core/tests/released_api/generate.py.", "", f"use diskeyval_{package} as api;"]
+    for (_, condition), checks in sorted(blocks.items()):
+        lines += [f"#[cfg(all({condition}))]" if "," in condition else f"#[cfg({condition})]"] * bool(condition)
+        numbered = [check.replace("fn _(", f"fn _{n}(").replace("fn _<", f"fn _{n}<") for n, check in enumerate(checks)]
+        body = f" {numbered[0]} " if len(checks) == 1 else "".join(f"\n    {check}" for check in numbered) + "\n"
+        lines.append(f"const _: () = {{{body}}};")
+    return "\n".join(lines) + "\n"
+
+
+def main(release: Path) -> None:
+    root = Path(__file__).resolve().parents[3]
+    core = None
+    for package, sets in FEATURES.items():
+        known = tomllib.loads((release / f"diskeyval-{package}" / "Cargo.toml").read_text())["features"]
+        sets = [features for features in sets if all(one in known for one in features.split(",") if one)]
+        crates = [(features, Crate(document(release, package, features), core)) for features in sets]
+        if package == "core":
+            core = Crate(document(release, package, "dev-certs,inspect,ring"), None)
+        (root / f"diskeyval-{package}" / "tests" / "released_api" / "names.rs").write_text(source(package, crates))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    main(Path(sys.argv[1]))
