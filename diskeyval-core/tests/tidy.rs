@@ -25,7 +25,7 @@ use tidy::listed::{options, script_commands};
 use tidy::texts::{headings, leftover, links};
 use tidy::wire;
 
-/// For each file or folder in `diskeyval-core/src`: the modules of the core that it may use, and the reason.
+/// For each file or folder in `diskeyval-core/proto/src`: the modules of the core that it may use, and the reason.
 /// Tests may use everything. Parts that are not listed here are in [`MAY_NAME_ALL`].
 const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ("mutants.rs", &[], "every part may use it, so it depends on none"),
@@ -141,30 +141,30 @@ struct Absent {
 }
 
 const ALL: &[&str] =
-    &["diskeyval-core/src/", "diskeyval-mio/src/", "diskeyval-sim/src/", "diskeyval-smol/src/", "fuzz/src/"];
-const CORE: &[&str] = &["diskeyval-core/src/"];
+    &["diskeyval-core/proto/src/", "diskeyval-mio/src/", "diskeyval-sim/src/", "diskeyval-smol/src/", "fuzz/src/"];
+const CORE: &[&str] = &["diskeyval-core/proto/src/"];
 /// The code that adapters share: the only part of the core that uses the operating system.
-const HOST: &[&str] = &["diskeyval-core/src/host/", "diskeyval-core/src/host.rs"];
+const HOST: &[&str] = &["diskeyval-core/host/src/", "diskeyval-core/host/src/lib.rs"];
 /// The same, and the file that declares it.
 const HOST_AND_ROOT: &[&str] =
-    &["diskeyval-core/src/host/", "diskeyval-core/src/host.rs", "diskeyval-core/src/lib.rs"];
-const CONNECTIONS: &str = "diskeyval-core/src/host/connections.rs";
-const MONITOR: &str = "diskeyval-core/src/host/monitor.rs";
-const REDIS: &str = "diskeyval-core/src/host/redis.rs";
-const REDIS_SOCKETS: &str = "diskeyval-core/src/host/redis/listener.rs";
-const REDIS_STREAM: &str = "diskeyval-core/src/host/redis/stream.rs";
-const INBOX: &str = "diskeyval-core/src/host/inbox.rs";
-const HANDLE: &str = "diskeyval-core/src/host/handle.rs";
+    &["diskeyval-core/host/src/", "diskeyval-core/host/src/lib.rs", "diskeyval-core/proto/src/lib.rs"];
+const CONNECTIONS: &str = "diskeyval-core/host/src/connections.rs";
+const MONITOR: &str = "diskeyval-core/host/src/monitor.rs";
+const REDIS: &str = "diskeyval-core/redis/src/lib.rs";
+const REDIS_SOCKETS: &str = "diskeyval-core/host/src/redis/listener.rs";
+const REDIS_STREAM: &str = "diskeyval-core/host/src/redis/stream.rs";
+const INBOX: &str = "diskeyval-core/host/src/inbox.rs";
+const HANDLE: &str = "diskeyval-core/host/src/handle.rs";
 /// A simulated clock is set while others read it.
-const CLOCK: &str = "diskeyval-core/src/host/clock.rs";
-const HANDLE_PARTS: &str = "diskeyval-core/src/host/handle/";
-const RESTORE: &str = "diskeyval-core/src/host/restore.rs";
-const RECORDERS: &str = "diskeyval-core/src/host/recorders.rs";
-const TURNS: &str = "diskeyval-core/src/host/turns.rs";
+const CLOCK: &str = "diskeyval-core/host/src/clock.rs";
+const HANDLE_PARTS: &str = "diskeyval-core/host/src/handle/";
+const RESTORE: &str = "diskeyval-core/host/src/restore.rs";
+const RECORDERS: &str = "diskeyval-core/host/src/recorders.rs";
+const TURNS: &str = "diskeyval-core/host/src/turns.rs";
 const ADAPTERS: &[&str] = &["diskeyval-mio/src/", "diskeyval-smol/src/"];
-const RAFT: &[&str] = &["diskeyval-core/src/raft/"];
+const RAFT: &[&str] = &["diskeyval-core/proto/src/raft/"];
 const SIM: &[&str] = &["diskeyval-sim/src/"];
-const CORE_AND_SIM: &[&str] = &["diskeyval-core/src/", "diskeyval-sim/src/"];
+const CORE_AND_SIM: &[&str] = &["diskeyval-core/proto/src/", "diskeyval-sim/src/"];
 /// The command of the simulator, which measures, prints and reads files, but does not influence a run.
 const SIM_COMMAND: &str = "diskeyval-sim/src/bin/";
 /// The conformance suite for adapters, which simulates nothing: it uses processes, sockets, files and a
@@ -208,7 +208,7 @@ const ABSENT: &[Absent] = &[
             RECORDERS,
             HANDLE,
             HANDLE_PARTS,
-            "diskeyval-core/src/host/cluster.rs",
+            "diskeyval-core/host/src/cluster.rs",
         ],
         words: &["TcpStream", "Mutex", "Condvar", "async"],
         why: "adapters own sockets and TLS sessions, and decide how to wait",
@@ -216,7 +216,7 @@ const ABSENT: &[Absent] = &[
     Absent {
         within: CORE_AND_SIM,
         // These use hash tables with a fixed hasher, whose order means nothing.
-        but: &["diskeyval-sim/src/linear/search.rs", "diskeyval-core/src/host/turns.rs"],
+        but: &["diskeyval-sim/src/linear/search.rs", "diskeyval-core/host/src/turns.rs"],
         words: &["HashMap", "HashSet", "hashbrown", "RandomState", "DefaultHasher"],
         why: "an order that differs from run to run would make replicas, or replays, differ",
     },
@@ -231,7 +231,7 @@ const ABSENT: &[Absent] = &[
         // The active mutant is stored for the whole process, and only with the feature. An inbox, a monitor and a handle belong
         // to one node.
         but: &[
-            "diskeyval-core/src/mutants.rs",
+            "diskeyval-core/proto/src/mutants.rs",
             CONNECTIONS,
             MONITOR,
             REDIS,
@@ -247,9 +247,9 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: &[
-            "diskeyval-core/src/engine.rs",
-            "diskeyval-core/src/engine/",
-            "diskeyval-core/src/client.rs",
+            "diskeyval-core/proto/src/engine.rs",
+            "diskeyval-core/proto/src/engine/",
+            "diskeyval-core/proto/src/client.rs",
         ],
         but: &[],
         words: &[
@@ -288,14 +288,14 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: RAFT,
-        but: &["diskeyval-core/src/raft/common.rs"],
+        but: &["diskeyval-core/proto/src/raft/common.rs"],
         words: &["store", "Store", "Gate", "Receipt", "Promised", "Durable"],
         why: "only the two functions in common.rs send messages that have to wait for the disk",
     },
     Absent {
-        within: &["diskeyval-core/src/kv/"],
+        within: &["diskeyval-core/proto/src/kv/"],
         // Programs use views and backups, which change no replicated state.
-        but: &["diskeyval-core/src/kv/view.rs", "diskeyval-core/src/kv/backup.rs"],
+        but: &["diskeyval-core/proto/src/kv/view.rs", "diskeyval-core/proto/src/kv/backup.rs"],
         words: &[
             "Config",
             "Settings",
@@ -310,7 +310,7 @@ const ABSENT: &[Absent] = &[
         why: "only applied entries change the state",
     },
     Absent {
-        within: &["diskeyval-core/src/transport/", "diskeyval-core/src/transport.rs"],
+        within: &["diskeyval-core/proto/src/transport/", "diskeyval-core/proto/src/transport.rs"],
         but: &[],
         words: &["raft::Raft", "Role", "Log", "Leader", "Candidate", "Common", "Machine", "Command"],
         why: "the transport delivers messages, and does not depend on their meaning",
@@ -320,14 +320,14 @@ const ABSENT: &[Absent] = &[
         // A client has one connection, and nothing to make durable. The last two are on the other side: they carry out the
         // effects of an engine.
         but: &[
-            "diskeyval-core/src/client.rs",
-            "diskeyval-core/src/client/connection.rs",
-            "diskeyval-core/src/client/nodes.rs",
-            "diskeyval-core/src/transport.rs",
-            "diskeyval-core/src/transport/clients.rs",
-            "diskeyval-core/src/transport/timers.rs",
-            "diskeyval-core/src/record/",
-            "diskeyval-core/src/testkit/world.rs",
+            "diskeyval-core/proto/src/client.rs",
+            "diskeyval-core/proto/src/client/connection.rs",
+            "diskeyval-core/proto/src/client/nodes.rs",
+            "diskeyval-core/proto/src/transport.rs",
+            "diskeyval-core/proto/src/transport/clients.rs",
+            "diskeyval-core/proto/src/transport/timers.rs",
+            "diskeyval-core/proto/src/record/",
+            "diskeyval-core/proto/src/testkit/world.rs",
             TURNS,
         ],
         words: &["Effect::Send", "Effect::Dial", "Effect::Close"],
@@ -335,7 +335,7 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: CORE,
-        but: &["diskeyval-core/src/store/mod.rs"],
+        but: &["diskeyval-core/proto/src/store/mod.rs"],
         words: &[".synced()"],
         why: "only the store decides what is durable",
     },
@@ -462,7 +462,7 @@ fn the_core_follows_its_dependency_map() {
         if !map.contains(&line) {
             broken.push(format!("ARCHITECTURE.md lacks the line `{line}`"));
         }
-        for (path, code) in sources(&[&format!("diskeyval-core/src/{part}")]) {
+        for (path, code) in sources(&[&format!("diskeyval-core/proto/src/{part}")]) {
             for name in strangers(code, may_name, part) {
                 broken.push(format!("{path} names `crate::{name}`: {why}"));
             }
@@ -601,20 +601,20 @@ fn copied_files_and_lists_are_identical() {
     for package in ["diskeyval-core", "diskeyval-mio", "diskeyval-sim", "diskeyval-smol"] {
         assert_eq!(read("LICENSE"), read(&format!("{package}/LICENSE")), "a package carries the licence");
     }
-    for path in files(&root.join("diskeyval-core/tests/golden"), &["hex"]) {
-        let (original, copy) = (format!("diskeyval-core/tests/golden/{path}"), format!("fuzz/golden/{path}"));
+    for path in files(&root.join("diskeyval-core/proto/tests/golden"), &["hex"]) {
+        let (original, copy) = (format!("diskeyval-core/proto/tests/golden/{path}"), format!("fuzz/golden/{path}"));
         assert_eq!(read(&original), read(&copy), "a package has no files of another: copy {original}");
     }
-    let commands = read("diskeyval-core/src/script.rs");
-    let chapter = read("diskeyval-core/tests/scripts.md");
+    let commands = read("diskeyval-core/proto/src/script.rs");
+    let chapter = read("diskeyval-core/proto/tests/scripts.md");
     for command in script_commands(&commands) {
         assert!(
             chapter.contains(&format!("`{command}")),
-            "diskeyval-core/tests/scripts.md does not explain `{command}`"
+            "diskeyval-core/proto/tests/scripts.md does not explain `{command}`"
         );
     }
     let config =
-        read("diskeyval-core/src/types/config.rs") + &read("diskeyval-core/src/types/config/limits.rs");
+        read("diskeyval-core/proto/src/types/config.rs") + &read("diskeyval-core/proto/src/types/config/limits.rs");
     let chapter = read("docs/src/configuration.md");
     for option in options(&config) {
         assert!(chapter.contains(&format!("| `{option}` |")), "docs/src/configuration.md lacks `{option}`");
@@ -637,10 +637,10 @@ fn the_code_and_the_tests_have_the_same_table_of_names() {
         let rows = rows.skip_while(|row| row.contains("It names"));
         rows.map(str::to_owned).collect()
     };
-    let table = rows("diskeyval-core/src/identity.rs");
+    let table = rows("diskeyval-core/proto/src/identity.rs");
     assert!(table.len() > 10, "the table was not found: {table:?}");
     assert_eq!(
-        rows("diskeyval-core/src/identity/tests.rs"),
+        rows("diskeyval-core/proto/src/identity/tests.rs"),
         table,
         "each row stands above the test that shows it"
     );

@@ -207,7 +207,7 @@ fn subcommands() -> Vec<Subcommand> {
 
 /// Types and variants of all errors that an adapter returns or reports, from the sources of the core.
 fn errors() -> Vec<(String, String)> {
-    let core = root().join("diskeyval-core/src");
+    let core = root().join("diskeyval-core/proto/src");
     let mut files = vec![core.join("types/error.rs")];
     for folder in ["types/error", "host"] {
         let entries =
@@ -263,7 +263,7 @@ fn texts() -> String {
         }
     }
     let mut found = String::new();
-    for sources in ["diskeyval-core/src", "diskeyval-mio/src"] {
+    for sources in ["diskeyval-core/proto/src", "diskeyval-mio/src"] {
         walk(&root().join(sources), &mut found);
     }
     found

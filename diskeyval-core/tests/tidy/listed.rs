@@ -53,7 +53,7 @@ fn camel(snake: &str) -> String {
 fn options_and_commands_are_read_from_the_sources() {
     assert_eq!(camel("max_write_bytes"), "maxWriteBytes");
     let read =
-        |file| fs::read_to_string(crate::root().join("diskeyval-core/src/types").join(file)).expect(file);
+        |file| fs::read_to_string(crate::root().join("diskeyval-core/proto/src/types").join(file)).expect(file);
     let config = read("config.rs") + &read("config/limits.rs");
     let options = options(&config);
     assert!(

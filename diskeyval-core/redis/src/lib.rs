@@ -6,6 +6,7 @@ mod claims;
 mod client;
 mod command;
 mod common;
+#[path = "../../host/src/redis/credentials.rs"]
 mod credentials;
 mod expiry;
 mod flush;
@@ -13,6 +14,7 @@ mod glob;
 mod groups;
 mod hashes;
 mod keys;
+#[path = "../../host/src/redis/listener.rs"]
 mod listener;
 #[cfg(feature = "inspect")]
 mod local;
@@ -22,14 +24,16 @@ mod refusal;
 mod reply;
 mod request;
 mod round;
-#[cfg_attr(not(feature = "scripts"), path = "redis/no_scripts.rs")]
+#[cfg_attr(not(feature = "scripts"), path = "no_scripts.rs")]
 mod scripts;
 mod sentinel;
 mod server;
 mod session;
 #[cfg(feature = "inspect")]
+#[path = "../../host/src/redis/simulated.rs"]
 mod simulated;
 mod space;
+#[path = "../../host/src/redis/stream.rs"]
 mod stream;
 mod strings;
 mod tools;

@@ -17,7 +17,7 @@ mod connections;
 #[cfg(unix)]
 mod control;
 #[cfg(not(unix))]
-#[path = "host/no_control.rs"]
+#[path = "no_control.rs"]
 mod control;
 mod descriptors;
 mod directory;
@@ -35,6 +35,7 @@ mod notice;
 mod private;
 mod recorders;
 mod recover;
+#[path = "../../redis/src/lib.rs"]
 mod redis;
 mod renewal;
 mod restore;

@@ -1,4 +1,4 @@
-#![doc = include_str!("../README.md")]
+#![doc = include_str!("../../README.md")]
 #![no_std]
 #![forbid(unsafe_code)]
 
@@ -12,6 +12,7 @@ mod client;
 mod engine;
 mod explain;
 #[cfg(feature = "host")]
+#[path = "../../host/src/lib.rs"]
 pub mod host;
 pub mod identity;
 #[cfg(any(test, feature = "inspect"))]

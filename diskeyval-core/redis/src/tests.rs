@@ -133,7 +133,7 @@ fn ask_redis(address: &str, version: usize, all: &mut [Recorded]) {
 
 fn as_text(all: &[Recorded]) -> String {
     let mut text =
-        String::from("# Recorded by the test that reads this file: see src/host/redis/tests.rs.\n");
+        String::from("# Recorded by the test that reads this file: see src/tests.rs.\n");
     for Recorded { request, replies: [two, three], own } in all {
         text += &format!("{request}\n    {two}\n");
         if two != three {
@@ -150,7 +150,7 @@ fn replies_are_those_of_redis() {
 }
 
 fn compare_with_redis(file: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/redis").join(file);
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("redis/tests").join(file);
     let mut all = recorded(&fs::read_to_string(&path).expect("it is there"));
     if let Ok(address) = env::var("DISKEYVAL_REDIS") {
         (0..2).for_each(|version| ask_redis(&address, version, &mut all));
@@ -176,7 +176,7 @@ fn compare_with_redis(file: &str) {
 /// Writes that go straight into a batch must do what the same command does after reading.
 #[test]
 fn a_command_does_the_same_in_a_transaction() {
-    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/redis/replies.txt"));
+    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("redis/tests/replies.txt"));
     let (mut plain, mut queued) = (LocalRedis::default(), LocalRedis::default());
     let mut compared = 0;
     for Recorded { request: line, .. } in recorded(&text.expect("it is there")) {
