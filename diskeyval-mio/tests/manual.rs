@@ -207,14 +207,10 @@ fn subcommands() -> Vec<Subcommand> {
 
 /// Types and variants of all errors that an adapter returns or reports, from the sources of the core.
 fn errors() -> Vec<(String, String)> {
-    let core = root().join("diskeyval-core/proto/src");
-    let mut files = vec![core.join("types/error.rs")];
-    for folder in ["types/error", "host"] {
-        let entries =
-            fs::read_dir(core.join(folder)).expect("a folder").map(|entry| entry.expect("an entry").path());
-        files.extend(entries.filter(|path| path.is_file()));
-    }
-    files.sort();
+    let (types, host) =
+        (root().join("diskeyval-core/proto/src/types"), root().join("diskeyval-core/host/src"));
+    let mut files = vec![types.join("error.rs")];
+    files.extend([types.join("error"), host].iter().flat_map(|folder| sources(folder)));
     let mut found = Vec::new();
     for file in files {
         let source = fs::read_to_string(&file).expect("a source");
@@ -223,7 +219,7 @@ fn errors() -> Vec<(String, String)> {
         {
             let (name, rest) = rest.split_once(" {\n").expect("a body");
             // Beside errors, `host` has other things.
-            if !file.starts_with(core.join("types")) && !source.contains(&format!("Error for {name} ")) {
+            if !file.starts_with(&types) && !source.contains(&format!("Error for {name} ")) {
                 continue;
             }
             let lines = rest.lines().take_while(|line| *line != "}");
@@ -246,27 +242,30 @@ fn errors() -> Vec<(String, String)> {
 
 /// The sources of what nodes and the command say, with each text on one line, and without comments.
 fn texts() -> String {
-    fn walk(folder: &Path, found: &mut String) {
-        for path in fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()) {
-            if path.is_dir() {
-                walk(&path, found);
-            } else if !path.ends_with("tests.rs") {
-                let source = fs::read_to_string(path).expect("a source");
-                let lines = source.lines().map(str::trim_start).filter(|line| !line.starts_with("//"));
-                for line in lines {
-                    match line.strip_suffix('\\') {
-                        Some(continued) => *found += continued,
-                        None => *found += &format!("{line}\n"),
-                    }
-                }
+    let folders = [
+        "diskeyval-core/proto/src",
+        "diskeyval-core/host/src",
+        "diskeyval-core/redis/src",
+        "diskeyval-mio/src",
+    ];
+    let mut found = String::new();
+    for path in folders.iter().flat_map(|folder| sources(&root().join(folder))) {
+        let source = fs::read_to_string(path).expect("a source");
+        for line in source.lines().map(str::trim_start).filter(|line| !line.starts_with("//")) {
+            match line.strip_suffix('\\') {
+                Some(continued) => found += continued,
+                None => found += &format!("{line}\n"),
             }
         }
     }
-    let mut found = String::new();
-    for sources in ["diskeyval-core/proto/src", "diskeyval-mio/src"] {
-        walk(&root().join(sources), &mut found);
-    }
     found
+}
+
+/// Returns the files below a folder, without those of tests.
+fn sources(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
+    let files = entries.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
+    files.filter(|path| !path.ends_with("tests.rs")).collect()
 }
 
 // ---- What the manual says -----------------------------------------------------------------------------

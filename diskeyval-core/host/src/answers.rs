@@ -1,13 +1,9 @@
 //! The results of calls of a node, and the serialization of typed values.
 
-use std::format;
-use std::string::ToString;
-
 use bytes::Bytes;
+use diskeyval_proto::{BatchResult, Error, OpResult, Outcome, Refusal, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-
-use crate::types::{BatchResult, Error, OpResult, Outcome, Refusal, Versioned};
 
 /// The result of a committed write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -168,9 +164,6 @@ fn codec(error: postcard::Error) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use std::string::{String, ToString};
-    use std::vec;
-    use std::vec::Vec;
 
     use super::*;
 

@@ -4,13 +4,11 @@ use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use std::vec;
 
 use bytes::Bytes;
+use diskeyval_proto::{Backup, BackupReader, BackupStream, BadBackup, Error, Fault};
 
 use super::StartError;
-use crate::kv::{Backup, BackupReader, BackupStream, BadBackup};
-use crate::types::{Error, Fault};
 
 /// Why a backup was not written, read or restored.
 #[derive(Debug)]
@@ -164,8 +162,6 @@ pub fn read_backup(path: impl AsRef<Path>) -> Result<Backup, BackupError> {
 
 #[cfg(test)]
 mod tests {
-    use std::format;
-    use std::string::ToString;
 
     use super::*;
 

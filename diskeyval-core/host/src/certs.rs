@@ -16,15 +16,14 @@
 
 mod files;
 
-use std::borrow::ToOwned;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::string::{String, ToString};
 use std::time::{Duration, UNIX_EPOCH};
-use std::vec::Vec;
-use std::{format, vec};
 
+use diskeyval_proto::NodeId;
+use diskeyval_proto::identity::Identity;
+use diskeyval_proto::internal::pem;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, DnValue, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, SanType, date_time_ymd,
@@ -34,10 +33,6 @@ use x509_cert::Certificate;
 use x509_cert::der::{Decode, Tag, Tagged};
 use x509_cert::ext::pkix::{BasicConstraints as FoundConstraints, SubjectKeyIdentifier};
 use x509_cert::name::Name;
-
-use crate::identity::Identity;
-use crate::tls::pem;
-use crate::types::NodeId;
 
 pub use self::files::{Files, Written, write_new};
 
@@ -267,7 +262,7 @@ fn new_key() -> Result<KeyPair, CertsError> {
 }
 
 /// Returns the time since 1970, in whole seconds.
-#[expect(clippy::disallowed_types, reason = "certificates are about the wall clock")]
+#[expect(clippy::disallowed_methods, reason = "certificates are about the wall clock")]
 fn now() -> Result<Duration, CertsError> {
     /// The year 9500: certificates cannot express a year after 9999.
     const END: u64 = 237_600_000_000;

@@ -3,14 +3,14 @@
 //!
 //! `Instant` of the standard library does not advance meanwhile on Linux and on Apple's systems.
 
-use core::sync::atomic::{AtomicU64, Ordering};
-use core::time::Duration;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 #[cfg(any(target_os = "linux", target_os = "android", target_vendor = "apple"))]
 use rustix::time::ClockId;
 
-use crate::types::Instant;
+use diskeyval_proto::Instant;
 
 /// The clock of the operating system that includes suspension.
 #[cfg(any(target_os = "linux", target_os = "android"))]
@@ -24,7 +24,6 @@ const CLOCK: ClockId = ClockId::Monotonic;
 #[derive(Clone, Debug)]
 pub struct Clock {
     #[cfg(not(any(target_os = "linux", target_os = "android", target_vendor = "apple")))]
-    #[expect(clippy::disallowed_types, reason = "a driver has to read a clock somewhere")]
     zero: std::time::Instant,
 }
 
@@ -70,7 +69,7 @@ impl Clock {
 
 /// Returns the time of day. No decision of a node depends on it.
 #[expect(
-    clippy::disallowed_types,
+    clippy::disallowed_methods,
     reason = "Redis commands, backups and the names of recordings have the time of day"
 )]
 pub(super) fn since_1970() -> Duration {

@@ -54,7 +54,6 @@ mod tests {
     use std::io::Read as _;
     use std::os::fd::OwnedFd;
     use std::os::unix::net::UnixStream;
-    use std::vec::Vec;
 
     use super::*;
 

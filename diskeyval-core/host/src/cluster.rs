@@ -2,16 +2,14 @@
 //! certificates.
 
 use std::fmt;
-use std::format;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
-use std::string::String;
 use std::time::Duration;
-use std::vec::Vec;
+
+use diskeyval_proto::{Config, ConfigError, Error, Refusal};
 
 use super::certs::{Authority, CertsError};
 use super::{Handle, News, StartError};
-use crate::types::{Config, ConfigError, Error, Refusal};
 
 /// Returns listeners and configurations for `n` nodes that know each other, named `node-1`, `node-2` and so
 /// on. `adjust` changes each configuration. The authority that has signed the certificates is discarded.

@@ -1,14 +1,12 @@
 //! The accepted connections of a port that serves each of them on a thread of its own. Their number is limited, and one whose
 //! client does nothing makes room for the next.
 
-use core::time::Duration;
-use std::format;
 use std::io::{self, Read};
 use std::net::{Shutdown, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::vec::Vec;
+use std::time::Duration;
 
 use super::{Visitor, in_words, leaves_enough};
 

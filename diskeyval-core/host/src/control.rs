@@ -3,21 +3,19 @@
 mod caller;
 mod socket;
 
-use core::time::Duration;
-use std::format;
 use std::io::Write;
 use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::string::String;
 use std::sync::Arc;
 use std::thread;
+use std::time::Duration;
 
+use diskeyval_proto::{Config, NodeId};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::command::{self, Operate};
 use super::connections::{Connected, Connections};
 use super::{Jammed, StartError};
-use crate::types::{Config, NodeId};
 use caller::Caller;
 use socket::Socket;
 pub use socket::connect;
@@ -134,7 +132,7 @@ fn refuse(mut stream: &UnixStream, why: &str) {
 /// timeout, or if the system call fails.
 fn wait(streams: &[&dyn std::os::fd::AsFd], span: Option<Duration>) -> Option<usize> {
     let span = span.map(|span| Timespec { tv_sec: 0, tv_nsec: span.subsec_nanos().into() });
-    let mut polled: std::vec::Vec<_> =
+    let mut polled: Vec<_> =
         streams.iter().map(|stream| PollFd::from_borrowed_fd(stream.as_fd(), PollFlags::IN)).collect();
     loop {
         match poll(&mut polled, span.as_ref()) {

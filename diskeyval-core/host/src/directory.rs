@@ -3,13 +3,13 @@
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::string::ToString;
 use std::time::Duration;
-use std::{format, process, thread};
+use std::{process, thread};
+
+use diskeyval_proto::FileName;
 
 use super::StartError;
 use super::private::{self, cannot_use};
-use crate::types::FileName;
 
 /// The name of the lock file. Only its lock matters; the file itself always stays. It is a file because not
 /// every system can lock a directory.

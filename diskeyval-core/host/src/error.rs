@@ -1,12 +1,10 @@
 //! Why a node did not start.
 
 use std::fmt;
-use std::format;
 use std::io;
 use std::path::PathBuf;
-use std::string::{String, ToString};
 
-use crate::types::{Address, ConfigError, StorageFault};
+use diskeyval_proto::{Address, ConfigError, StorageFault};
 
 /// Why a node did not start.
 #[derive(Debug)]

@@ -1,21 +1,17 @@
 //! Carries out disk operations on real files.
 
-use std::borrow::ToOwned;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
-use std::string::String;
-use std::vec::Vec;
-use std::{format, vec};
 
+use crate::log;
 use bytes::Bytes;
+use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName};
 use tracing::warn;
 
 use super::closer::Closer;
 use super::error::too_many_open;
 use super::{Directory, private};
-use crate::io::{DiskDone, DiskError, DiskOp};
-use crate::types::FileName;
 
 /// Carries out disk operations.
 pub trait Perform: Send + 'static {
@@ -174,7 +170,7 @@ impl Files {
         if is_nameless(&found)
             && let Err(error) = self.put_back(file)
         {
-            warn!(%file, %error, "this file was removed by another process while it is in use, and cannot be restored");
+            warn!(target: log::FILES, %file, %error, "this file was removed by another process while it is in use, and cannot be restored");
             // The file can still be read. An incomplete copy only takes space.
             let _ = fs::remove_file(self.directory.path_of_unfinished(file));
         }
@@ -214,7 +210,7 @@ impl Files {
         copy.sync_all()?;
         fs::rename(&unfinished, self.directory.path_of(file))?;
         self.directory.sync()?;
-        warn!(%file, "this file was removed by another process while it is in use; it is restored");
+        warn!(target: log::FILES, %file, "this file was removed by another process while it is in use; it is restored");
         // Everything in the copy is durable.
         self.open.remove(&file);
         self.keep(file, copy);

@@ -24,16 +24,15 @@ mod tests;
 mod wait;
 mod watcher;
 
-use std::boxed::Box;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
-use std::string::{String, ToString};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 use std::time::Duration;
-use std::vec::Vec;
+
+use diskeyval_proto::internal::RequestExt;
 
 use key_watches::KeyWatches;
 pub use leases::{Lease, Lock};
@@ -46,18 +45,18 @@ pub use watcher::Watcher;
 
 use super::redis::RedisFiles;
 use super::{Ask, End, Flight, Inbox, News, Renewal, TimeSource};
-use crate::explain::explain;
-use crate::io::{Answer, Request};
-use crate::record::FlightRecording;
-use crate::types::{Config, Instant, Limits, NodeId, Peer};
+use diskeyval_proto::record::FlightRecording;
+use diskeyval_proto::{Answer, Config, Instant, Limits, NodeId, Peer, Request, explain};
 
 /// Returns a function that takes the result of a request out of its answer, and may change it.
 macro_rules! answered {
     ($kind:ident) => {
-        |answer| if let crate::io::Answer::$kind(result) = answer { Some(result) } else { None }
+        |answer| if let diskeyval_proto::Answer::$kind(result) = answer { Some(result) } else { None }
     };
     ($kind:ident, $change:expr) => {
-        |answer| if let crate::io::Answer::$kind(result) = answer { Some($change(result)) } else { None }
+        |answer| {
+            if let diskeyval_proto::Answer::$kind(result) = answer { Some($change(result)) } else { None }
+        }
     };
 }
 use answered;
@@ -203,7 +202,7 @@ impl Link {
         self.published.change(|news| news.end(end.clone()));
         self.subscribers.close();
         // They hold this link.
-        drop(core::mem::take(&mut *lock(&self.locks)));
+        drop(std::mem::take(&mut *lock(&self.locks)));
     }
 }
 

@@ -1,16 +1,14 @@
 //! Requests on their way from the threads of a program to the driver of its node.
 
-use std::boxed::Box;
 use std::fmt;
 use std::mem;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use std::vec::Vec;
+
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request};
 
 use super::{Clock, End, RenewalError};
-use crate::io::{Event, Request};
-use crate::tls::Policy;
-use crate::types::{Instant, Limits, Metrics, Refusal};
 
 /// A message to the driver.
 #[derive(Debug)]
@@ -169,7 +167,7 @@ impl<R: Requester> Inbox<R> {
     /// Reports certificates that cannot be used.
     pub fn refuse_certificates(&self, error: &RenewalError) {
         if let RenewalError::Bad(why) = error {
-            self.push(Ask::Tell { event: Event::CertsRefused { why: std::format!("{why}") } });
+            self.push(Ask::Tell { event: Event::CertsRefused { why: format!("{why}") } });
         }
     }
 
@@ -305,11 +303,9 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
     use std::sync::mpsc::{self, Receiver, Sender, TryRecvError};
-    use std::vec;
 
     use super::*;
-    use crate::io::Read;
-    use crate::types::Command;
+    use diskeyval_proto::{Command, Read};
 
     /// Receives the reason of a refusal.
     struct Caller(Sender<Refusal>);

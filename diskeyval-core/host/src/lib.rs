@@ -1,8 +1,5 @@
-//! What adapters share: [`Turns`] drives an engine, and the rest uses the operating system for clock, directory,
-//! certificates, control socket, monitor and prompt. Sockets, TLS sessions, threads and tasks belong to each adapter.
-//!
-//! This is the only part of the crate that uses an operating system. It needs the feature `host`, and no other part of the
-//! crate depends on it.
+#![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
 
 mod answers;
 mod backup;
@@ -27,6 +24,7 @@ mod handle;
 mod inbox;
 mod journal;
 mod lock;
+mod log;
 mod loopback;
 mod memory;
 mod monitor;
@@ -35,7 +33,6 @@ mod notice;
 mod private;
 mod recorders;
 mod recover;
-#[path = "../../redis/src/lib.rs"]
 mod redis;
 mod renewal;
 mod restore;

@@ -6,13 +6,8 @@
 //! 3. The revision is the fencing token: each later holder has a higher one.
 //! 4. Any change of a key gives it another revision, and so takes the place in the queue from its process.
 
-use std::format;
-
 use bytes::Bytes;
-
-use crate::io::{Read, Request};
-use crate::kv::View;
-use crate::types::{Batch, Error, KeyRange, LeaseId, NodeId, Op, OpResult, Refusal};
+use diskeyval_proto::{Batch, Error, KeyRange, LeaseId, NodeId, Op, OpResult, Read, Refusal, Request, View};
 
 /// The prefix of the queues of all locks.
 pub(super) const QUEUES: &str = "lock/";
@@ -103,13 +98,13 @@ fn key_in(queue: &[u8], lease: u64) -> Bytes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kv::Map;
-    use crate::types::Versioned;
+    use diskeyval_proto::Versioned;
+    use diskeyval_proto::internal::fixtures::view_of;
 
     #[test]
     fn the_lowest_revision_holds_the_lock_and_the_others_wait_for_the_one_before() {
         let places = [3, 9, 5].map(|lease| LockPlace::new(b"a", LeaseId(lease)));
-        let mut map = Map::default();
+        let mut map = std::collections::BTreeMap::new();
         let mut enter = |place: &LockPlace, revision| {
             map.insert(place.key.clone(), Versioned { value: Bytes::new(), revision });
         };
@@ -118,7 +113,7 @@ mod tests {
         enter(&places[1], 10);
         enter(&places[2], 15);
         enter(&LockPlace::new(b"a/b", LeaseId(1)), 1);
-        let view = View::new(map, 20.into());
+        let view = view_of(map, 20.into());
         assert_eq!(places[1].look(&view), Ok(Turn::Holds(10)));
         assert_eq!(places[2].look(&view), Ok(Turn::WaitsFor(places[1].key.clone())));
         assert_eq!(places[0].look(&view), Ok(Turn::WaitsFor(places[2].key.clone())));

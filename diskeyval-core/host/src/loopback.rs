@@ -2,15 +2,12 @@
 //! never connect to it, and would only see "connection refused". This happens if the node listens at its host
 //! name, since Debian and Ubuntu assign 127.0.1.1 to that.
 
-use std::format;
 use std::net::{IpAddr, SocketAddr};
-use std::string::String;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::log;
+use diskeyval_proto::{Answer, Config, Error, NodeId, Refusal};
 use tracing::warn;
-
-use crate::io::Answer;
-use crate::types::{Config, Error, NodeId, Refusal};
 
 /// Detects that a node listens only on the loopback interface and dials a peer on another machine. Reports
 /// that once in the log, and then in the status and in refusals.
@@ -50,7 +47,7 @@ impl Loopback {
             && !self.has_peers_elsewhere.swap(true, Ordering::Relaxed)
             && let Some(why) = self.trouble()
         {
-            warn!(%node, "{why}");
+            warn!(target: log::LOOPBACK, %node, "{why}");
         }
     }
 
@@ -92,7 +89,6 @@ fn is_local(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::string::ToString;
 
     use super::*;
 
@@ -108,7 +104,7 @@ mod tests {
     fn said(config: &Config, listens: &str, dialled: &[&[&str]]) -> String {
         let loopback = Loopback::new(config, at(listens));
         for addresses in dialled {
-            let addresses: std::vec::Vec<_> = addresses.iter().map(|address| at(address)).collect();
+            let addresses: Vec<_> = addresses.iter().map(|address| at(address)).collect();
             loopback.dials(&addresses);
         }
         let mut answer = refused();

@@ -2,15 +2,15 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::string::String;
-use std::vec::Vec;
 
-use crate::types::Limits;
-use crate::types::config::MIN_MEMORY;
+use diskeyval_proto::Limits;
+use diskeyval_proto::internal::MIN_MEMORY;
 
 /// Returns the limits with the memory of this process, unless they name another amount.
 pub(super) fn with_memory(limits: &Limits) -> Limits {
-    Limits { memory_bytes: limits.memory_bytes.or_else(of_process), ..limits.clone() }
+    let mut limits = limits.clone();
+    limits.memory_bytes = limits.memory_bytes.or_else(of_process);
+    limits
 }
 
 /// Returns the least of the limits of cgroups, the resource limits and the memory of the machine, as far as they are known.

@@ -7,19 +7,18 @@ mod http;
 mod openmetrics;
 mod page;
 
-use core::time::Duration;
-use std::format;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::string::{String, ToString};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use diskeyval_proto::{Config, Error, Instant, Metrics, NodeId, Refusal, Status};
 
 use super::connections::{Connected, Connections};
 use super::start::listen;
 use super::{Clock, Jammed, StartError, resolve};
-use crate::types::{Config, Error, Instant, Metrics, NodeId, Refusal, Status};
 use http::{Answer, Request, Target};
 pub use openmetrics::openmetrics;
 
@@ -112,7 +111,7 @@ impl Monitor {
         node: impl Fn() -> Option<N> + Send + Sync + 'static,
     ) -> Result<(), StartError> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        if let State::Bound(listener) = core::mem::replace(&mut *state, State::Closed) {
+        if let State::Bound(listener) = std::mem::replace(&mut *state, State::Closed) {
             let (name, patience, is_closed) = (self.name.clone(), self.patience, self.is_closed.clone());
             let jammed = Jammed::of("monitoring", self.node.clone());
             let accept = move || accept(&listener, &name, patience, &is_closed, jammed, &Arc::new(node));
@@ -134,7 +133,7 @@ impl Monitor {
     /// Returns the thread that accepts connections, if it is about to end.
     fn stop(&self) -> Option<JoinHandle<()>> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        let State::Serving(thread) = core::mem::replace(&mut *state, State::Closed) else { return None };
+        let State::Serving(thread) = std::mem::replace(&mut *state, State::Closed) else { return None };
         self.is_closed.store(true, Ordering::Release);
         // The thread waits for a connection, and the standard library has no other way to wake it.
         let woken = TcpStream::connect_timeout(&reachable(self.local_addr), LINGER);

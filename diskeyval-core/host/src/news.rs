@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use diskeyval_proto::{Doubt, Error, Fault, Instant, Metrics, NodeId, Refusal, StorageFault};
+
 use super::TimeSource;
-use crate::types::{Doubt, Error, Fault, Instant, Metrics, NodeId, Refusal, StorageFault};
 
 /// The state that a driver publishes after each turn. Each change returns whether waiting threads must look again.
 #[derive(Clone, Debug, Default)]

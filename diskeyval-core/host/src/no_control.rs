@@ -2,9 +2,10 @@
 
 use std::io::ErrorKind;
 
+use diskeyval_proto::Config;
+
 use super::StartError;
 use super::command::Operate;
-use crate::types::Config;
 
 /// This type has no values.
 #[derive(Debug)]

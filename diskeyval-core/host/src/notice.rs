@@ -1,10 +1,9 @@
 //! What subscribers receive, and the queue in which it waits for them.
 
-use core::fmt;
 use std::collections::VecDeque;
+use std::fmt;
 
-use crate::io::{Change, Event};
-use crate::types::Damage;
+use diskeyval_proto::{Change, Damage, Event};
 
 /// The most events that wait for one reader.
 const MAX_WAITING: usize = 16_384;
@@ -80,7 +79,7 @@ impl fmt::Display for TooManyWatchers {
     }
 }
 
-impl core::error::Error for TooManyWatchers {}
+impl std::error::Error for TooManyWatchers {}
 
 /// The events that wait for one subscriber: 16,384 or 64 MiB of keys and values at most. Further ones are dropped, and
 /// one [`Notice::Lagged`] with their number takes their place.
@@ -143,10 +142,9 @@ fn size_of_event(event: &Event) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use std::vec;
 
     use super::*;
-    use crate::types::{FileName, Term};
+    use diskeyval_proto::{FileName, Term};
 
     fn new_leader(term: u64) -> Event {
         Event::Leader { leader: None, term: Term(term) }

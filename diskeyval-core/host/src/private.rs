@@ -78,7 +78,6 @@ fn of_other_than(user: u32, dir: &Path, file: Option<&Path>) -> Option<StartErro
 #[cfg(all(test, unix))]
 mod tests {
     use std::os::unix::fs::MetadataExt;
-    use std::string::ToString;
 
     use super::*;
 
@@ -88,7 +87,7 @@ mod tests {
         let file = std::env::current_exe().expect("it runs");
         let owner = file.metadata().expect("a file").uid();
         let error = of_other_than(owner + 1, &dir, Some(&file)).expect("it is of another user").to_string();
-        let remedy = std::format!("chown -R {} {}", owner + 1, dir.display());
+        let remedy = format!("chown -R {} {}", owner + 1, dir.display());
         assert!(error.contains(&*file.to_string_lossy()) && error.contains(&remedy), "{error}");
         assert!(of_other_than(owner, &file, Some(&file)).is_none());
     }

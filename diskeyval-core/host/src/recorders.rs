@@ -1,26 +1,22 @@
 //! The recorders of a running node, and the threads that write their files. The node never waits for these.
 
-use core::sync::atomic::{AtomicUsize, Ordering};
-use core::time::Duration;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
-use std::string::{String, ToString};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::vec::Vec;
-use std::{format, thread};
+use std::thread;
+use std::time::Duration;
 
+use crate::log;
+use diskeyval_proto::record::{Alarm, FlightRecorder, FlightRecording, FullRecorder, Recorder, pack, utc};
+use diskeyval_proto::{Config, Effect, Engine, Input, Instant, NodeId, Seed, Settings};
 use tracing::{info, warn};
 
 use super::clock::since_1970;
 use super::handle::lock;
 use super::{Clock, End, StartError, in_words, private};
-use crate::engine::Engine;
-use crate::io::{Effect, Input};
-use crate::prng::Seed;
-use crate::record::{Alarm, FlightRecorder, FlightRecording, FullRecorder, Recorder, pack, utc};
-use crate::types::{Config, Instant, NodeId, Settings};
 
 /// The least time between two flight recordings that a node writes by itself, and how many of them it keeps.
 const ONE_EVERY: Duration = Duration::from_secs(3600);
@@ -86,7 +82,7 @@ impl Threads {
 
     /// Returns what waits for the present threads.
     fn take(&mut self) -> Unwritten {
-        let Threads(_, ended) = core::mem::replace(self, Threads::new());
+        let Threads(_, ended) = std::mem::replace(self, Threads::new());
         Unwritten(ended.into_inner().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -143,7 +139,7 @@ impl Recorders {
                     format!("{dir}: {}; name a directory that this user can write to", in_words(&source));
                 StartError::io("begin the full recording", io::Error::new(source.kind(), why))
             })?;
-            info!(node = %config.node_id, path = %path.display(), "a full recording is written: it has keys and values");
+            info!(target: log::RECORDERS, node = %config.node_id, path = %path.display(), "a full recording is written: it has keys and values");
             recorders.record_to(recorder, file).map_err(|source| StartError::io("start a thread", source))?;
         }
         Ok(recorders)
@@ -201,7 +197,7 @@ impl Recorders {
                 Ok(())
             });
             if let Err(error) = written {
-                warn!(%node, "the full recording ends here, and the node goes on: {}", in_words(&error));
+                warn!(target: log::RECORDERS, %node, "the full recording ends here, and the node goes on: {}", in_words(&error));
             }
         })?;
         (self.full, self.writer) = (Some(recorder), Some(Writer { pieces, waiting, sent_at: Instant::ZERO }));
@@ -247,12 +243,12 @@ impl Recorders {
         self.saved_at = Some(self.began);
         let node = self.node.clone();
         let spawned = self.spawn(move || match keep(&directory, &recording) {
-            Ok(Some(path)) => warn!(%node, path = %path.display(), "{alarm}: `diskeyval timeline` shows the flight recording"),
+            Ok(Some(path)) => warn!(target: log::RECORDERS, %node, path = %path.display(), "{alarm}: `diskeyval timeline` shows the flight recording"),
             Ok(None) => {}
-            Err(error) => warn!(%node, "{alarm}, and the flight recording cannot be written: {}", in_words(&error)),
+            Err(error) => warn!(target: log::RECORDERS, %node, "{alarm}, and the flight recording cannot be written: {}", in_words(&error)),
         });
         if let Err(error) = spawned {
-            warn!(node = %self.node, "{alarm}, and the flight recording cannot be written: {}", in_words(&error));
+            warn!(target: log::RECORDERS, node = %self.node, "{alarm}, and the flight recording cannot be written: {}", in_words(&error));
         }
     }
 
@@ -278,7 +274,7 @@ impl Writer {
     /// Returns whether the recording goes on.
     fn send(&self, node: &NodeId, piece: Vec<u8>) -> bool {
         if self.waiting.fetch_add(piece.len(), Ordering::Relaxed) > MOST_WAITING {
-            warn!(%node, "the full recording ends here, and the node goes on: its disk is too slow");
+            warn!(target: log::RECORDERS, %node, "the full recording ends here, and the node goes on: its disk is too slow");
             return false;
         }
         self.pieces.send(piece).is_ok()

@@ -1,15 +1,14 @@
 //! Recovery of a cluster that has lost its quorum, from the directory of one node.
 
 use std::fmt;
-use std::format;
 use std::fs;
 use std::io;
 use std::path::Path;
-use std::string::String;
+
+use diskeyval_proto::Recovery;
+use diskeyval_proto::storage::{NoRecovery, Recoverer};
 
 use super::{Directory, Files, Perform, StartError, start};
-use crate::io::Recovery;
-use crate::storage::{NoRecovery, Recoverer};
 
 /// The directory of a stopped node, from which a cluster can be restarted after it lost its quorum for good (etcd:
 /// *force new cluster*). While this value exists, no node can start in the directory.

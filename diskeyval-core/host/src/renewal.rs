@@ -2,21 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::format;
 use std::io;
 use std::path::Path;
-use std::string::{String, ToString};
 use std::time::Duration;
-use std::vec::Vec;
 
+use diskeyval_proto::identity::Identity;
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{Certificates, ClientConfig, Config, ConfigError, Error, Event, Tls, TlsFiles};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::start::{no_tls, policy};
 use super::text::{read_pem, shown};
-use crate::identity::Identity;
-use crate::io::Event;
-use crate::tls::Policy;
-use crate::types::{Certificates, ClientConfig, Config, ConfigError, Error, Tls, TlsFiles};
 
 /// A warning is given when fewer days than these are left.
 const DAYS: [i64; 4] = [0, 1, 7, 30];
@@ -248,10 +244,9 @@ impl std::error::Error for RenewalError {
 
 #[cfg(test)]
 mod tests {
-    use std::vec;
 
     use super::*;
-    use crate::types::CertificateStatus;
+    use diskeyval_proto::CertificateStatus;
 
     fn one(name: &str, days_left: i64) -> CertificateStatus {
         CertificateStatus { name: name.into(), not_after: 1_000_000, days_left }
@@ -298,8 +293,8 @@ mod tests {
     fn certificate_files_are_used_once_complete_and_a_lasting_error_is_reported_once() {
         use std::fs;
 
-        use crate::host::certs::Authority;
-        use crate::testkit::id;
+        use crate::certs::Authority;
+        use diskeyval_proto::testkit::id;
 
         let dir = tempfile::tempdir().expect("a directory");
         let path = |name: &str| dir.path().join(name).to_str().expect("text").to_string();
@@ -336,7 +331,7 @@ mod tests {
         // Certificates that were set in another way stay in use until the files change, or a reload is
         // requested.
         let third = issue();
-        let text = |issued: &crate::host::certs::Issued| Tls {
+        let text = |issued: &crate::certs::Issued| Tls {
             cert: issued.cert_pem.clone(),
             key: issued.key_pem.clone(),
             ca: authority.cert_pem().to_string(),

@@ -1,20 +1,20 @@
 //! Creates the directory of a node from a backup: a node runs without connections until it has written the keys.
 
-use std::boxed::Box;
 use std::fs;
 use std::io;
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
-use std::vec::Vec;
+
+use diskeyval_proto::internal::SettingsExt;
+use diskeyval_proto::{
+    Answer, Backup, Config, Effect, Engine, Error, Input, NodeId, Recovery, Refusal, Request, Standing,
+    Ticket,
+};
 
 use super::clock::since_1970;
 use super::directory::{end_restore, is_half_restored};
 use super::{BackupError, Clock, Directory, Files, Perform, StartError, start};
-use crate::engine::Engine;
-use crate::io::{Answer, Effect, Input, Recovery, Request};
-use crate::kv::Backup;
-use crate::types::{Config, Error, NodeId, Refusal, Standing, Ticket};
 
 /// How many revisions are reserved for each second since 1970: no cluster writes a million entries a second for long.
 const REVISIONS_PER_SECOND: u64 = 1 << 20;
@@ -67,7 +67,7 @@ fn restore_by<P: Perform>(
     let config = Config::new(node_id.as_str()).map_err(StartError::from)?.persist(text);
     let mut settings = config.validate().map_err(StartError::from)?;
     // It must not found a cluster without the keys before it gets them.
-    settings.joins = true;
+    settings.set_joins();
     let seed = start::seed()?;
     let files = perform(Files::new(Directory::begin_restore(text)?));
     let now = since_1970();
@@ -122,18 +122,14 @@ fn run(mut engine: Engine, mut files: impl Perform, request: Request) -> Result<
 // Without a provider of cryptography there are no random numbers.
 #[cfg(all(test, any(feature = "ring", feature = "aws-lc-rs")))]
 mod tests {
-    use std::string::ToString;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
-    use std::vec;
+
+    use diskeyval_proto::internal::fixtures::empty_backup;
+    use diskeyval_proto::testkit::id;
+    use diskeyval_proto::{DiskDone, DiskError, DiskOp, Term};
 
     use super::*;
-    use crate::io::{DiskDone, DiskError, DiskOp};
-    use crate::kv::{BackupReader, BackupStream, Machine, Snapshot};
-    use crate::testkit::id;
-    use crate::types::{
-        ClusterId, EntryId, Genesis, Incarnation, Index, Membership, Payload, Seat, StorageKind,
-    };
 
     /// Carries out so many operations and no more, like a process that is killed.
     struct Killed {
@@ -150,17 +146,8 @@ mod tests {
     }
 
     fn backup() -> Backup {
-        let members = Membership::of(vec![Seat { id: id("n1"), bound: Some(Incarnation(1)), address: None }]);
-        let genesis = Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members };
-        let mut machine = Machine::default();
-        machine.apply(Index(1), Payload::Genesis(genesis.clone()));
         // Of a cluster that has had other leaders.
-        let last = EntryId::new(1, 3);
-        let mut reader = BackupReader::default();
-        for piece in BackupStream::new(Snapshot { last, genesis, configuration: last, machine }) {
-            reader.push(&piece.expect("memory is good")).expect("a part of a backup");
-        }
-        reader.finish().expect("a backup")
+        empty_backup(Term(3))
     }
 
     #[test]

@@ -1,22 +1,22 @@
 //! Prepares everything that a node needs, before it runs.
 
-use std::format;
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener, ToSocketAddrs};
-use std::string::{String, ToString};
 use std::sync::Arc;
+
+use diskeyval_proto::internal::{AddressExt, pem};
 #[cfg(unix)]
 use std::time::Duration;
-use std::vec::Vec;
 
 use rustls::crypto::CryptoProvider;
 
 use super::memory::with_memory;
 use super::{Directory, Renewal, StartError, in_words};
-use crate::identity::{Identity, of_certificate};
-use crate::prng::Seed;
-use crate::tls::{Policy, pem};
-use crate::types::{Address, ClientConfig, ClientSettings, Config, ConfigError, DialError, Settings, Tls};
+use diskeyval_proto::identity::{Identity, of_certificate};
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{
+    Address, ClientConfig, ClientSettings, Config, ConfigError, DialError, Seed, Settings, Tls,
+};
 
 /// The number of connections that may wait to be accepted, if the operating system allows that many
 /// (`somaxconn`, 4096 on Linux). The standard library requests 128, which a flood of connections fills
@@ -197,7 +197,7 @@ pub(super) fn policy(pem: &Tls, own: &Identity) -> Result<Policy, ConfigError> {
 
 fn provider() -> Option<CryptoProvider> {
     #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
-    let provider = Some(crate::tls::provider());
+    let provider = Some(diskeyval_proto::internal::provider());
     #[cfg(not(any(feature = "ring", feature = "aws-lc-rs")))]
     let provider = None;
     provider

@@ -1,13 +1,9 @@
 //! Reads text files as they occur in practice: with a byte order mark, in UTF-16 from a Windows shell, with
 //! comments in an old code page.
 
-use std::borrow::ToOwned;
-use std::format;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
-use std::string::{String, ToString};
-use std::vec::Vec;
 
 /// Certificates and configurations are never larger.
 const MAX_FILE: u64 = 1 << 20;

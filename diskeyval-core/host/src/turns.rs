@@ -4,15 +4,17 @@
 //! ```text
 //! adapter: wait, collect what has arrived ──▶ read the clock ──▶ one turn of the engine ──▶ adapter: perform its effects
 //! ```
-#![expect(clippy::disallowed_types, reason = "looked up by ticket; at the end all are answered, in no order")]
 
-use std::boxed::Box;
 use std::collections::HashMap;
-use std::hash::{BuildHasherDefault, Hasher};
 use std::mem;
 use std::time::Duration;
-use std::vec::Vec;
 
+use diskeyval_proto::internal::{Begun, BuildIdHasher, Latencies, Measured, RequestExt, StatusExt};
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{
+    Address, Answer, Certificates, ClientEngine, CloseReason, ConnId, DialId, DiskOp, Effect, Engine, Error,
+    Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Ticket, Turn,
+};
 use tracing::{debug, error, warn};
 
 use super::clock::since_1970;
@@ -20,15 +22,7 @@ use super::{
     Ask, Clock, End, Expiries, Flight, Inbox, Journal, Loopback, News, Recorders, Requester, TimeSource,
     Unwritten,
 };
-use crate::client::ClientEngine;
-use crate::engine::Engine;
-use crate::io::{Answer, DiskOp, Effect, Event, Input, Request};
-use crate::tls::Policy;
-use crate::turn::Turn;
-use crate::types::{
-    Address, Begun, Certificates, CloseReason, ConnId, DialId, Error, Instant, Latencies, Measured, Metrics,
-    NodeId, OpId, Standing, Ticket,
-};
+use crate::log;
 
 /// How often to check whether a certificate expires soon.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
@@ -287,7 +281,7 @@ impl<R: Requester> Turns<R> {
                     if matches!(request, Request::Stop) {
                         self.stop_by.get_or_insert(now + self.stop_timeout);
                     }
-                    let acts = acts(&request);
+                    let acts = request.has_effect();
                     if acts {
                         reply.doubtful();
                     }
@@ -308,6 +302,7 @@ impl<R: Requester> Turns<R> {
         let mut has_watches = false;
         for effect in turn.end() {
             recording.effect(&effect);
+            #[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
             match effect {
                 Effect::Send { conn, bytes } => adapter.send(conn, bytes),
                 Effect::Dial { dial, peer, address, within } => {
@@ -332,7 +327,7 @@ impl<R: Requester> Turns<R> {
                 Effect::Answer { ticket, mut answer } => {
                     if let Answer::Status(status) = &mut answer {
                         status.certificates = Some(adapter.certificates());
-                        status.latencies.add(&mut self.latencies, now);
+                        status.latencies_mut().add(&mut self.latencies, now);
                     }
                     if let Answer::Backup(Ok(backup)) = &mut answer {
                         backup.set_date(since_1970().saturating_sub(self.clock.now().since(now)));
@@ -356,13 +351,14 @@ impl<R: Requester> Turns<R> {
                 }
                 Effect::Halt { fault } => {
                     if self.opening == Opening::Done {
-                        error!(node = %self.node, %fault, "the node halts");
+                        error!(target: log::TURNS, node = %self.node, %fault, "the node halts");
                     } else {
                         // The start fails with this fault.
-                        debug!(node = %self.node, %fault, "the node cannot be opened");
+                        debug!(target: log::TURNS, node = %self.node, %fault, "the node cannot be opened");
                     }
                     end = Some(End::Halted(fault));
                 }
+                _ => unreachable!("the engine has exactly the version of this crate"),
             }
         }
         recording.end(self.engine.of_node());
@@ -386,7 +382,7 @@ impl<R: Requester> Turns<R> {
         }
         self.recorders.after_turn(self.opening == Opening::Done);
         if end.is_none() && self.stop_by.is_some_and(|at| at <= now) {
-            warn!(node = %self.node, "the engine did not stop in time: closing all the same");
+            warn!(target: log::TURNS, node = %self.node, "the engine did not stop in time: closing all the same");
             end = Some(End::Stopped);
         }
         end
@@ -429,36 +425,11 @@ impl<R: Requester> Turns<R> {
     }
 }
 
-/// Whether a request can have an effect once the engine has it. If its answer is lost, the outcome is unknown then.
-fn acts(request: &Request) -> bool {
-    match request {
-        Request::Write(_)
-        | Request::Batch(_)
-        | Request::Lease { .. }
-        | Request::EndLease { .. }
-        | Request::TransferLeadership { .. }
-        | Request::ChangeMembers { .. }
-        | Request::Recover
-        | Request::Restore { .. }
-        | Request::Snapshot => true,
-        Request::Get { .. }
-        | Request::View
-        | Request::ViewWith { .. }
-        | Request::ViewOf { .. }
-        | Request::Scan { .. }
-        | Request::Backup { .. }
-        | Request::Watch { .. }
-        | Request::Status
-        | Request::RenewLinks
-        | Request::Stop => false,
-    }
-}
-
 /// The receivers of outstanding answers, by ticket.
 #[derive(Debug)]
 pub struct Tickets<R> {
     last: u64,
-    waiting: ByNumber<R>,
+    waiting: HashMap<u64, R, BuildIdHasher>,
 }
 
 impl<R> Tickets<R> {
@@ -486,31 +457,6 @@ impl<R> Tickets<R> {
 impl<R> Default for Tickets<R> {
     fn default() -> Tickets<R> {
         Tickets { last: 0, waiting: HashMap::default() }
-    }
-}
-
-/// A map whose keys are numbers of this process, so that no attacker can choose them to collide. Its order means nothing.
-pub(super) type ByNumber<T> = HashMap<u64, T, BuildHasherDefault<Spread>>;
-
-/// A fast hasher, without a random seed.
-#[derive(Default)]
-pub(super) struct Spread(u64);
-
-impl Hasher for Spread {
-    fn finish(&self) -> u64 {
-        self.0
-    }
-
-    fn write(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            self.write_u64(u64::from(*byte) ^ self.0);
-        }
-    }
-
-    fn write_u64(&mut self, number: u64) {
-        // The hash table uses the low bits for the position, and the high ones for a tag.
-        let mixed = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        self.0 = mixed ^ (mixed >> 32);
     }
 }
 

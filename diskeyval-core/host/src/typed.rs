@@ -1,18 +1,14 @@
 //! Values of a Rust type: their encodings, and pages of scans and updates of watches with them.
 
 use std::any::type_name;
-use std::format;
-use std::string::{String, ToString};
-use std::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::text::escape;
+use diskeyval_proto::{Cause, Error, Page, Refusal, Scan, Update, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::answers::{decode, encode};
-use crate::kv::{Page, Scan};
-use crate::text::escape;
-use crate::types::{Cause, Error, Refusal, Update, Versioned};
 
 /// How values of a Rust type are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,7 +68,7 @@ impl Encoding {
     }
 
     fn update<T: DeserializeOwned>(self, update: Update) -> TypedUpdate<T> {
-        let Update { key, value, revision, previous, cause } = update;
+        let Update { key, value, revision, previous, cause, .. } = update;
         let decode = |found: Versioned| self.decode::<T>(&key, &found);
         let value = value.map(|value| decode(Versioned { value, revision })).transpose();
         let previous = previous.map(decode).transpose();
@@ -100,7 +96,7 @@ fn without_value(error: &serde_json::Error) -> String {
 
 /// One page of a typed scan. It has the same keys, revision and size as a [`Page`].
 ///
-/// If a value is not a `T`, its place has a [`Refusal::Codec`](crate::Refusal::Codec) that names the key. The other pairs are not
+/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names the key. The other pairs are not
 /// affected.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -123,7 +119,7 @@ impl<T: DeserializeOwned> From<Page> for TypedPage<T> {
 
 /// An [`Update`] with values of a Rust type.
 ///
-/// If a value is not a `T`, its place has a [`Refusal::Codec`](crate::Refusal::Codec) that names the key. The watch continues.
+/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names the key. The watch continues.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TypedUpdate<T> {
@@ -148,8 +144,8 @@ impl<T: DeserializeOwned> From<Update> for TypedUpdate<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kv::{Map, View};
-    use crate::types::KeyRange;
+    use diskeyval_proto::KeyRange;
+    use diskeyval_proto::internal::fixtures::{deletion, view_of};
 
     fn found(value: &impl serde::Serialize, revision: u64) -> Versioned {
         Versioned { value: encode(value).expect("it can be written"), revision }
@@ -157,11 +153,11 @@ mod tests {
 
     #[test]
     fn a_value_of_another_type_is_an_error_in_its_place() {
-        let mut map = Map::default();
+        let mut map = std::collections::BTreeMap::new();
         map.insert("a".into(), found(&"one", 1));
         map.insert("b".into(), found(&7_u8, 2));
         map.insert("c".into(), found(&"three", 3));
-        let page = View::new(map, 3.into()).scan(&Scan::from(KeyRange::all()).limit(3));
+        let page = view_of(map, 3.into()).scan(&Scan::from(KeyRange::all()).limit(3));
         let page: TypedPage<String> = page.into();
         assert_eq!((page.revision, page.count, page.next.is_none()), (3, 3, true));
         let [(_, first), (key, second), (_, third)] = &page.pairs[..] else { panic!("{page:?}") };
@@ -198,18 +194,15 @@ mod tests {
 
     #[test]
     fn each_value_of_an_update_is_decoded_by_itself() {
-        let update = Update {
-            key: "k".into(),
-            value: Some(found(&"new", 5).value),
-            revision: 5,
-            previous: Some(found(&7_u8, 4)),
-            cause: Cause::Set,
-        };
+        let mut update = deletion("k", 5);
+        (update.value, update.previous) = (Some(found(&"new", 5).value), Some(found(&7_u8, 4)));
+        update.cause = Cause::Set;
         let typed: TypedUpdate<String> = update.clone().into();
         assert_eq!((&typed.key[..], typed.revision), (&b"k"[..], 5));
         assert_eq!(typed.value, Ok(Some("new".to_string())));
         assert!(typed.previous.expect_err("a number").to_string().contains("the key \"k\""));
-        let deleted: TypedUpdate<u8> = Update { value: None, ..update }.into();
+        update.value = None;
+        let deleted: TypedUpdate<u8> = update.into();
         assert_eq!(
             (deleted.value, deleted.previous),
             (Ok(None), Ok(Some(Versioned { value: 7, revision: 4 })))

@@ -2,13 +2,13 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::string::String;
 use std::time::Duration;
 
+use crate::log;
+use diskeyval_proto::{Instant, Limits, Metrics, NodeId};
 use tracing::{debug, warn};
 
 use super::{Clock, in_words};
-use crate::types::{Instant, Limits, Metrics, NodeId};
 
 /// The minimum time between two log lines of the same kind, so that a flood of connections does not flood the
 /// log.
@@ -76,7 +76,7 @@ impl Visitors {
             self.accepted += 1;
         } else if let Some(others) = self.turned_away.count(self.clock.now()) {
             let (node, limit) = (&self.node, self.max_connections);
-            warn!(%node, %from, limit, others, "connection refused: too many connections (maxConnections)");
+            warn!(target: log::INBOUND, %node, %from, limit, others, "connection refused: too many connections (maxConnections)");
         }
         has_room
     }
@@ -85,7 +85,7 @@ impl Visitors {
     pub fn lacks_files(&mut self, from: SocketAddr, error: &io::Error) {
         if let Some(others) = self.turned_away.count(self.clock.now()) {
             let (node, error) = (&self.node, in_words(error));
-            warn!(%node, %from, error, others, "connection refused");
+            warn!(target: log::INBOUND, %node, %from, error, others, "connection refused");
         }
     }
 
@@ -94,7 +94,7 @@ impl Visitors {
     pub fn cut(&mut self, from: SocketAddr, newcomer: SocketAddr) {
         if let Some(others) = self.cut.count(self.clock.now()) {
             warn!(
-                node = %self.node, %from, %newcomer, limit = self.max_strangers, others,
+                target: log::INBOUND, node = %self.node, %from, %newcomer, limit = self.max_strangers, others,
                 "a connection was cut: too many have not shown their certificate, and it is the oldest (maxStrangers)"
             );
         }
@@ -104,7 +104,7 @@ impl Visitors {
     pub fn late(&mut self, from: SocketAddr) {
         if let Some(others) = self.late.count(self.clock.now()) {
             let node = &self.node;
-            warn!(%node, %from, others, "a connection was cut: it did not finish its TLS handshake in time");
+            warn!(target: log::INBOUND, %node, %from, others, "a connection was cut: it did not finish its TLS handshake in time");
         }
     }
 
@@ -115,16 +115,16 @@ impl Visitors {
         let node = &self.node;
         let known = self.last_refused.as_ref().is_some_and(|(last, text)| *last == from && *text == why);
         if known {
-            debug!(%node, %from, why, "a connection was refused again");
+            debug!(target: log::INBOUND, %node, %from, why, "a connection was refused again");
             return;
         }
         match self.refusals.count(self.clock.now()) {
             Some(others) => {
-                warn!(%node, %from, why, others, "a connection was refused");
+                warn!(target: log::INBOUND, %node, %from, why, others, "a connection was refused");
                 self.last_refused = Some((from, why));
             }
             // The next connection of this kind is logged as a warning.
-            None => debug!(%node, %from, why, "a connection was refused"),
+            None => debug!(target: log::INBOUND, %node, %from, why, "a connection was refused"),
         }
     }
 
@@ -170,14 +170,14 @@ impl Jammed {
     pub fn tell(&mut self, error: &io::Error) {
         if let Some(others) = self.failures.count(self.clock.now()) {
             let (error, callers) = (in_words(error), self.callers);
-            warn!(node = %self.node, error, others, "cannot accept connections of {callers} for now");
+            warn!(target: log::INBOUND, node = %self.node, error, others, "cannot accept connections of {callers} for now");
         }
     }
 
     /// Reports that a caller and the port do not agree on TLS.
     pub(super) fn tell_of_tls(&mut self, error: &io::Error) {
         if let Some(others) = self.tls_failures.count(self.clock.now()) {
-            warn!(node = %self.node, %error, others, "TLS fails with one of the {}", self.callers);
+            warn!(target: log::INBOUND, node = %self.node, %error, others, "TLS fails with one of the {}", self.callers);
         }
     }
 }

@@ -2,10 +2,8 @@
 
 use std::collections::VecDeque;
 
-use crate::io::{Read, Request, Watched};
-use crate::kv::{Scan, View};
-use crate::mutants::{Mutant, is};
-use crate::types::{Cause, Error, KeyRange, Position, Update};
+use diskeyval_proto::internal::{Mutant, PositionExt, UpdateExt, is};
+use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan, Update, View, Watched};
 
 /// What to watch, and from where.
 ///
@@ -32,7 +30,7 @@ impl From<KeyRange> for Watch {
 }
 
 impl Watch {
-    /// Begins after a position, instead of now: with the [`position`](crate::View::position) of a view, or with one that an earlier
+    /// Begins after a position, instead of now: with the [`position`](diskeyval_proto::View::position) of a view, or with one that an earlier
     /// watch has reached, on any node.
     #[must_use]
     pub fn after(self, position: impl Into<Position>) -> Watch {
@@ -68,7 +66,7 @@ impl Watch {
     }
 }
 
-/// What a watch reports. `U` is [`TypedUpdate`](crate::host::TypedUpdate) if its values have a Rust type.
+/// What a watch reports. `U` is [`TypedUpdate`](crate::TypedUpdate) if its values have a Rust type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WatchEvent<U = Update> {
@@ -227,43 +225,31 @@ impl Feed {
     fn read_present(&mut self, view: &View, scan: &Scan) {
         let page = view.scan(scan);
         self.present = page.next.map(|next| (view.clone(), next));
-        self.updates.extend(page.pairs.into_iter().map(|(key, found)| Update {
-            key,
-            value: Some(found.value),
-            revision: found.revision,
-            previous: None,
-            cause: Cause::Set,
-        }));
+        self.updates.extend(page.pairs.into_iter().map(|(key, found)| Update::of_present(key, found)));
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::vec::Vec;
 
     use super::*;
-    use crate::io::Change;
-    use crate::kv::Map;
-    use crate::types::{ClusterId, Refusal, Versioned};
+    use diskeyval_proto::internal::fixtures::{deletion as update, view_of};
+    use diskeyval_proto::{Change, ClusterId, Refusal, Versioned};
 
     fn at(revision: u64) -> Position {
         Position::new(Some(ClusterId(1)), revision)
     }
 
     fn view(keys: &[&'static str], revision: u64) -> View {
-        let mut map = Map::default();
+        let mut map = std::collections::BTreeMap::new();
         for (nth, key) in (1..).zip(keys) {
             map.insert((*key).into(), Versioned { value: "v".into(), revision: nth });
         }
-        View::new(map, at(revision))
-    }
-
-    fn update(key: &'static str, revision: u64) -> Update {
-        Update { key: key.into(), value: None, revision, previous: None, cause: Cause::Deleted }
+        view_of(map, at(revision))
     }
 
     /// A key with its revision, or the revision of a gap.
-    type Seen = Result<(std::string::String, u64), u64>;
+    type Seen = Result<(String, u64), u64>;
 
     /// Everything there is, with the position after each event.
     fn events(feed: &mut Feed) -> Vec<(Seen, u64)> {
@@ -271,7 +257,7 @@ mod tests {
             let event = match feed.next_event()? {
                 WatchEvent::Update(update) => {
                     let Change { key, revision, .. } = Change::from(&update);
-                    Ok((std::string::String::from_utf8(key.into()).expect("text"), revision))
+                    Ok((String::from_utf8(key.into()).expect("text"), revision))
                 }
                 WatchEvent::Gap { to } => Err(to.revision()),
             };

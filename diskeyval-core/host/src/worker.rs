@@ -1,19 +1,16 @@
 //! Carries out the disk operations of a node in order, on a thread of the adapter.
 
 use std::any::Any;
-use std::format;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::string::String;
 use std::task::Waker;
 use std::time::Duration;
-use std::vec::Vec;
 
+use crate::log;
+use diskeyval_proto::{DiskDone, DiskError, DiskOp, NodeId, OpId};
 use tracing::{error, warn};
 
 use super::error::RAISE_LIMIT;
 use super::{Clock, Perform, belongs_to, verb};
-use crate::io::{DiskDone, DiskError, DiskOp};
-use crate::types::{NodeId, OpId};
 
 /// Slower operations are logged.
 const SLOW: Duration = Duration::from_secs(1);
@@ -58,12 +55,12 @@ impl<P: Perform> Worker<P> {
         let result =
             catch_unwind(AssertUnwindSafe(|| self.performer.perform(what))).unwrap_or_else(|panic| {
                 let why = text_of(&*panic);
-                error!(%node, why, "an operation on the disk has panicked, which is a bug");
+                error!(target: log::DISK_WORKER, %node, why, "an operation on the disk has panicked, which is a bug");
                 Err(DiskError::Failed(format!("{verb}: this program has a bug: {why}")))
             });
         let took = self.clock.now().since(begin);
         if took > SLOW {
-            warn!(%node, ?took, "the disk is slow: {verb}");
+            warn!(target: log::DISK_WORKER, %node, ?took, "the disk is slow: {verb}");
         }
         // A node that waits for disk space while it starts can report that only to the log. It tries again
         // and again.
@@ -72,9 +69,9 @@ impl<P: Perform> Worker<P> {
                 if makes && self.told.as_ref() != Some(why) =>
             {
                 if *why == DiskError::Full {
-                    warn!(%node, "the disk is full, and what follows waits for room: {verb}");
+                    warn!(target: log::DISK_WORKER, %node, "the disk is full, and what follows waits for room: {verb}");
                 } else {
-                    warn!(%node, "too many files are open, and what follows waits until there are fewer: {verb}; {RAISE_LIMIT}");
+                    warn!(target: log::DISK_WORKER, %node, "too many files are open, and what follows waits until there are fewer: {verb}; {RAISE_LIMIT}");
                 }
                 self.told = Some(why.clone());
             }
@@ -89,7 +86,7 @@ impl<P: Perform> Worker<P> {
 pub fn wake(task: Waker) {
     if let Err(panic) = catch_unwind(AssertUnwindSafe(|| task.wake())) {
         error!(
-            what = text_of(&*panic),
+            target: log::DISK_WORKER, what = text_of(&*panic),
             "a task that waits for a node cannot be woken: its executor has panicked"
         );
     }

@@ -235,7 +235,7 @@ impl Engine {
     }
 
     /// Returns consensus and the last applied entry, while the node takes part.
-    #[cfg(any(test, feature = "host"))]
+    #[cfg(any(test, feature = "record"))]
     pub(crate) fn consensus(&self) -> Option<(&Raft, crate::types::Index)> {
         let takes_part =
             self.has_begun && self.disk.opening.is_none() && !self.is_damaged() && !self.is_over();

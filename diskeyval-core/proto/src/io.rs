@@ -5,6 +5,8 @@
 //! performed at once**: the engine holds back whatever has to wait, for example for an fsync. Effects on one
 //! connection must be performed in order. There is no order between connections.
 
+mod request;
+
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -16,9 +18,9 @@ use serde::{Deserialize, Serialize};
 use crate::identity::Identity;
 use crate::kv::{Backup, BackupStream, Page, Scan, View};
 use crate::types::{
-    Address, Batch, BatchResult, Begun, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId,
-    Error, Fault, FileName, Index, Instant, KeyRange, LeaseId, Measured, MemberChange, NodeId, OpId, Outcome,
-    Position, Status, Term, Ticket, Update, Versioned,
+    Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId, Error,
+    Fault, FileName, Index, Instant, KeyRange, LeaseId, MemberChange, NodeId, OpId, Outcome, Position,
+    Status, Term, Ticket, Update, Versioned,
 };
 
 /// An event that the driver reports to the engine.
@@ -219,74 +221,6 @@ pub(crate) enum Needs {
     Node,
     /// The other members, or time. A node that stops begins nothing of that kind.
     Cluster,
-}
-
-impl Request {
-    /// Begins to measure this request, if it is a write or a read.
-    pub(crate) fn begin(&self, now: crate::types::Instant) -> Option<Begun> {
-        Some(match self {
-            Request::Write(command) => Measured::Write.begin(command.key(), now),
-            Request::Batch(batch) => Measured::Write.begin(batch.first_key(), now),
-            Request::Get { key, .. } => Measured::Read.begin(key, now),
-            Request::Scan { scan, .. } => Measured::Read.begin(scan.range().start(), now),
-            Request::ViewOf { range, .. } => Measured::Read.begin(range.start(), now),
-            Request::ViewWith { .. } => Measured::Read.begin(b"", now),
-            _ => return None,
-        })
-    }
-
-    pub(crate) fn needs(&self) -> Needs {
-        match self {
-            Request::View | Request::Status | Request::Stop => Needs::Nothing,
-            Request::RenewLinks
-            | Request::Get { read: Read::Local, .. }
-            | Request::ViewWith { read: Read::Local }
-            | Request::ViewOf { read: Read::Local, .. }
-            | Request::Backup { read: Read::Local }
-            | Request::Scan { read: Read::Local, .. } => Needs::Node,
-            Request::Scan { scan, .. } if scan.view().is_some() => Needs::Node,
-            Request::Write(_)
-            | Request::Batch(_)
-            | Request::Lease { .. }
-            | Request::EndLease { .. }
-            | Request::Get { .. }
-            | Request::ViewWith { .. }
-            | Request::ViewOf { .. }
-            | Request::Scan { .. }
-            | Request::Backup { .. }
-            | Request::Restore { .. }
-            | Request::Watch { .. }
-            | Request::Snapshot
-            | Request::TransferLeadership { .. }
-            | Request::ChangeMembers { .. }
-            | Request::Recover => Needs::Cluster,
-        }
-    }
-
-    /// Returns the answer to this request if it is refused, by a node or by a client. Some answers have no place for an error.
-    pub(crate) fn refused(&self, why: impl Into<Error>) -> Answer {
-        let why = why.into();
-        match self {
-            Request::Write(_) => Answer::Written(Err(why)),
-            Request::Batch(_) => Answer::Batched(Err(why)),
-            Request::Lease { .. } => Answer::Leased(Err(why)),
-            Request::EndLease { .. } => Answer::LeaseEnded(Err(why)),
-            Request::Get { .. } => Answer::Read(Err(why)),
-            Request::View => Answer::View(View::of([], 0.into())),
-            Request::ViewWith { .. } | Request::ViewOf { .. } => Answer::Viewed(Err(why)),
-            Request::Scan { .. } => Answer::Scanned(Err(why)),
-            Request::Backup { .. } => Answer::Backup(Err(why)),
-            Request::Watch { .. } => Answer::Watched(Err(why)),
-            // Only a client refuses a status. It has none.
-            Request::Snapshot | Request::Status => Answer::Snapshot(Err(why)),
-            Request::TransferLeadership { .. } => Answer::Transferred(Err(why)),
-            Request::ChangeMembers { .. } => Answer::MembersChanged(Err(why)),
-            Request::Recover | Request::Restore { .. } => Answer::Recovered(Err(why)),
-            // There are no links any more that use the former certificates.
-            Request::RenewLinks => Answer::LinksRenewed,
-            Request::Stop => Answer::Stopped,
-        }
-    }
 }
 
 /// Consistency of a read.

@@ -1,9 +1,9 @@
-#![doc = include_str!("../../README.md")]
+#![doc = include_str!("../README.md")]
 #![no_std]
 #![forbid(unsafe_code)]
 
 extern crate alloc;
-#[cfg(any(test, feature = "host"))]
+#[cfg(test)]
 extern crate std;
 
 mod bootstrap;
@@ -11,12 +11,11 @@ mod bounded;
 mod client;
 mod engine;
 mod explain;
-#[cfg(feature = "host")]
-#[path = "../../host/src/lib.rs"]
-pub mod host;
 pub mod identity;
 #[cfg(any(test, feature = "inspect"))]
 pub mod inspect;
+#[doc(hidden)]
+pub mod internal;
 mod io;
 mod kv;
 #[cfg(not(feature = "mutants"))]
@@ -25,7 +24,7 @@ mod mutants;
 pub mod mutants;
 mod prng;
 mod raft;
-#[cfg(any(test, feature = "host"))]
+#[cfg(any(test, feature = "record"))]
 pub mod record;
 mod requests;
 #[cfg(test)]

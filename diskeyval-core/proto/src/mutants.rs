@@ -8,9 +8,6 @@
 //!
 //! Without the feature `mutants`, `is` is a constant and the compiler removes the wrong code.
 
-// The module is public only with the feature.
-#![cfg_attr(not(feature = "mutants"), allow(unreachable_pub))]
-
 #[cfg(feature = "mutants")]
 use core::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -19,7 +16,6 @@ macro_rules! mutants {
     ($($variant:ident, $name:literal, $group:literal, $what:literal;)*) => {
         /// A deliberate bug.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        #[cfg_attr(not(feature = "scripts"), allow(dead_code, reason = "some are in `host/`, one in its scripts"))]
         pub enum Mutant {
             $(#[doc = $what] $variant,)*
         }

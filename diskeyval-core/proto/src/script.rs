@@ -19,7 +19,7 @@ use crate::io::Read;
 
 #[test]
 fn scripts_give_the_recorded_conversations() {
-    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("proto/tests/scripts");
+    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scripts");
     let root = std::env::var_os("SCRIPTS").map_or(own, PathBuf::from);
     let update = std::env::var_os("UPDATE").is_some();
     arm();

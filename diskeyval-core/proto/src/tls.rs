@@ -206,7 +206,7 @@ impl Policy {
 
 /// Returns the cryptography that was built in.
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
-pub(crate) fn provider() -> CryptoProvider {
+pub fn provider() -> CryptoProvider {
     #[cfg(feature = "aws-lc-rs")]
     let provider = rustls::crypto::aws_lc_rs::default_provider();
     #[cfg(not(feature = "aws-lc-rs"))]

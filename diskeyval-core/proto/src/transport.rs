@@ -11,7 +11,7 @@ mod damaged;
 mod dials;
 mod frame;
 mod handshake;
-#[cfg(any(test, feature = "host", feature = "inspect"))]
+#[cfg(any(test, feature = "record", feature = "inspect"))]
 mod kinds;
 mod link;
 mod provisional_peers;
@@ -44,7 +44,7 @@ pub(crate) use client_wire::{ClientMessage, ClientQuestion, ClientReply, Failure
 use clients::ClientLinks;
 use dials::Dials;
 pub(crate) use frame::FrameDecoder;
-#[cfg(any(test, feature = "host", feature = "inspect"))]
+#[cfg(any(test, feature = "record", feature = "inspect"))]
 pub(crate) use frame::LENGTH as FRAME_LENGTH;
 use link::Link;
 use provisional_peers::KnownMembers;

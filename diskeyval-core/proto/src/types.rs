@@ -19,15 +19,13 @@ pub(crate) mod status;
 mod time;
 mod update;
 
-#[cfg(any(test, feature = "host"))]
+#[cfg(any(test, feature = "record"))]
 pub(crate) use batch::BatchParts;
-pub(crate) use batch::{
-    Action, ClientKey, ClientNumber, ClientWrite, Condition, LeaseAction, Operations, WriteResult,
-};
-pub use batch::{Batch, BatchResult, MAX_OPERATIONS, Op, OpResult};
-pub(crate) use command::counter;
-pub use command::{Command, Expect, Outcome, Versioned};
-pub(crate) use compact::{TOUCHED, compact, make_room, touch};
+pub use batch::{Action, Batch, BatchResult, Condition, MAX_OPERATIONS, Op, OpResult};
+pub(crate) use batch::{ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, WriteResult};
+pub use command::{Command, Expect, Outcome, Versioned, counter};
+pub use compact::{TOUCHED, compact};
+pub(crate) use compact::{make_room, touch};
 pub use config::{
     Address, ClientAccess, ClientConfig, ClientSettings, Config, Limits, MAX_CLUSTER_NAME, MAX_MEMBERS, Peer,
     Persistence, Redis, RedisTls, Settings, Tls, TlsFiles,
@@ -38,18 +36,14 @@ pub use error::{
     CloseReason, ConfigError, Damage, DialError, Doubt, Error, Fault, Hindrance, Obstacle, Refusal,
     StorageFault,
 };
-pub use expiry::Expiry;
-#[cfg(feature = "host")]
-pub(crate) use expiry::TTLS;
-pub(crate) use expiry::{millis, whole};
+pub use expiry::{Expiry, TTLS, millis, whole};
 pub use file_name::FileName;
 pub(crate) use id::Asker;
 pub use id::{ClusterId, ConnId, DialId, EntryId, Incarnation, Index, LeaseId, NodeId, OpId, Term, Ticket};
 pub use into_bytes::IntoBytes;
 pub use key_range::KeyRange;
-#[cfg(feature = "host")]
-pub(crate) use latency::BUCKETS;
-pub(crate) use latency::{Begun, Latencies, Measured, SlowDisks, slow_disk_remedy};
+pub use latency::{BUCKETS, Begun, Latencies, Measured};
+pub(crate) use latency::{SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};

@@ -6,15 +6,14 @@
 //!
 //! Claims only decide who goes next. Every commit still checks what it has read.
 
+use alloc::format;
+use alloc::vec::Vec;
 use core::time::Duration;
-use std::format;
-use std::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{Action, OpExt};
+use diskeyval_proto::{Expiry, KeyRange, Op, View};
 use xxhash_rust::xxh3::xxh3_64;
-
-use crate::kv::View;
-use crate::types::{Action, Expiry, KeyRange, Op};
 
 /// Followed by the id of a node.
 const CLAIM: &str = "__redis__/claim/";

@@ -1,15 +1,15 @@
 //! A connection: what has arrived, what is under way, and what the client has not read yet.
 
-use std::collections::VecDeque;
-use std::vec::Vec;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
+use diskeyval_proto::MAX_OPERATIONS;
 
 use super::reply::Reply;
 use super::request::{Bounds, Mistake, Parser, Words};
 use super::session::Session;
 use super::transaction::Failure;
-use crate::types::MAX_OPERATIONS;
 
 /// With more bytes of answers that it has not read, no further request of a client is carried out.
 pub(super) const MOST_UNREAD: usize = 64 << 10;

@@ -1,11 +1,12 @@
 //! The commands that clients can use.
 
-use std::format;
-use std::string::String;
-use std::vec;
-use std::vec::Vec;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::Op;
 
 use super::common::Common;
 use super::reply::Reply;
@@ -13,7 +14,6 @@ use super::round::Shape;
 use super::session::{self, Session};
 use super::transaction::{Failure, Transaction};
 use super::{expiry, hashes, keys, messages, scripts, strings, tools};
-use crate::types::Op;
 
 /// Carries out a command on the keys as they are.
 pub(super) type OnKeys = fn(&mut Transaction<'_>, &[Bytes]) -> Result<Reply, Failure>;

@@ -1,20 +1,21 @@
 //! What all clients of a node share.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::format;
-use std::string::String;
-use std::sync::Arc;
-use std::vec::Vec;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::format;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::{Address, Limits, Read, Refusal};
 
 use super::messages::Subscribers;
 use super::scripts::Scripts;
 use super::transaction::Failure;
 use super::users::Users;
-use crate::host::Clock;
-use crate::io::Read;
-use crate::types::{Address, Limits, Refusal};
+
+/// Reads a monotonic clock.
+pub type Clock = fn() -> diskeyval_proto::Instant;
 
 /// The most entries of a [`Latest`], and the most bytes that they take.
 const MOST_ENTRIES: usize = 1 << 16;
@@ -45,26 +46,33 @@ pub(super) struct Common {
     pub(super) scripts: Scripts,
 }
 
+/// The settings of a server.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Settings {
-    pub(super) node: String,
-    pub(super) port: u16,
-    pub(super) cluster: String,
-    /// The address of this port for clients, and those of other nodes.
-    pub(super) advertise: Option<Address>,
-    pub(super) sentinels: Vec<Address>,
-    pub(super) users: Users,
+pub struct Settings {
+    /// The id of the node.
+    pub node: String,
+    /// The port on which the server listens.
+    pub port: u16,
+    /// The name of the cluster, which sentinel clients ask for.
+    pub cluster: String,
+    /// The address of this port for clients.
+    pub advertise: Option<Address>,
+    /// The addresses of the Redis ports of the other nodes.
+    pub sentinels: Vec<Address>,
+    /// The users who may connect.
+    pub users: Users,
     /// Measures the time of scripts. In a simulation, only their steps count.
-    #[cfg_attr(not(feature = "scripts"), expect(dead_code, reason = "only scripts are timed"))]
-    pub(super) clock: Option<Clock>,
+    pub clock: Option<Clock>,
     /// How a new connection reads.
-    pub(super) read: Read,
-    pub(super) max_key: usize,
-    pub(super) max_value: usize,
-    /// `None`: the default.
-    pub(super) buffer_bytes: Option<usize>,
+    pub read: Read,
+    /// The longest key, in bytes.
+    pub max_key: usize,
+    /// The longest value, in bytes.
+    pub max_value: usize,
+    /// The limit `bufferBytes`. `None`: the default.
+    pub buffer_bytes: Option<usize>,
     /// The quota of the cluster in the latest view, or that of this node before the first view; 0 if there is none.
-    pub(super) quota: usize,
+    pub quota: usize,
 }
 
 impl Settings {

@@ -1,10 +1,12 @@
 //! Commands that concern when keys expire.
 
+use alloc::format;
+use alloc::vec::Vec;
 use core::time::Duration;
-use std::format;
-use std::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{Action, OpExt, millis};
+use diskeyval_proto::{Expiry, Op};
 
 use super::command::Way;
 use super::common::Common;
@@ -13,7 +15,6 @@ use super::request::integer;
 use super::round::Shape;
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, SYNTAX};
-use crate::types::{Action, Expiry, Op, millis};
 
 /// A shorter time is rounded up: a key never expires early.
 const LEAST: Duration = Duration::from_millis(10);

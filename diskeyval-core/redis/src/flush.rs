@@ -2,18 +2,18 @@
 //!
 //! Keys with a lease stay. Locks have such keys, and two processes would hold one.
 
-use std::collections::VecDeque;
-use std::vec::Vec;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{KeyRangeExt, OpExt, ViewExt};
+use diskeyval_proto::{KeyRange, MAX_OPERATIONS, Op, View};
 
 use super::SYNTAX;
 use super::reply::Reply;
 use super::round::OPERATION;
 use super::space::{DATABASES, Space, locate};
 use super::transaction::{Failure, Transaction};
-use crate::kv::View;
-use crate::types::{KeyRange, MAX_OPERATIONS, Op};
 
 #[derive(Debug)]
 pub(super) struct Flush {
@@ -55,7 +55,7 @@ impl Flush {
             {
                 bytes += key.len() + OPERATION;
                 if let Some(last) = ops.last().filter(|_| ops.len() == MAX_OPERATIONS || bytes > max_batch) {
-                    self.ranges.push_front(range.rest(&last.key, false));
+                    self.ranges.push_front(range.rest(last.key(), false));
                     break;
                 }
                 ops.push(Op::delete(key.clone()));

@@ -3,14 +3,14 @@
 //! Clients that have used each other's changes are a *group*, which is committed as one batch. Different groups have batches of
 //! their own, so that a conflict over one key does not concern the clients of others.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::vec::Vec;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::MAX_OPERATIONS;
 
 use super::portion::Portion;
 use super::transaction::{Key, Keys};
-use crate::types::MAX_OPERATIONS;
 
 #[derive(Debug, Default)]
 pub(super) struct Groups {

@@ -4,12 +4,13 @@
 //! value = MARK postcard(list of (field, value)), in the order in which the fields were added
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::string::ToString;
-use std::vec;
-use std::vec::Vec;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::ToString;
+use alloc::vec;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::Expiry;
 
 use super::command::wrong_number;
 use super::keys::ScanOptions;
@@ -18,7 +19,6 @@ use super::request::integer;
 use super::strings::{OVERFLOW, bulk};
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, WRONG_TYPE, glob};
-use crate::types::Expiry;
 
 /// No text begins with these bytes.
 const MARK: &[u8] = b"\xff\0redis-hash-1\0";

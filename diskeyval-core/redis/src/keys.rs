@@ -1,10 +1,12 @@
 //! Commands for keys, whatever their values are.
 
-use std::string::ToString;
-use std::vec;
-use std::vec::Vec;
+use alloc::string::ToString;
+use alloc::vec;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::compact;
+use diskeyval_proto::{Expiry, Op};
 
 use super::command::Way;
 use super::common::Common;
@@ -15,7 +17,6 @@ use super::request::integer;
 use super::round::Shape;
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, SYNTAX, glob};
-use crate::types::{Expiry, Op, compact};
 
 /// A cursor is less than this, so that clients which know only floating-point numbers can pass it on.
 const CURSORS: u64 = 1 << 53;

@@ -1,12 +1,13 @@
 //! A server without sockets, for tests and fuzzing.
 
-use std::string::ToString;
-use std::vec::Vec;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use diskeyval_proto::inspect::state::State;
+use diskeyval_proto::{Batch, BatchResult, Incarnation, NodeId};
 
 use super::common::Settings;
 use super::server::{Answer, Ask, Server};
-use crate::inspect::state::State;
-use crate::types::{Batch, BatchResult, Incarnation, NodeId};
 
 pub(super) const CLIENT: u64 = 7;
 

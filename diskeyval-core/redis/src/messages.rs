@@ -3,13 +3,14 @@
 //! A published message is a key that lives for a moment. So it reaches all nodes in the order of the log, and is committed with the
 //! script or transaction that has sent it.
 
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::vec;
+use alloc::vec::Vec;
 use core::time::Duration;
-use std::collections::{BTreeMap, BTreeSet};
-use std::format;
-use std::vec;
-use std::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::{Cause, Op, Update};
 
 use super::command::{Way, unknown_subcommand};
 use super::common::Common;
@@ -20,7 +21,6 @@ use super::round::Shape;
 use super::session::Session;
 use super::space::locate;
 use super::transaction::Failure;
-use crate::types::{Cause, Op, Update};
 
 /// Followed by a number that orders the messages of a batch. The value is `postcard((channel, text))`.
 const MESSAGE: &str = "__redis__/message/";
@@ -99,6 +99,7 @@ impl Message {
 }
 
 /// Returns the name of an event in Redis.
+#[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
 fn event(update: &Update) -> &'static str {
     match update.cause {
         Cause::Set if update.value.as_deref().is_some_and(is_hash) => "hset",
@@ -107,6 +108,7 @@ fn event(update: &Update) -> &'static str {
         Cause::Expiry => "expire",
         Cause::Deleted => "del",
         Cause::Expired => "expired",
+        _ => "set",
     }
 }
 

@@ -3,10 +3,12 @@
 //! So a pipeline in which reads and writes take turns needs no round for each of them. What others have changed meanwhile makes
 //! the whole portion begin again, with fewer requests.
 
-use std::format;
-use std::vec::Vec;
+use alloc::format;
+use alloc::vec::Vec;
 
 use bytes::BytesMut;
+use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::{MAX_OPERATIONS, View};
 
 use super::client::{Client, MOST_UNREAD, Next};
 use super::command::{self, Run};
@@ -15,9 +17,6 @@ use super::groups::Groups;
 use super::reply::Reply;
 use super::sentinel;
 use super::transaction::{Failure, Keys, Transaction};
-use crate::kv::View;
-use crate::mutants::{Mutant, is};
-use crate::types::MAX_OPERATIONS;
 
 /// What is under way for a client on one view.
 #[derive(Debug)]
@@ -136,7 +135,7 @@ impl Portion {
 
 /// A request with a long script, and a copy of all that it needs. Another thread carries it out, so that no other client waits.
 #[derive(Debug)]
-pub(super) struct Job {
+pub struct Job {
     pub(super) client: Client,
     pub(super) common: Common,
     pub(super) view: View,
@@ -144,14 +143,16 @@ pub(super) struct Job {
 }
 
 /// The copy of the client after a [`Job`], and what has to be committed.
-pub(super) type Done = (Client, Portion, Keys);
+#[derive(Debug)]
+pub struct Done(pub(super) Client, pub(super) Portion, pub(super) Keys);
 
 impl Job {
-    pub(super) fn run(self) -> Done {
+    /// Carries out the request. This may take up to a second.
+    pub fn run(self) -> Done {
         let Job { mut client, mut common, view, room } = self;
         let (mut portion, none) = (Portion::new(&client, false), Groups::default());
         let keys = portion.carry_out(&mut client, Transaction::new(&view, &none, &mut common), room);
-        (client, portion, keys)
+        Done(client, portion, keys)
     }
 }
 

@@ -1,9 +1,10 @@
 //! Errors of the node, in the words that clients get.
 
-use std::format;
+use alloc::format;
+
+use diskeyval_proto::{Error, Refusal};
 
 use super::transaction::Failure;
-use crate::types::{Error, Refusal};
 
 /// Returns an error as clients get it. Its first word says what they can do:
 ///
@@ -36,6 +37,7 @@ pub(super) fn is_cut_off(error: &Error) -> bool {
 }
 
 /// Returns whether the request itself is wrong.
+#[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
 fn is_mistake(why: &Refusal) -> bool {
     match why {
         Refusal::TooLarge { .. }
@@ -63,16 +65,17 @@ fn is_mistake(why: &Refusal) -> bool {
         | Refusal::NotChanged { .. }
         | Refusal::Stopped
         | Refusal::Halted(_) => false,
+        _ => false,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::string::String;
-    use std::vec::Vec;
+    use alloc::string::String;
+    use alloc::vec::Vec;
 
     use super::*;
-    use crate::types::{Damage, Doubt, Fault, FileName, Index};
+    use diskeyval_proto::{Damage, Doubt, Fault, FileName, Index};
 
     #[test]
     fn the_first_word_says_what_to_do() {

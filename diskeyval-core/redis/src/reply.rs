@@ -1,9 +1,9 @@
 //! Replies, in both versions of the protocol.
 
+use alloc::borrow::Cow;
+use alloc::string::String;
+use alloc::vec::Vec;
 use core::fmt::Write;
-use std::borrow::Cow;
-use std::string::String;
-use std::vec::Vec;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -131,7 +131,7 @@ fn line(to: &mut BytesMut, kind: u8, text: &[u8]) {
 
 #[cfg(test)]
 mod tests {
-    use std::vec;
+    use alloc::vec;
 
     use super::*;
 

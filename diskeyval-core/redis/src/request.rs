@@ -1,10 +1,10 @@
 //! Reads requests from the bytes that a client has sent.
 
+use alloc::borrow::Cow;
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::vec::Vec;
 use core::ops::Range;
-use std::borrow::Cow;
-use std::collections::VecDeque;
-use std::format;
-use std::vec::Vec;
 
 use bytes::{Buf, Bytes, BytesMut};
 
@@ -319,8 +319,8 @@ fn hex(digit: u8) -> Option<u8> {
 
 #[cfg(test)]
 mod tests {
-    use std::string::ToString;
-    use std::vec;
+    use alloc::string::ToString;
+    use alloc::vec;
 
     use proptest::prelude::*;
 

@@ -1,12 +1,13 @@
 //! Writes of several clients that become one batch.
 
-use std::vec::Vec;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{Action, OpExt};
+use diskeyval_proto::{Op, OpResult};
 
 use super::reply::Reply;
 use super::{WRONG_TYPE, strings};
-use crate::types::{Action, Op, OpResult};
 
 /// The bytes of an operation besides its key and value, at most.
 pub(super) const OPERATION: usize = 64;
@@ -28,7 +29,7 @@ pub(super) struct Writes {
 impl Writes {
     /// Adds the operations of a request. `is_memory_full`: even a request that sets a value is copied, which takes time.
     pub(super) fn add(&mut self, id: u64, shape: Shape, mut ops: Vec<Op>, is_memory_full: bool) {
-        if is_memory_full || !ops.iter().any(|op| matches!(op.action, Action::Set(..))) {
+        if is_memory_full || !ops.iter().any(|op| matches!(op.action(), Action::Set(..))) {
             self.copies.push((self.parts.len(), ops.clone()));
         }
         self.parts.push((id, shape, ops.len()));

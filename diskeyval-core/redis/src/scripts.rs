@@ -10,11 +10,12 @@ mod pattern;
 mod sandbox;
 mod values;
 
-use std::format;
-use std::string::{String, ToString};
-use std::sync::Arc;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::sync::Arc;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::compact;
 
 use super::command::{self, Run, unknown_subcommand, wrong_number};
 use super::common::{Common, Latest};
@@ -23,7 +24,6 @@ use super::request::integer;
 use super::session::Session;
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, SYNTAX};
-use crate::types::compact;
 use budget::Limits;
 use sandbox::{End, Sandbox};
 
@@ -111,7 +111,7 @@ pub(super) fn eval(
     let source = scripts.sources.get(&sha).ok_or("NOSCRIPT No matching script. Please use EVAL.")?.clone();
     let (mut sandbox, is_long) = (scripts.take_sandbox()?, scripts.are_long);
     let limits = if is_long { Limits::LONG } else { Limits::SHORT };
-    let (clock, seed) = (keys.common.settings.clock.clone(), keys.common.draw());
+    let (clock, seed) = (keys.common.settings.clock, keys.common.draw());
     let database = session.space.database;
     let result = keys.all_or_nothing(|keys| {
         let function = sandbox.compile(&sha, &source)?;

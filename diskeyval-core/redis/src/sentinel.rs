@@ -1,18 +1,18 @@
 //! `SENTINEL`: each node names itself as the master while it reaches a majority. Libraries that are given all nodes as sentinels
 //! then go on with another one when theirs fails.
 
-use std::string::ToString;
-use std::vec;
-use std::vec::Vec;
+use alloc::string::ToString;
+use alloc::vec;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::Address;
 
 use super::command::unknown_subcommand;
 use super::common::Common;
 use super::reply::Reply;
 use super::session::Session;
 use super::transaction::Failure;
-use crate::types::Address;
 
 /// The name that the examples of libraries have. It is listed beside that of the cluster.
 const USUAL_NAME: &str = "mymaster";

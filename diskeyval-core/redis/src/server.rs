@@ -15,13 +15,16 @@
 mod quota;
 mod views;
 
-use std::boxed::Box;
-use std::collections::{BTreeMap, VecDeque};
-use std::format;
-use std::string::String;
-use std::vec::Vec;
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
 
 use bytes::{Buf, Bytes, BytesMut};
+use diskeyval_proto::internal::{Action, BuildIdHasher, OpExt};
+use diskeyval_proto::{Batch, BatchResult, Error, MAX_OPERATIONS, OpResult, Position, Read, View, Watched};
+use hashbrown::HashMap;
 
 use super::claims::Claims;
 use super::client::{Busy, Client, MOST_KEPT, MOST_UNREAD, Next, is_http};
@@ -38,10 +41,6 @@ use super::round::{OPERATION, Shape, Writes};
 use super::session::{self, Session};
 use super::transaction::Failure;
 use super::users::Users;
-use crate::host::turns::ByNumber;
-use crate::io::{Read, Watched};
-use crate::kv::View;
-use crate::types::{Action, Batch, BatchResult, Error, MAX_OPERATIONS, OpResult, Position};
 use views::{Commit, Lane};
 
 /// For how many milliseconds a client that sends and does not read may hold as much as is kept for it.
@@ -52,32 +51,39 @@ const TOO_MUCH: &str = "TRYAGAIN the clients of this node have sent too much at 
 
 /// A request to the node, or to another thread.
 #[derive(Debug)]
-pub(super) enum Ask {
+pub enum Ask {
+    /// Reads all keys with this consistency.
     View(Read),
+    /// Commits a batch.
     Batch(Batch),
     /// Waits for updates after a position.
     Watch(Position),
+    /// Runs a long script on another thread.
     Run(Box<Job>),
 }
 
 /// The answer of the node.
 #[derive(Debug)]
-pub(super) enum Answer {
+pub enum Answer {
+    /// The answer to [`Ask::View`].
     Viewed(Result<View, Error>),
+    /// The answer to [`Ask::Batch`].
     Batched(Result<BatchResult, Error>),
+    /// The answer to [`Ask::Watch`].
     Watched(Result<Watched, Error>),
-    /// `None`: no thread could run it.
+    /// The answer to [`Ask::Run`]. `None`: no thread could run the script.
     Done(Option<Box<Done>>),
 }
 
+/// The state of all Redis clients of one node.
 #[derive(Debug)]
-pub(super) struct Server {
+pub struct Server {
     common: Common,
     /// A clock that never jumps, in milliseconds.
     clock: u64,
     /// The time for a request.
     budget: u64,
-    clients: ByNumber<Client>,
+    clients: HashMap<u64, Client, BuildIdHasher>,
     /// The clients whose next request can perhaps be carried out.
     ready: VecDeque<u64>,
     /// The clients that have something to read.
@@ -132,7 +138,7 @@ enum UnderWay {
 
 impl Server {
     /// `budget` is the time for a request in milliseconds, and `random` any number.
-    pub(super) fn new(settings: Settings, budget: u64, now: u64, random: u64) -> Server {
+    pub fn new(settings: Settings, budget: u64, now: u64, random: u64) -> Server {
         let mut gathered = Gathered::default();
         gathered.writes.number = gathered.number();
         Server {
@@ -140,7 +146,7 @@ impl Server {
             common: Common { settings, now, started: now, random, ..Common::default() },
             clock: 0,
             budget,
-            clients: ByNumber::default(),
+            clients: HashMap::default(),
             ready: VecDeque::new(),
             answered: Vec::new(),
             gathered,
@@ -155,7 +161,7 @@ impl Server {
     }
 
     /// Sets the time: by a clock that never jumps, and since 1970.
-    pub(super) fn set_time(&mut self, clock: u64, now: u64) {
+    pub fn set_time(&mut self, clock: u64, now: u64) {
         (self.clock, self.common.now) = (clock, now);
         let is_late = |since: &u64| since.saturating_add(PATIENCE) <= clock;
         let late: Vec<u64> =
@@ -164,7 +170,7 @@ impl Server {
     }
 
     /// Returns when [`set_time`](Server::set_time) has to be called at the latest, by the clock that never jumps.
-    pub(super) fn wakes_at(&self) -> Option<u64> {
+    pub fn wakes_at(&self) -> Option<u64> {
         let blocked = self.blocked.values().min().map(|since| since.saturating_add(PATIENCE));
         blocked.into_iter().chain(Some(self.claims.again_at).filter(|at| *at > self.clock)).min()
     }
@@ -174,7 +180,7 @@ impl Server {
         let Some(client) = self.clients.get_mut(&id) else { return };
         let (waiting, unread, address) = (client.parser.len(), client.unread.len(), &client.session.address);
         tracing::warn!(
-            "the Redis client at {address} is disconnected: it {why} ({waiting} bytes of requests wait, and {unread} of answers)"
+            target: crate::LOG, "the Redis client at {address} is disconnected: it {why} ({waiting} bytes of requests wait, and {unread} of answers)"
         );
         (client.unread, client.is_closing, client.was_given_up) = (BytesMut::new(), true, true);
         self.answered.push(id);
@@ -199,14 +205,15 @@ impl Server {
         self.held > self.common.settings.buffer_bytes()
     }
 
-    pub(super) fn connect(&mut self, id: u64, address: String, local: String) {
+    /// Adds a client. `address` is its own address, and `local` the one that it has connected to.
+    pub fn connect(&mut self, id: u64, address: String, local: String) {
         let session = Session::new(id, address, local, &self.common);
         self.clients.insert(id, Client::new(session));
         self.common.clients = self.clients.len();
     }
 
     /// A client has left. What it has asked for is carried out.
-    pub(super) fn disconnect(&mut self, id: u64) {
+    pub fn disconnect(&mut self, id: u64) {
         let client = self.clients.remove(&id);
         client.iter().for_each(|client| client.session.leave(&mut self.common));
         self.held -= client.map_or(0, |client| client.memory);
@@ -215,11 +222,12 @@ impl Server {
     }
 
     /// Returns whether a client is to be read.
-    pub(super) fn wants_input(&self, id: u64) -> bool {
+    pub fn wants_input(&self, id: u64) -> bool {
         self.clients.get(&id).is_some_and(|client| client.wants_input(!self.are_buffers_full()))
     }
 
-    pub(super) fn receive(&mut self, id: u64, bytes: &[u8]) {
+    /// Takes bytes that a client has sent.
+    pub fn receive(&mut self, id: u64, bytes: &[u8]) {
         let is_full = self.are_buffers_full();
         let Some(client) = self.clients.get_mut(&id) else { return };
         if is_full && client.parser.len() > MOST_UNREAD && client.parser.lacks_bytes() {
@@ -230,17 +238,17 @@ impl Server {
     }
 
     /// Returns the clients that have something to read since the last call. Some may be gone.
-    pub(super) fn take_answered(&mut self) -> Vec<u64> {
+    pub fn take_answered(&mut self) -> Vec<u64> {
         core::mem::take(&mut self.answered)
     }
 
     /// Returns what a client is to read.
-    pub(super) fn unread(&self, id: u64) -> &[u8] {
+    pub fn unread(&self, id: u64) -> &[u8] {
         self.clients.get(&id).map_or(&[], |client| &client.unread)
     }
 
     /// A client has taken so many bytes.
-    pub(super) fn sent(&mut self, id: u64, bytes: usize) {
+    pub fn sent(&mut self, id: u64, bytes: usize) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.unread.advance(bytes);
             if client.unread.is_empty() && client.unread.capacity() > MOST_UNREAD {
@@ -252,21 +260,22 @@ impl Server {
     }
 
     /// Returns whether the connection of a client ends now.
-    pub(super) fn has_ended(&self, id: u64) -> bool {
+    pub fn has_ended(&self, id: u64) -> bool {
         self.clients.get(&id).is_none_or(|client| client.is_closing && client.unread.is_empty())
     }
 
-    pub(super) fn was_given_up(&self, id: u64) -> bool {
+    /// Returns `true` if the connection of a client ends without its unread replies.
+    pub fn was_given_up(&self, id: u64) -> bool {
         self.clients.get(&id).is_some_and(|client| client.was_given_up)
     }
 
     /// Returns whether [`work`](Server::work) has something to do.
-    pub(super) fn has_work(&self) -> bool {
+    pub fn has_work(&self) -> bool {
         self.has_heard || !self.ready.is_empty() || !self.asks.is_empty()
     }
 
     /// Gives each client a turn, and returns the requests to the node.
-    pub(super) fn work(&mut self) -> Vec<(u64, Ask)> {
+    pub fn work(&mut self) -> Vec<(u64, Ask)> {
         self.has_heard = false;
         while let Some(id) = self.ready.pop_front() {
             while self.serve(id) {}
@@ -438,13 +447,13 @@ impl Server {
         let mut ops = Vec::new();
         let checked = write(words, &mut self.common, &mut ops).and_then(|way| {
             for op in &ops {
-                let value = if let Action::Set(value, _) = &op.action { value.len() } else { 0 };
-                self.common.settings.check(op.key.len(), value)?;
+                let value = if let Action::Set(value, _) = op.action() { value.len() } else { 0 };
+                self.common.settings.check(op.key().len(), value)?;
             }
             Ok(way)
         });
         let shape = match checked {
-            Ok(_) if self.claims.are_contested(ops.iter().map(|op| &op.key), self.clock) => {
+            Ok(_) if self.claims.are_contested(ops.iter().map(|op| op.key()), self.clock) => {
                 return Written::No;
             }
             Ok(Way::Directly(shape)) if ops.len() <= MAX_OPERATIONS => shape,
@@ -480,7 +489,7 @@ impl Server {
     }
 
     /// Takes an answer of the node.
-    pub(super) fn answered(&mut self, number: u64, answer: Answer) {
+    pub fn answered(&mut self, number: u64, answer: Answer) {
         self.has_heard = true;
         if let Answer::Viewed(Err(error)) | Answer::Batched(Err(error)) = &answer
             && self.common.is_sentinel
@@ -517,7 +526,9 @@ impl Server {
             }
             (Some(UnderWay::Job(id)), Answer::Done(done)) => self.job_done(id, done),
             (Some(UnderWay::Messages), Answer::Watched(watched)) => self.deliver(watched),
-            (under_way, answer) => tracing::error!(?under_way, ?answer, "an answer does not fit its request"),
+            (under_way, answer) => {
+                tracing::error!(target: crate::LOG, ?under_way, ?answer, "an answer does not fit its request")
+            }
         }
     }
 
@@ -594,7 +605,7 @@ impl Server {
     }
 
     /// Uses other users from now on. Connected clients get their new rights, or are disconnected if their user is gone.
-    pub(super) fn set_users(&mut self, users: Users) {
+    pub fn set_users(&mut self, users: Users) {
         self.send_away(|session| {
             let Some(user) = &mut session.space.user else { return false };
             users.get(&user.name).map(|found| user.clone_from(found)).is_none()

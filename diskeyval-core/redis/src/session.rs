@@ -1,13 +1,15 @@
 //! What a node knows of a client, and the commands that concern only this.
 
-use std::collections::BTreeSet;
-use std::format;
-use std::string::String;
-use std::sync::Arc;
-use std::vec;
-use std::vec::Vec;
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::compact;
+use diskeyval_proto::{MAX_OPERATIONS, Read};
 
 use super::command::{self, Command, Run, unknown_subcommand, wrong_number};
 use super::common::Common;
@@ -18,8 +20,6 @@ use super::space::{DATABASES, NO_CHANNEL, Space};
 use super::transaction::{Failure, Transaction};
 use super::users::DEFAULT;
 use super::{NOT_AN_INTEGER, REDIS_VERSION, SYNTAX, flush, scripts, sentinel};
-use crate::io::Read;
-use crate::types::{MAX_OPERATIONS, compact};
 
 /// The most channels and patterns of a client.
 const MOST_CHANNELS: usize = 1024;

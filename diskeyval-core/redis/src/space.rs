@@ -2,17 +2,18 @@
 //!
 //! Database 0 has the keys of the store as they are. Everything else that Redis clients store begins with [`RESERVED`].
 
-use std::borrow::Cow;
-use std::format;
-use std::sync::Arc;
+use alloc::borrow::Cow;
+use alloc::format;
+use alloc::sync::Arc;
 
 use bytes::Bytes;
+use diskeyval_proto::KeyRange;
+use diskeyval_proto::internal::{KeyRangeExt, compact};
 
 use super::command::{Command, Run};
 use super::hashes;
 use super::transaction::Failure;
 use super::users::User;
-use crate::types::{KeyRange, compact};
 
 pub(super) const RESERVED: &str = "__redis__/";
 /// The least key after all that begin with it.

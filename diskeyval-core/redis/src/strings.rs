@@ -1,8 +1,10 @@
 //! Commands for values and counters.
 
-use std::vec::Vec;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{Action, OpExt};
+use diskeyval_proto::{Expect, Expiry, Op};
 
 use super::command::Way;
 use super::common::Common;
@@ -13,7 +15,6 @@ use super::request::integer;
 use super::round::Shape;
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, SYNTAX, WRONG_TYPE};
-use crate::types::{Action, Expect, Expiry, Op};
 
 pub(super) const OVERFLOW: &str = "ERR increment or decrement would overflow";
 

@@ -9,22 +9,22 @@ mod quota;
 mod scripts;
 mod spaces;
 
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use alloc::{format, vec};
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::string::{String, ToString};
-use std::vec;
-use std::vec::Vec;
 use std::{env, fs};
 
 use bytes::{Bytes, BytesMut};
+use diskeyval_proto::{Op, Read, Refusal};
 
 use super::local::CLIENT;
 use super::reply::{Reply, Version};
 use super::request::{Bounds, Parser, Words};
 use super::server::Answer;
 use super::*;
-use crate::types::{Op, Refusal};
 
 /// Sends requests, and returns the replies.
 fn ask(local: &mut LocalRedis, sent: &[u8]) -> String {
@@ -132,8 +132,7 @@ fn ask_redis(address: &str, version: usize, all: &mut [Recorded]) {
 }
 
 fn as_text(all: &[Recorded]) -> String {
-    let mut text =
-        String::from("# Recorded by the test that reads this file: see src/tests.rs.\n");
+    let mut text = String::from("# Recorded by the test that reads this file: see src/tests.rs.\n");
     for Recorded { request, replies: [two, three], own } in all {
         text += &format!("{request}\n    {two}\n");
         if two != three {
@@ -150,7 +149,7 @@ fn replies_are_those_of_redis() {
 }
 
 fn compare_with_redis(file: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("redis/tests").join(file);
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(file);
     let mut all = recorded(&fs::read_to_string(&path).expect("it is there"));
     if let Ok(address) = env::var("DISKEYVAL_REDIS") {
         (0..2).for_each(|version| ask_redis(&address, version, &mut all));
@@ -176,7 +175,7 @@ fn compare_with_redis(file: &str) {
 /// Writes that go straight into a batch must do what the same command does after reading.
 #[test]
 fn a_command_does_the_same_in_a_transaction() {
-    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("redis/tests/replies.txt"));
+    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/replies.txt"));
     let (mut plain, mut queued) = (LocalRedis::default(), LocalRedis::default());
     let mut compared = 0;
     for Recorded { request: line, .. } in recorded(&text.expect("it is there")) {

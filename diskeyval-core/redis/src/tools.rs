@@ -1,12 +1,14 @@
 //! Commands with which tools and libraries get to know a server.
 
-use std::collections::BTreeMap;
-use std::format;
-use std::string::{String, ToString};
-use std::vec;
-use std::vec::Vec;
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{Usage, ViewExt};
+use diskeyval_proto::{KeyRange, MAX_OPERATIONS, View};
 
 use super::REDIS_VERSION;
 use super::command::{self, COMMANDS, Command, unknown_subcommand, wrong_number};
@@ -16,8 +18,6 @@ use super::reply::Reply;
 use super::session::Session;
 use super::space::{RESERVED, locate};
 use super::transaction::{Failure, Transaction};
-use crate::kv::{Usage, View};
-use crate::types::{KeyRange, MAX_OPERATIONS};
 
 pub(super) fn command(_: &mut Session, _: &mut Common, words: &[Bytes]) -> Result<Reply, Failure> {
     let named: Vec<Option<&Command>> = match words {
@@ -90,7 +90,7 @@ pub(super) fn role(_: &mut Session, _: &mut Common, _: &[Bytes]) -> Result<Reply
 pub(super) fn info(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
     let Common { settings, now, started, clients, requests, .. } = &*keys.common;
     let (node, port) = (&settings.node, settings.port);
-    let Usage { bytes, quota, .. } = keys.view.usage;
+    let Usage { bytes, quota, .. } = keys.view.usage();
     let uptime = now.saturating_sub(*started) / 1000;
     let is_wanted = |name: &str| {
         let names = |word: &Bytes| {

@@ -3,14 +3,16 @@
 //! Requests that read and then write commit their changes on condition that all keys that they have read are still the same.
 //! If they are not, the requests are carried out again.
 
+use alloc::borrow::Cow;
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::ToString;
+use alloc::vec::Vec;
 use core::time::Duration;
-use std::borrow::Cow;
-use std::collections::BTreeMap;
-use std::format;
-use std::string::ToString;
-use std::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{Action, Condition, KeyRangeExt, Mutant, OpExt, is};
+use diskeyval_proto::{Expect, Expiry, KeyRange, MAX_OPERATIONS, Op, OpResult, View};
 
 use super::command::{Way, Write};
 use super::common::Common;
@@ -20,9 +22,6 @@ use super::reply::Reply;
 use super::request::integer;
 use super::round::OPERATION;
 use super::space::{RESERVED, Space};
-use crate::kv::View;
-use crate::mutants::{Mutant, is};
-use crate::types::{Action, Condition, Expect, Expiry, KeyRange, MAX_OPERATIONS, Op, OpResult};
 
 pub(super) struct Transaction<'t> {
     pub(super) view: &'t View,
@@ -232,7 +231,7 @@ impl<'t> Transaction<'t> {
 
     /// Carries out an operation of a command.
     fn apply(&mut self, op: Op) -> OpResult {
-        let Op { key, action, condition, .. } = op;
+        let (key, action, condition) = op.into_parts();
         // Commands have no other condition than whether the key exists.
         let exists = condition.map(|condition| condition == Condition::Exists);
         if exists.is_some_and(|exists| exists != self.get(&key).is_some()) {

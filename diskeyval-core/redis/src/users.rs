@@ -4,13 +4,13 @@
 //! web write=app/ read=flags/ password=old password=new
 //! ```
 
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
 use core::fmt;
-use std::collections::BTreeMap;
-use std::format;
-use std::string::{String, ToString};
-use std::sync::Arc;
-use std::vec;
-use std::vec::Vec;
 
 /// The user of a client that only gives a password.
 pub(super) const DEFAULT: &str = "default";
@@ -73,11 +73,11 @@ impl fmt::Debug for User {
 
 /// All users. If there are none, clients need no password.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Users(BTreeMap<String, Arc<User>>);
+pub struct Users(BTreeMap<String, Arc<User>>);
 
 impl Users {
     /// Reads a file of users. It must have one: an empty file would open the port to everybody.
-    pub(super) fn parse(text: &str) -> Result<Users, String> {
+    pub fn parse(text: &str) -> Result<Users, String> {
         let mut users = Users::default();
         for (number, line) in (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim)) {
             if !line.is_empty() && !line.starts_with('#') {
@@ -99,7 +99,7 @@ impl Users {
     }
 
     /// Adds the default user, with all rights.
-    pub(super) fn add_default(&mut self, password: String) -> Result<(), String> {
+    pub fn add_default(&mut self, password: String) -> Result<(), String> {
         let user =
             User { name: DEFAULT.into(), passwords: vec![password], rights: vec![(String::new(), true)] };
         self.add(user).map_err(|_| {

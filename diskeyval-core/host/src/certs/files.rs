@@ -1,18 +1,15 @@
 //! Writes certificates to a directory, like `diskeyval certs`.
 
-use std::borrow::ToOwned;
 use std::collections::BTreeMap;
-use std::format;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::string::{String, ToString};
-use std::vec::Vec;
+
+use diskeyval_proto::NodeId;
+use diskeyval_proto::identity::Identity;
 
 use super::{Authority, CertsError, Issued, client, io_error};
-use crate::host::text::read_pem;
-use crate::identity::Identity;
-use crate::types::NodeId;
+use crate::text::read_pem;
 
 /// The result of [`write_new`].
 #[derive(Clone, Debug, PartialEq, Eq)]

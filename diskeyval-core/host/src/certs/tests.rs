@@ -2,16 +2,16 @@
 
 use std::fs;
 
+use diskeyval_proto::identity::of_certificate;
+use diskeyval_proto::testkit::id;
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{ConfigError, Tls};
 use rustls::pki_types::pem::PemObject;
 use tempfile::{TempDir, tempdir};
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{AuthorityKeyIdentifier, ExtendedKeyUsage, SubjectAltName};
 
 use super::*;
-use crate::identity::of_certificate;
-use crate::testkit::id;
-use crate::tls::Policy;
-use crate::types::{ConfigError, Tls};
 
 fn read(dir: &TempDir, name: &str) -> String {
     fs::read_to_string(dir.path().join(name)).expect(name)

@@ -1,28 +1,21 @@
 //! The answers of a node to commands. Each is one line.
 
-use core::time::Duration;
-use std::borrow::ToOwned;
-use std::boxed::Box;
-use std::format;
-use std::string::{String, ToString};
-use std::vec::Vec;
+use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::record::FlightRecording;
+use diskeyval_proto::{
+    BackupStream, Batch, BatchResult, Command, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics,
+    NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Standing, Status, Versioned, View, Watched,
+    explain,
+};
 use serde::Serialize;
 use serde::ser::{SerializeMap, Serializer};
 
 use super::request::Request;
 use super::serve::BYE;
 use super::{batch, expiry, ranges, text};
-use crate::explain::explain;
-use crate::host::{Deleted, RenewalError, Swap};
-use crate::io::{Read, Watched};
-use crate::kv::{BackupStream, Page, Scan, View};
-use crate::record::FlightRecording;
-use crate::types::{
-    Batch, BatchResult, Command, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
-    Outcome, Peer, Position, Refusal, Standing, Status, Versioned,
-};
+use crate::{Deleted, RenewalError, Swap};
 
 /// Whether somebody still waits for the answer to a command.
 pub type Awaited<'a> = &'a (dyn Fn() -> bool + Sync);
@@ -202,11 +195,7 @@ pub fn not_for_clients() -> Error {
 /// Waits while the node recovers its data, since commands should see all of it. That may take forever, for
 /// example if the disk is full. So `quit` is carried out at once, and commands that only show the state wait
 /// for a short time. Returns `false` if the caller has left meanwhile.
-pub(in crate::host) fn wait_for_start(
-    node: &impl Operate,
-    request: &Request,
-    is_awaited: Awaited<'_>,
-) -> bool {
+pub(crate) fn wait_for_start(node: &impl Operate, request: &Request, is_awaited: Awaited<'_>) -> bool {
     let only_looks = matches!(
         request,
         Request::Peers
@@ -309,7 +298,7 @@ struct Explained {
 
 impl From<Status> for Explained {
     fn from(status: Status) -> Explained {
-        let explanation = explain(core::slice::from_ref(&status)).to_string();
+        let explanation = explain(std::slice::from_ref(&status)).to_string();
         Explained { status, explanation }
     }
 }

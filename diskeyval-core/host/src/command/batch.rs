@@ -1,18 +1,13 @@
 //! The commands `add K BY` and `batch JSON`, and their answers.
 
-use std::borrow::ToOwned;
-use std::format;
-use std::string::{String, ToString};
-use std::vec::Vec;
-
+use diskeyval_proto::{Batch, BatchResult, Error, Expect, Op, OpResult};
 use serde::Serialize;
 use serde::ser::Serializer;
 use serde_json::Value;
 
 use super::answer::{Operate, json};
 use super::{expiry, text};
-use crate::host::Added;
-use crate::types::{Batch, BatchResult, Error, Expect, Op, OpResult};
+use crate::Added;
 
 /// The form of the command, with an example of each operation.
 pub(super) const FORM: &str = r#"batch [{"check":"K","revision":N},{"set":"K","value":"V","seconds":N},{"add":"K","by":N},{"delete":"K"}]"#;
@@ -105,24 +100,24 @@ pub(super) fn batch(node: &impl Operate, batch: Batch) -> Result<String, Error> 
 struct Shown(OpResult);
 
 impl Serialize for Shown {
+    #[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self.0 {
             OpResult::Value(value) => serializer.serialize_i64(value),
-            OpResult::Matched => serializer.serialize_str("ok"),
-            OpResult::Set => serializer.serialize_str("ok"),
-            OpResult::Deleted { found: true } => serializer.serialize_str("found"),
-            OpResult::Deleted { found: false } => serializer.serialize_str("absent"),
-            OpResult::Mismatch { actual: Some(revision) } => {
-                serializer.collect_str(&format_args!("mismatch {revision}"))
+            OpResult::Matched | OpResult::Set => serializer.serialize_str("ok"),
+            OpResult::Deleted { found } | OpResult::Expires { found } => {
+                serializer.serialize_str(if found { "found" } else { "absent" })
             }
-            OpResult::Mismatch { actual: None } => serializer.serialize_str("mismatch absent"),
+            OpResult::Mismatch { actual } => match actual {
+                Some(revision) => serializer.collect_str(&format_args!("mismatch {revision}")),
+                None => serializer.serialize_str("mismatch absent"),
+            },
             OpResult::NotANumber => serializer.serialize_str("not a number"),
             OpResult::OutOfRange { value } => serializer.collect_str(&format_args!("out of range {value}")),
-            OpResult::Expires { found: true } => serializer.serialize_str("found"),
-            OpResult::Expires { found: false } => serializer.serialize_str("absent"),
             OpResult::NoSuchLease => serializer.serialize_str("the lease has ended"),
             OpResult::LeaseFull => serializer.serialize_str("the lease is full"),
             OpResult::Skipped => serializer.serialize_str("skipped"),
+            _ => serializer.serialize_str("unknown"),
         }
     }
 }
@@ -150,7 +145,7 @@ mod tests {
             Op::check("b", Expect::Absent),
             Op::check("c", Expect::value("x")),
             Op::set([0xff], ""),
-            Op::set("s", "1").expires(core::time::Duration::from_millis(1500)),
+            Op::set("s", "1").expires(std::time::Duration::from_millis(1500)),
             Op::add("n", -5),
             Op::delete("d"),
         ]);

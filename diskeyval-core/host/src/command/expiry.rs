@@ -1,21 +1,18 @@
 //! The commands about keys that expire, and locks.
 
-use std::borrow::ToOwned;
-use std::format;
-use std::string::String;
 use std::time::Duration;
-use std::vec::Vec;
+
+use diskeyval_proto::internal::whole;
+use diskeyval_proto::{Error, Expiry, Op, OpResult, Read, Refusal};
 
 use super::answer::{Awaited, Operate};
 use super::text;
-use crate::host::Commit;
-use crate::io::Read;
-use crate::types::{Error, Expiry, Op, OpResult, Refusal, whole};
+use crate::Commit;
 
 /// Parses a number of seconds, which may have a fraction, as a time to live.
 pub(super) fn seconds(text: &[u8]) -> Result<Duration, String> {
     let is_plain = text.iter().all(|byte| byte.is_ascii_digit() || *byte == b'.');
-    let seconds = core::str::from_utf8(text).ok().filter(|_| is_plain).and_then(|text| text.parse().ok());
+    let seconds = std::str::from_utf8(text).ok().filter(|_| is_plain).and_then(|text| text.parse().ok());
     let ttl = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()).and_then(whole);
     ttl.ok_or_else(|| "SECONDS is a number between 0.01 and 315360000 (10 years)".to_owned())
 }

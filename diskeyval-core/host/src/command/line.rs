@@ -1,7 +1,6 @@
 //! Reads lines with a limited length.
 
 use std::io::{self, BufRead};
-use std::vec::Vec;
 
 /// The next item of the input.
 #[derive(Debug, PartialEq, Eq)]

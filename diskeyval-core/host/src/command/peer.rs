@@ -1,9 +1,6 @@
 //! Parses a node with its address from a command-line option.
 
-use std::borrow::ToOwned;
-use std::string::String;
-
-use crate::types::{Address, ConfigError, NodeId, Peer};
+use diskeyval_proto::{Address, ConfigError, NodeId, Peer};
 
 /// Parses `ID=HOST:PORT`.
 ///

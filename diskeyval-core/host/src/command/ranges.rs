@@ -1,18 +1,13 @@
 //! The answers to commands about ranges of keys.
 
-use std::format;
-use std::string::String;
 use std::time::Duration;
-use std::vec::Vec;
 
+use diskeyval_proto::{Error, KeyRange, Position, Scan, Update, Watched};
 use serde::Serialize;
 
 use super::answer::{Awaited, Operate, json};
 use super::text;
-use crate::host::save_backup;
-use crate::io::Watched;
-use crate::kv::Scan;
-use crate::types::{Error, KeyRange, Position, Update};
+use crate::save_backup;
 
 #[derive(Serialize)]
 struct Pair {

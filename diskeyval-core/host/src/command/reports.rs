@@ -1,19 +1,16 @@
 //! Commands that show what burdens a node. They are no variants of [`Request`](super::request::Request), since programs may match
 //! all of those.
 
-use core::cmp::Reverse;
+use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::format;
-use std::string::{String, ToString};
-use std::vec::Vec;
 
+use diskeyval_proto::View;
+use diskeyval_proto::internal::{Latencies, StatusExt};
 use serde_json::{Value, json};
 
 use super::answer::{Operate, json, mistake};
 use super::request::COMMANDS;
 use super::text;
-use crate::kv::View;
-use crate::types::Latencies;
 
 const REPORTS: [[&str; 3]; 2] = [
     ["slow", "the slowest requests and fsyncs of ten minutes", "JSON"],
@@ -30,9 +27,9 @@ pub fn all_commands() -> impl Iterator<Item = [&'static str; 3]> {
 
 /// Returns the answer to a line, if it asks for a report.
 pub fn report(node: &impl Operate, line: &[u8]) -> Option<String> {
-    let mut words = core::str::from_utf8(line).ok()?.trim_start_matches('\u{feff}').split_ascii_whitespace();
+    let mut words = std::str::from_utf8(line).ok()?.trim_start_matches('\u{feff}').split_ascii_whitespace();
     let rows = match (words.next()?, words.next()) {
-        ("slow", None) => node.status().map(|status| slow(&status.latencies)),
+        ("slow", None) => node.status().map(|status| slow(status.latencies())),
         ("largest", None) => node.view().map(|view| largest(&view)),
         (name @ ("slow" | "largest"), _) => {
             return Some(mistake(&format!("the form of this command is `{name}`")));

@@ -7,15 +7,12 @@
 //!
 //! Use `quoted` for any other key: after it, the key is a JSON string, as `state` prints it.
 
-use std::borrow::ToOwned;
-use std::format;
-use std::string::{String, ToString};
 use std::time::Duration;
-use std::vec::Vec;
+
+use diskeyval_proto::{Batch, ConfigError, Expiry, KeyRange, Member, MemberChange, NodeId, Position};
 
 use super::{batch, expiry, text};
-use crate::host::look_alike;
-use crate::types::{Batch, ConfigError, Expiry, KeyRange, Member, MemberChange, NodeId, Position};
+use crate::look_alike;
 
 /// A parsed command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -342,7 +339,7 @@ fn addition(rest: Option<&[u8]>) -> Option<(Vec<u8>, i64)> {
     let (key, rest) = word(rest?);
     let (by, rest) = word(rest?);
     let is_all = skip_blanks(rest.unwrap_or_default()).is_empty();
-    let by = core::str::from_utf8(by).ok()?.parse().ok()?;
+    let by = std::str::from_utf8(by).ok()?.parse().ok()?;
     is_all.then(|| (key.into(), by))
 }
 
@@ -441,7 +438,6 @@ fn is_blank(byte: &u8) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::vec;
 
     use super::*;
 

@@ -1,14 +1,13 @@
 //! Answers commands line by line, in order.
 
-use core::ops::ControlFlow;
-use std::format;
 use std::io::{self, BufRead, Write};
-use std::string::String;
+use std::ops::ControlFlow;
+
+use diskeyval_proto::Limits;
 
 use super::answer::{Awaited, Operate, answer_while, mistake};
 use super::line::{Line, read_line};
 use super::request::Request;
-use crate::types::Limits;
 
 /// The answer to `quit`.
 pub const BYE: &str = "bye";
@@ -64,7 +63,7 @@ pub fn serve<N: Operate>(
 }
 
 /// Answers one line for a caller who may leave. Breaks after `quit` and at the end of the input.
-pub(in crate::host) fn answer_line(
+pub(crate) fn answer_line(
     node: &impl Operate,
     line: &Line,
     longest: usize,

@@ -1,10 +1,12 @@
 //! Formats arbitrary bytes as text in one line.
 
-use core::fmt::Write;
-use std::string::String;
+use std::fmt::Write;
 
-use crate::text::breaks_line;
-pub use crate::text::{escape, name, named, one_line};
+use diskeyval_proto::text::breaks_line;
+pub use diskeyval_proto::text::escape;
+pub use diskeyval_proto::text::name;
+pub use diskeyval_proto::text::named;
+pub use diskeyval_proto::text::one_line;
 
 /// Escapes everything in one-line JSON that could break the line or move the cursor. Such characters occur
 /// only in strings.

@@ -11,24 +11,21 @@
 //!   followed by that many bytes, then the answer to `backup`.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
 
-use core::time::Duration;
-use std::boxed::Box;
-use std::format;
 use std::io::{self, BufReader, Write};
 use std::os::unix::net::UnixStream;
+use std::time::Duration;
 
+use diskeyval_proto::{BackupStream, Error, Refusal};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::wait;
-use crate::host::command::line::{Line, read_line};
-use crate::host::command::request::Request;
-use crate::host::command::{
+use crate::command::line::{Line, read_line};
+use crate::command::request::Request;
+use crate::command::{
     Awaited, COMMAND_LOCK_TTL, Held, Operate, answer_line, lost, mistake, not_free, text, wait_for_start,
 };
-use crate::host::connections::Connected;
-use crate::host::{BackupError, Visitor, leaves_enough};
-use crate::kv::BackupStream;
-use crate::types::{Error, Refusal};
+use crate::connections::Connected;
+use crate::{BackupError, Visitor, leaves_enough};
 
 /// How often to look whether a lock can be kept.
 const LOOK: Duration = Duration::from_millis(200);

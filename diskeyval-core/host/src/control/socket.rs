@@ -95,7 +95,7 @@ impl SocketPath {
         match (SocketAddrUnix::new(path), path.parent(), path.file_name()) {
             (Err(Errno::NAMETOOLONG), Some(parent), Some(name)) => {
                 let directory = fs::File::open(parent)?;
-                let short = std::format!("/proc/self/fd/{}", directory.as_raw_fd());
+                let short = format!("/proc/self/fd/{}", directory.as_raw_fd());
                 let given = SocketAddrUnix::new(Path::new(&short).join(name))?;
                 Ok(SocketPath { given, _directory: Some(directory) })
             }

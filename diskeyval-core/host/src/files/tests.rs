@@ -1,13 +1,12 @@
 //! Carries out disk operations in real directories.
 
 use std::fs;
-use std::string::ToString;
 use std::thread;
 
 use tempfile::TempDir;
 
 use super::*;
-use crate::host::StartError;
+use crate::StartError;
 
 const SEGMENT: FileName = FileName::Segment(1);
 
@@ -100,7 +99,7 @@ fn other_users_cannot_read_the_files() {
     let open = || Files::new(Directory::open(within.to_str().expect("text")).expect("it is free"));
     let mut files = open();
     assert_eq!(files.perform(create(SEGMENT, 10)), DONE);
-    let name = std::format!("n1/data/{SEGMENT}");
+    let name = format!("n1/data/{SEGMENT}");
     assert_eq!((mode("n1/data"), mode(&name), mode("n1/data/lock")), (0o700, 0o600, 0o600));
 
     // An earlier version let others read it. The mode of the directory may have been chosen.

@@ -1,13 +1,13 @@
 //! Renewal of certificates while the node runs.
 
-use std::boxed::Box;
 use std::time::Duration;
 
+use crate::log;
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{Answer, Request, Tls};
+
 use super::{Handle, Link, Pending, Promise, lock};
-use crate::host::{Ask, Renewal, RenewalError};
-use crate::io::{Answer, Request};
-use crate::tls::Policy;
-use crate::types::Tls;
+use crate::{Ask, Renewal, RenewalError};
 
 impl Handle {
     /// Uses these certificates from now on. The answer arrives when all connections use them.
@@ -27,7 +27,10 @@ impl Handle {
         let renewed = self.link.renew(self.budget, Renewal::reload);
         let redis = lock(&self.link.redis);
         let Some(files) = redis.as_ref().filter(|files| files.exist()) else { return renewed };
-        files.reload().map_err(RenewalError::from).inspect_err(|error| tracing::warn!("{error}"))?;
+        files
+            .reload()
+            .map_err(RenewalError::from)
+            .inspect_err(|error| tracing::warn!(target: log::HANDLE, "{error}"))?;
         if matches!(renewed, Err(RenewalError::NoFiles)) { Ok(None) } else { renewed }
     }
 }
@@ -56,7 +59,7 @@ impl Link {
             Ok(None) => Ok(None),
             Ok(Some(policy)) => {
                 if let Some(Err(error)) = lock(&self.redis).as_mut().map(|files| files.renew(&policy)) {
-                    tracing::warn!("{}", RenewalError::from(error));
+                    tracing::warn!(target: log::HANDLE, "{}", RenewalError::from(error));
                 }
                 self.inbox.push(Ask::Certificates { policy: Box::new(policy) });
                 let (promise, pending) =

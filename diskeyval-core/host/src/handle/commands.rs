@@ -1,22 +1,18 @@
 //! Serves commands, the monitor and Redis clients by a handle. Their calls come from threads that may wait.
 
-use std::boxed::Box;
 use std::future::Future;
 use std::time::Duration;
-use std::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::record::FlightRecording;
+use diskeyval_proto::{
+    BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
+    Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
+};
 
 use super::{Handle, Lock, lock, wait};
-use crate::host::command::{Awaited, COMMAND_GRACE, Held, Operate, not_for_clients};
-use crate::host::{Observe, RenewalError, ServeRedis};
-use crate::io::{Read, Watched};
-use crate::kv::{BackupStream, Page, Scan, View};
-use crate::record::FlightRecording;
-use crate::types::{
-    Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId, Outcome, Peer,
-    Position, Status, Versioned,
-};
+use crate::command::{Awaited, COMMAND_GRACE, Held, Operate, not_for_clients};
+use crate::{Observe, RenewalError, ServeRedis};
 
 /// How long one request for updates waits for them.
 const WATCH: Duration = Duration::from_secs(30);

@@ -9,17 +9,14 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
-use std::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::{Answer, Error, KeyRange, Position, Read, Request, Update, View, Watched};
 use event_listener::Event;
 
 use super::{Handle, Link, Promise, lock};
-use crate::host::Ask;
-use crate::host::lock::QUEUES;
-use crate::io::{Answer, Read, Request, Watched};
-use crate::kv::View;
-use crate::types::{Error, KeyRange, Position, Update};
+use crate::Ask;
+use crate::lock::QUEUES;
 
 /// The largest number of keys that have a request of their own.
 const MOST_SEPARATE: usize = 256;

@@ -1,15 +1,15 @@
 //! Calls about single keys, and batches.
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{BatchResultExt, Mutant, OpExt, is};
+use diskeyval_proto::{
+    Batch, BatchResult, Command, Error, Expect, Expiry, IntoBytes, Op, OpResult, Outcome, Read, Refusal,
+    Request, Versioned,
+};
 
 use super::{Handle, Pending, answered};
-use crate::host::typed::holds_no;
-use crate::host::{Added, Commit, Deleted, Encoding, Swap};
-use crate::io::{Read, Request};
-use crate::mutants::{Mutant, is};
-use crate::types::{
-    Batch, BatchResult, Command, Error, Expect, Expiry, IntoBytes, Op, OpResult, Outcome, Refusal, Versioned,
-};
+use crate::typed::holds_no;
+use crate::{Added, Commit, Deleted, Encoding, Swap};
 
 type Batched = Result<BatchResult, Error>;
 type Found = Result<Option<Versioned>, Error>;
@@ -52,7 +52,7 @@ impl Handle {
         let key = key.into_bytes();
         let found = self.get_with(key.clone(), Read::Linearizable).await?;
         found
-            .map_or(Some(0), |found| crate::types::counter(&found.value))
+            .map_or(Some(0), |found| diskeyval_proto::internal::counter(&found.value))
             .ok_or_else(|| holds_no(&key, "counter", "it is no decimal number"))
     }
 
@@ -169,7 +169,7 @@ impl Handle {
         let (key, expiry) = (key.into_bytes(), expiry.into());
         let mut result = self.batch([Op::expire(key.clone(), expiry), Op::read_back(key.clone())]).await?;
         loop {
-            let (value, revision) = (result.value.take(), result.revision);
+            let (value, revision) = (result.value_mut().take(), result.revision);
             if !matches!(result.results[..], [OpResult::Mismatch { .. }])
                 && (!key_found(Ok(result))? || value.is_some())
             {
@@ -182,7 +182,7 @@ impl Handle {
             };
             result =
                 self.batch(Op::expire(key.clone(), expiry).only_if(Expect::Revision(found.revision))).await?;
-            result.value = Some(found.value);
+            *result.value_mut() = Some(found.value);
         }
     }
 

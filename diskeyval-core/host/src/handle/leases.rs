@@ -4,12 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::{Error, Expiry, LeaseId, Read, Refusal, Request};
 
 use super::key_watches::KeyWatch;
 use super::{Handle, Pending, answered};
-use crate::io::{Read, Request};
-use crate::mutants::{Mutant, is};
-use crate::types::{Error, Expiry, LeaseId, Refusal};
 
 /// A lease, which the node keeps alive until this is dropped.
 #[derive(Debug)]

@@ -6,15 +6,14 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::{Error, Instant, IntoBytes, Read, Refusal};
 
 use super::key_watches::KeyWatch;
 use super::queue::Search;
 use super::{Handle, Lease, Lock};
-use crate::host::LockPlace;
-use crate::host::command::Awaited;
-use crate::io::Read;
-use crate::mutants::{Mutant, is};
-use crate::types::{Error, Instant, IntoBytes, Refusal};
+use crate::LockPlace;
+use crate::command::Awaited;
 
 /// How often to look whether the caller of a command has left. That takes no request.
 const LOOK: Duration = Duration::from_secs(1);

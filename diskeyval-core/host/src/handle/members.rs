@@ -1,14 +1,16 @@
 //! The state of a node, its members, and what an operator asks of it.
 
 use std::time::Duration;
-use std::vec::Vec;
 
+use crate::log;
 use bytes::Bytes;
+use diskeyval_proto::{
+    Error, MemberChange, MemberStatus, Metrics, NodeId, Part, Read, Recovery, Refusal, Request, Status,
+    StorageFault,
+};
 
 use super::{Handle, Pending, answered};
-use crate::host::News;
-use crate::io::{Read, Recovery, Request};
-use crate::types::{Error, MemberChange, MemberStatus, Metrics, NodeId, Part, Refusal, Status, StorageFault};
+use crate::News;
 
 /// The time limit for a change of the members or the leader, or a recovery: a node may have to receive or write a large state.
 const CHANGE_WITHIN: Duration = Duration::from_secs(60);
@@ -20,7 +22,7 @@ const SNAPSHOT_WITHIN: Duration = Duration::from_secs(600);
 impl Handle {
     /// Returns the state of this node, and what it knows about its peers.
     pub fn status(&self) -> Pending<Status> {
-        self.ask(Request::Status, answered!(Status, |status: std::boxed::Box<_>| Ok(*status)))
+        self.ask(Request::Status, answered!(Status, |status: Box<_>| Ok(*status)))
     }
 
     /// Returns the counters since the start. Does not wait.
@@ -100,7 +102,7 @@ impl Handle {
     pub async fn recover_accepting_data_loss(&self) -> Result<Recovery, Error> {
         let recovery = self.allowing(CHANGE_WITHIN).ask(Request::Recover, answered!(Recovered)).await?;
         let Recovery { node, former, cluster, kept, .. } = &recovery;
-        tracing::warn!(%node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
+        tracing::warn!(target: log::HANDLE, %node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
         Ok(recovery)
     }
 

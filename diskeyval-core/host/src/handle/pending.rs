@@ -1,6 +1,5 @@
 //! The answer to a request that was sent.
 
-use std::boxed::Box;
 use std::fmt;
 use std::future::Future;
 use std::mem;
@@ -8,9 +7,10 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
-use crate::host::{Requester, wake};
-use crate::io::Answer;
-use crate::types::{Doubt, Error, Refusal};
+use crate::log;
+use diskeyval_proto::{Answer, Doubt, Error, Refusal};
+
+use crate::{Requester, wake};
 
 /// Takes the result of a request out of an answer; `None` if the two do not match, which only a bug can cause.
 pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;
@@ -52,7 +52,7 @@ impl<T> Pending<T> {
 
 /// Logs that an answer does not fit its request, and returns the error for the caller.
 pub(super) fn mismatch() -> Error {
-    tracing::error!("an answer does not fit its request");
+    tracing::error!(target: log::HANDLE, "an answer does not fit its request");
     Error::Unknown(Doubt::Stopped)
 }
 

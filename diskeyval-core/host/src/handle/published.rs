@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use event_listener::Event;
 
-use crate::host::News;
+use crate::News;
 
 /// The published state.
 #[derive(Default)]

@@ -7,13 +7,11 @@
 //! 3. No key can enter before the own one. So a range without such a key is never read again.
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{KeyRangeExt, Mutant, is};
+use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan};
 
 use super::{Handle, answered};
-use crate::host::LockPlace;
-use crate::io::{Read, Request};
-use crate::kv::Scan;
-use crate::mutants::{Mutant, is};
-use crate::types::{Error, KeyRange, Position};
+use crate::LockPlace;
 
 /// The number of lease ids in the first range, and the number of keys that are read without dividing their range.
 const FEW: u64 = 16;

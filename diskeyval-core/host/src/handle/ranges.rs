@@ -2,14 +2,15 @@
 
 mod load;
 
-use std::boxed::Box;
+use diskeyval_proto::internal::BackupExt;
+use diskeyval_proto::{
+    Backup, BackupStream, Error, IntoBytes, KeyRange, Page, Position, Read, Refusal, Request, Scan, View,
+    Watched,
+};
 
 use super::{Handle, Pending, Watcher, answered};
-use crate::host::clock::since_1970;
-use crate::host::{Feed, Watch};
-use crate::io::{Read, Request, Watched};
-use crate::kv::{Backup, BackupStream, Page, Scan, View};
-use crate::types::{Error, IntoBytes, KeyRange, Position, Refusal};
+use crate::clock::since_1970;
+use crate::{Feed, Watch};
 
 impl Handle {
     /// Returns all keys and values as this node has applied them.

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
-use std::vec::Vec;
+
+use diskeyval_proto::{Event, Metrics};
 
 use super::{Handle, Link, lock};
-use crate::host::{Backlog, Notice, TooManyWatchers, wake};
-use crate::io::Event;
-use crate::types::Metrics;
+use crate::{Backlog, Notice, TooManyWatchers, wake};
 
 /// All subscribers of a node.
 #[derive(Debug)]
@@ -127,8 +126,8 @@ impl Drop for Subscription {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::{About, Blocking, End};
-    use crate::types::Limits;
+    use crate::{About, Blocking, End};
+    use diskeyval_proto::Limits;
 
     /// An executor that has ended drops the task instead of running it, together with what the task waits for.
     #[test]
@@ -140,9 +139,9 @@ mod tests {
                 panic!("there is no executor any more");
             }
         }
-        let about = About::client(crate::testkit::id("c"));
+        let about = About::client(diskeyval_proto::testkit::id("c"));
         let link = Arc::new(Link::new(about, &Limits::default(), None, Blocking, || ()));
-        let handle = Handle::new(link.clone(), core::time::Duration::ZERO);
+        let handle = Handle::new(link.clone(), std::time::Duration::ZERO);
         let [first, other] = [(); 2].map(|()| handle.subscribe(Some(Backlog::default())).expect("room"));
         let gone = Arc::new(Gone(Mutex::default()));
         assert!(first.poll(&Context::from_waker(&gone.clone().into())).is_pending());

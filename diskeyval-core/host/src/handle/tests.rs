@@ -7,12 +7,9 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Wake, Waker};
 
+use diskeyval_proto::{Effect, Engine, Input, KeyRange, MemberChange, Seed, Ticket, Watched};
+
 use super::*;
-use crate::engine::Engine;
-use crate::io::{Effect, Input, Watched};
-use crate::kv::View;
-use crate::prng::Seed;
-use crate::types::{KeyRange, MemberChange, Ticket};
 
 const BUDGET: Duration = Duration::from_secs(2);
 
@@ -188,7 +185,7 @@ impl World {
                 let (promise, range) = self.open.remove(&ticket).expect("it was asked");
                 if let (Answer::Viewed(Ok(view)), Some(range)) = (&mut answer, range) {
                     let pairs = view.range(&range).map(|(key, found)| (key.clone(), found.clone()));
-                    *view = View::of(pairs, view.position());
+                    *view = diskeyval_proto::internal::fixtures::view_of(pairs, view.position());
                 }
                 self.cost.keys += match &answer {
                     Answer::Viewed(Ok(view)) => view.len(),

@@ -1,7 +1,5 @@
 //! Waits for a future on this thread.
-#![expect(clippy::disallowed_types, reason = "a thread that waits has to read a clock")]
 
-use std::boxed::Box;
 use std::cell::Cell;
 use std::future::Future;
 use std::pin::{Pin, pin};
@@ -13,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use super::{Runtime, Sleep};
 
-std::thread_local! {
+thread_local! {
     /// When the future that this thread waits for must be polled at the latest.
     static DUE: Cell<Option<Instant>> = const { Cell::new(None) };
     /// Kept for the next wait, since most are short.
@@ -97,7 +95,6 @@ impl Future for Pause {
 }
 
 #[cfg(test)]
-#[expect(clippy::disallowed_methods, reason = "another thread has to wake this one")]
 mod tests {
     use std::future::poll_fn;
 

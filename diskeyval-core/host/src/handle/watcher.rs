@@ -6,10 +6,10 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use diskeyval_proto::{Error, Position, Watched};
+
 use super::{Handle, Pending, Sleep, answered};
-use crate::host::{Feed, WatchEvent};
-use crate::io::Watched;
-use crate::types::{Error, Position};
+use crate::{Feed, WatchEvent};
 
 /// How long one request to the node waits for an update.
 const WAIT: Duration = Duration::from_secs(10);

@@ -1,8 +1,6 @@
 //! Requests and answers of HTTP/1.1, as far as a monitor needs them: one request in a connection, without a body.
 
-use std::format;
 use std::io::{self, ErrorKind, Read, Write};
-use std::string::String;
 
 use super::openmetrics::Format;
 

@@ -1,11 +1,10 @@
 //! Metrics as text for Prometheus.
 
-use core::fmt::{Display, Write};
 use std::collections::BTreeMap;
-use std::format;
-use std::string::String;
+use std::fmt::{Display, Write};
 
-use crate::types::{BUCKETS, Measured, Metrics, Part, RoleName, Standing, Status};
+use diskeyval_proto::internal::{BUCKETS, Measured, StatusExt};
+use diskeyval_proto::{Metrics, Part, RoleName, Standing, Status};
 
 /// Returns status and counters of a node as [OpenMetrics](https://prometheus.io/docs/specs/om/open_metrics_spec/) 1.0
 /// text. Counters are called `diskeyval_…_total`. Send it as `application/openmetrics-text; version=1.0.0;
@@ -156,7 +155,7 @@ fn latencies(status: &Status, text: &mut Text) {
         format!("{}.{:0<1}", micros / 1_000_000, fraction.trim_end_matches('0'))
     };
     for (what, (counts, sum)) in
-        Measured::ALL.map(Measured::name).into_iter().zip(status.latencies.histograms)
+        Measured::ALL.map(Measured::name).into_iter().zip(status.latencies().histograms)
     {
         let (name, mut total) = (format!("diskeyval_{what}_duration_seconds"), 0);
         text.describe(&name, "histogram", &format!("Time from the request of each {what} to its result."));
@@ -221,7 +220,7 @@ impl Text {
         self.line(format_args!("# HELP {family} {help}"));
     }
 
-    fn line(&mut self, line: core::fmt::Arguments<'_>) {
+    fn line(&mut self, line: std::fmt::Arguments<'_>) {
         // Writing to a string cannot fail.
         let _ = writeln!(self.written, "{line}");
     }

@@ -1,12 +1,8 @@
 //! The page for people. Everything that comes from names and errors is escaped.
 
-use core::fmt::Display;
-use std::format;
-use std::string::{String, ToString};
-use std::vec::Vec;
+use std::fmt::Display;
 
-use crate::explain::{Finding, explain};
-use crate::types::{CertificateStatus, MemberStatus, Metrics, Part, Status};
+use diskeyval_proto::{CertificateStatus, Finding, MemberStatus, Metrics, Part, Status, explain};
 
 /// The page, with markers for its title, its content and the certificates. Its script loads the page again and again, and draws
 /// curves from the counters in it.
@@ -67,7 +63,7 @@ fn fill(title: &str, content: &str, certificates: &str) -> String {
 
 /// Lists the problems, or says that there is none.
 fn findings(status: &Status) -> String {
-    let explanation = explain(core::slice::from_ref(status));
+    let explanation = explain(std::slice::from_ref(status));
     // The heading names the leader. Under load, a log is always a little ahead of another, and the table shows how much.
     let is_problem = |finding: &&Finding| {
         !matches!(
@@ -88,6 +84,7 @@ fn findings(status: &Status) -> String {
     }
 }
 
+#[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
 fn member(status: &Status, member: &MemberStatus) -> String {
     let role = match member.part {
         _ if status.leader.as_ref() == Some(&member.node_id) => "leader",
@@ -96,6 +93,7 @@ fn member(status: &Status, member: &MemberStatus) -> String {
         Part::Going => "leaving voter",
         Part::Learner => "learner",
         Part::Stranger => "no member",
+        _ => "unknown",
     };
     let lag = match member.matched {
         None => "?".into(),

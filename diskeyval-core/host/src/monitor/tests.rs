@@ -2,14 +2,11 @@
 
 mod text;
 
-use std::borrow::ToOwned;
-use std::vec;
-use std::vec::Vec;
+use diskeyval_proto::internal::fixtures::node;
+use diskeyval_proto::testkit::id;
+use diskeyval_proto::{CertificateStatus, Certificates, Index, Refusal, RoleName};
 
 use super::*;
-use crate::explain::tests::node;
-use crate::testkit::id;
-use crate::types::{CertificateStatus, Certificates, Index, Refusal, RoleName};
 
 #[derive(Clone)]
 struct Fake {
@@ -29,7 +26,7 @@ impl Observe for Fake {
     }
 
     fn metrics(&self) -> Metrics {
-        Metrics { elections_started: 7, ..Metrics::default() }
+        metrics()
     }
 
     fn status_within(&self, _: Duration) -> Option<Result<Status, Error>> {
@@ -37,9 +34,16 @@ impl Observe for Fake {
     }
 }
 
+fn metrics() -> Metrics {
+    let mut metrics = Metrics::default();
+    metrics.elections_started = 7;
+    metrics
+}
+
 /// Returns the status of a leader of two.
 fn status() -> Status {
-    let mut status = Status { node_id: id("n1"), leader: Some(id("n1")), level: 1, ..node(1) };
+    let mut status = node(1);
+    (status.node_id, status.leader, status.level) = (id("n1"), Some(id("n1")), 1);
     [status.last_index, status.commit_index, status.last_applied] = [Index(2100); 3];
     status.members.truncate(2);
     for (member, (name, matched)) in status.members.iter_mut().zip([("n1", 2100), ("n2", 100)]) {

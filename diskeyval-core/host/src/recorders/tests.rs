@@ -1,8 +1,8 @@
 use std::sync::mpsc::sync_channel;
-use std::vec;
+
+use diskeyval_proto::ConnId;
 
 use super::*;
-use crate::types::ConnId;
 
 fn settings() -> Settings {
     Config::new("n1").and_then(|config| config.validate()).expect("the defaults")
@@ -22,7 +22,7 @@ impl io::Write for Disk {
 }
 
 fn recording_to(disk: Disk) -> Recorders {
-    let mut recorders = Recorders::none(settings().node_id);
+    let mut recorders = Recorders::none(settings().node_id().clone());
     recorders.record_to(FullRecorder::new(&settings(), &Seed::from_u64(1)).0, disk).expect("a thread");
     recorders
 }

@@ -1,20 +1,20 @@
 //! Reads the passwords and certificates of the port from their files.
 
-use std::format;
 use std::path::Path;
-use std::string::{String, ToString};
 use std::sync::Arc;
 
+use crate::log;
+use diskeyval_proto::internal::pem;
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{ConfigError, Redis, RedisTls};
+use diskeyval_redis::Users;
 use rustls::server::{ResolvesServerCert, WebPkiClientVerifier};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{RootCertStore, ServerConfig};
 
-use super::users::Users;
-use crate::host::text::shown;
-use crate::host::{read_pem, read_text};
-use crate::tls::{Policy, pem};
-use crate::types::{ConfigError, Redis, RedisTls};
+use crate::text::shown;
+use crate::{read_pem, read_text};
 
 pub(super) struct Credentials {
     pub(super) users: Users,
@@ -63,7 +63,7 @@ fn password(text: &str) -> Result<String, String> {
         return Err("the file has several lines: the password is one".into());
     }
     if password.ends_with(char::is_whitespace) {
-        tracing::warn!("the password for Redis clients ends with a space, which clients must send");
+        tracing::warn!(target: log::REDIS, "the password for Redis clients ends with a space, which clients must send");
     }
     Ok(password.into())
 }

@@ -1,37 +1,34 @@
 //! The sockets of the clients, and the thread that serves them.
 
-use core::future::Future;
-use core::pin::Pin;
-use core::sync::atomic::{AtomicBool, Ordering};
-use core::task::{Context, Poll, Waker};
-use core::time::Duration;
-use std::boxed::Box;
-use std::format;
+use std::future::Future;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::Shutdown;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::string::ToString;
+use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::task::Wake;
+use std::task::{Context, Poll, Waker};
 use std::thread;
-use std::vec;
-use std::vec::Vec;
+use std::time::Duration;
 
+use crate::log;
+use diskeyval_proto::Instant;
+use diskeyval_proto::internal::BuildIdHasher;
+use diskeyval_redis::{Answer, Ask, Done, Job, Server};
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Token};
 use rustls::{ServerConfig, ServerConnection};
+use std::collections::HashMap;
 use tracing::warn;
 
+use super::ServeRedis;
 use super::credentials::Credentials;
-use super::portion::{Done, Job};
-use super::server::{Answer, Ask, Server};
 use super::stream::Stream;
-use super::{STACK, ServeRedis};
-use crate::host::handle::lock;
-use crate::host::turns::ByNumber;
-use crate::host::{Clock, Jammed, Visitor, in_words, leaves_enough};
-use crate::types::Instant;
+use crate::handle::lock;
+use crate::{Clock, Jammed, Visitor, in_words, leaves_enough};
+use diskeyval_redis::SCRIPT_STACK;
 
 const LISTENER: Token = Token(0);
 const WAKER: Token = Token(1);
@@ -81,7 +78,7 @@ impl Alarm {
 
     fn wake_thread(&self) {
         if let Err(error) = self.waker.wake() {
-            warn!("a Redis client waits longer than necessary: {}", in_words(&error));
+            warn!(target: log::REDIS, "a Redis client waits longer than necessary: {}", in_words(&error));
         }
     }
 }
@@ -110,7 +107,7 @@ pub(super) struct Listener<F> {
     pub(super) alarm: Arc<Alarm>,
     /// Returns the node while it runs.
     pub(super) node: F,
-    clients: ByNumber<Client>,
+    clients: HashMap<u64, Client, BuildIdHasher>,
     /// The clients that may have sent something.
     readable: Vec<u64>,
     next: u64,
@@ -145,7 +142,7 @@ pub(super) fn register(listener: std::net::TcpListener) -> io::Result<Socket> {
 
 /// Returns the milliseconds since 1970.
 pub(super) fn since_1970() -> u64 {
-    crate::types::millis(crate::host::clock::since_1970())
+    diskeyval_proto::internal::millis(crate::clock::since_1970())
 }
 
 impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
@@ -161,7 +158,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             server,
             alarm,
             node,
-            clients: ByNumber::default(),
+            clients: HashMap::default(),
             readable: Vec::new(),
             next: FIRST,
             pending: Vec::new(),
@@ -187,7 +184,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             };
             match self.poll.poll(&mut events, timeout) {
                 Err(error) if error.kind() != ErrorKind::Interrupted => {
-                    warn!("Redis clients are not served any more: {}", in_words(&error));
+                    warn!(target: log::REDIS, "Redis clients are not served any more: {}", in_words(&error));
                     return;
                 }
                 _ => {}
@@ -387,7 +384,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             let _ = sender.send(catch_unwind(AssertUnwindSafe(|| Box::new(job.run()))).ok());
             alarm.ring();
         };
-        match thread::Builder::new().name("dkv-script".into()).stack_size(STACK).spawn(run) {
+        match thread::Builder::new().name("dkv-script".into()).stack_size(SCRIPT_STACK).spawn(run) {
             Ok(_) => self.job = Some((number, done)),
             Err(_) => self.server.answered(number, Answer::Done(None)),
         }

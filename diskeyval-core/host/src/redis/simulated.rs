@@ -1,14 +1,12 @@
 //! A server without sockets, which uses a node. It is for simulations.
 
-use core::task::{Context, Poll};
-use core::time::Duration;
-use std::string::ToString;
-use std::vec::Vec;
+use std::task::{Context, Poll};
+use std::time::Duration;
 
-use super::common::Settings;
+use diskeyval_redis::{Server, Settings};
+
 use super::listener::{Pending, send};
-use super::server::Server;
-use crate::host::{Handle, Sleep};
+use crate::{Handle, Sleep};
 
 /// The time for a request in milliseconds.
 const BUDGET: u64 = 2_000;
@@ -77,8 +75,8 @@ impl SimulatedRedis {
     }
 }
 
-impl core::fmt::Debug for SimulatedRedis {
-    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+impl std::fmt::Debug for SimulatedRedis {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("SimulatedRedis").finish_non_exhaustive()
     }
 }

@@ -1,6 +1,5 @@
 //! The socket of a client, with TLS or without. It never blocks.
 
-use std::boxed::Box;
 use std::io::{self, ErrorKind, Read, Write};
 
 use mio::net::TcpStream;
@@ -37,7 +36,7 @@ impl Stream {
         };
         // Closing a connection with unread data would discard the answer.
         let _ = self.socket.read(buffer);
-        self.socket.write_all(std::format!("-ERR {why}\r\n").as_bytes())?;
+        self.socket.write_all(format!("-ERR {why}\r\n").as_bytes())?;
         Err(io::Error::new(ErrorKind::InvalidData, why))
     }
 

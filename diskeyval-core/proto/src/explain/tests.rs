@@ -8,60 +8,16 @@ use alloc::string::ToString;
 use alloc::vec;
 
 use super::*;
+use crate::internal::fixtures::{NAMES, life, node};
 use crate::testkit::id;
 use crate::types::{MemberStatus, Part};
 
-const NAMES: [&str; 3] = ["node-1", "node-2", "node-3"];
 const REFUSED: &str = "connection refused";
 const SILENT: &str = "no answer";
-
-fn life(number: u128) -> Incarnation {
-    Incarnation(number << 96)
-}
 
 /// Returns the statuses of three admitted nodes. The first leads in term 7, and nothing is wrong.
 fn three() -> Vec<Status> {
     (1..=3).map(node).collect()
-}
-
-pub(crate) fn node(number: usize) -> Status {
-    let leads = number == 1;
-    let member = |(seat, name): (u128, &&str)| MemberStatus {
-        part: Part::Voter,
-        node_id: id(name),
-        address: "127.0.0.1:1".into(),
-        seat: Some(life(seat)),
-        linked: true,
-        trouble: None,
-        disk_full: false,
-        quota_bytes: None,
-        matched: leads.then_some(Index(100)),
-        heard: None,
-    };
-    Status {
-        node_id: id(NAMES[number - 1]),
-        incarnation: life(number as u128),
-        cluster_id: Some(ClusterId(5)),
-        standing: Standing::Member,
-        role: if leads { RoleName::Leader } else { RoleName::Follower },
-        term: Term(7),
-        leader: Some(id("node-1")),
-        last_index: Index(100),
-        last_term: Term(7),
-        commit_index: Index(100),
-        last_applied: Index(100),
-        keys: 3,
-        state_bytes: 0,
-        log_limit: 0,
-        released_index: Index(0),
-        log_bytes: 1000,
-        state_hash: 9,
-        members: (1..).zip(&NAMES).map(member).collect(),
-        trouble: None,
-        level: 2,
-        certificates: None,
-        latencies: Default::default(),
-    }
 }
 
 /// Makes one node, by its number, lose its connection to another.

@@ -5,7 +5,7 @@
 
 mod date;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 
 use alloc::boxed::Box;
 use alloc::format;

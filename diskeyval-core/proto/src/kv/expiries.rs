@@ -112,7 +112,6 @@ impl Expiries {
     }
 
     /// Returns the number of keys that expire.
-    #[cfg(feature = "host")]
     pub(super) fn len(&self) -> usize {
         self.keys.len()
     }

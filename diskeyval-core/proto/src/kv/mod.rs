@@ -14,19 +14,14 @@ mod sessions;
 mod snapshot;
 mod view;
 
-#[cfg(all(test, feature = "host"))]
-pub(crate) use backup::tests as backups;
 pub use backup::{Backup, BackupReader, BackupStream, BadBackup};
 pub(crate) use clients::CLIENT_WINDOW;
 pub(crate) use expiries::{Expiries, MOST_AT_ONCE};
 pub(crate) use growth::Growth;
 pub(crate) use history::{History, size as update_bytes};
 pub(crate) use machine::{Applied, Checkpoint, Decision, Machine};
-#[cfg(all(test, feature = "host"))]
-pub(crate) use map::Map;
 pub(crate) use scan::{Connection, NextPage, scan_is_over};
 pub use scan::{Page, Scan};
 pub(crate) use sessions::WINDOW;
 pub(crate) use snapshot::{Corrupted, Decoder, Encoder, Snapshot};
-pub(crate) use view::Usage;
-pub use view::View;
+pub use view::{Usage, View};

@@ -24,11 +24,11 @@ pub struct View {
 
 /// The memory of the state when a view was taken.
 #[derive(Clone, Copy, Debug, Default, Hash)]
-pub(crate) struct Usage {
+pub struct Usage {
     /// The bytes that count for the quota.
-    pub(crate) bytes: usize,
+    pub bytes: usize,
     /// The quota of the cluster, or 0 if there is none.
-    pub(crate) quota: usize,
+    pub quota: usize,
     /// The memory that changes had replaced until then.
     pub(crate) replaced: u64,
 }
@@ -81,25 +81,21 @@ impl View {
     }
 
     /// Loads the memory that reads of these keys need ([`Map::touch`]).
-    #[cfg(feature = "host")]
     pub(crate) fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
         self.map.touch(keys);
     }
 
     /// Returns `true` if a key ends with a lease.
-    #[cfg(feature = "host")]
     pub(crate) fn has_lease(&self, key: &[u8]) -> bool {
         matches!(self.expiries.get(key), Some(super::expiries::End::With(_)))
     }
 
     /// Returns `true` if an operation adds a key, or makes a value longer.
-    #[cfg(feature = "host")]
     pub(crate) fn grows_by(&self, op: &crate::types::Op) -> bool {
         super::Growth::of_op(op, &self.map, &self.expiries).pairs > 0
     }
 
     /// Returns the number of keys that expire.
-    #[cfg(feature = "host")]
     pub(crate) fn expiring(&self) -> usize {
         self.expiries.len()
     }

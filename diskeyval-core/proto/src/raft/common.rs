@@ -662,7 +662,7 @@ impl Raft {
         self.common.open(opening, base)
     }
 
-    #[cfg(any(test, feature = "host", feature = "inspect"))]
+    #[cfg(any(test, feature = "record", feature = "inspect"))]
     pub(crate) fn vote(&self) -> Option<&NodeId> {
         self.common.ballot.vote.as_ref()
     }

@@ -297,7 +297,7 @@ fn a_script_brings_a_node_to_where_the_recorded_one_was() {
 
 /// Returns a golden file. One that is missing is written: that of a new version. None is ever replaced.
 fn golden(name: &str, present: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
-    let path = PathBuf::from(format!("{}/proto/tests/golden/{name}", env!("CARGO_MANIFEST_DIR")));
+    let path = PathBuf::from(format!("{}/tests/golden/{name}", env!("CARGO_MANIFEST_DIR")));
     if std::env::var_os("UPDATE").is_some() && !path.exists() {
         fs::write(&path, present()).expect("a writable folder");
     }

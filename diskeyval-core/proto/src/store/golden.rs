@@ -236,7 +236,7 @@ fn the_stored_backup_with_a_date_is_still_written_and_read() {
 }
 
 fn path_of(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("proto/tests/golden/{name}.hex"))
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/{name}.hex"))
 }
 
 /// Formats bytes like `xxd`, 16 in a line. Omits lines of zeros, except for the last line of the file.
@@ -318,7 +318,7 @@ fn stored_files_are_readable() {
 }
 
 fn guide() -> String {
-    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/src/storage-format.md"))
+    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/storage-format.md"))
         .expect("a chapter")
 }
 

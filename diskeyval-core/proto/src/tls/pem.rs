@@ -28,7 +28,7 @@ const CONVERT: &str = "`openssl ec -in OLD.pem -param_enc named_curve -conv_form
 ///
 /// # Errors
 /// What is wrong, on which line, and what to do.
-pub(crate) fn certificates(text: &str) -> Result<Vec<(usize, CertificateDer<'static>)>, String> {
+pub fn certificates(text: &str) -> Result<Vec<(usize, CertificateDer<'static>)>, String> {
     let sections = sections(text)?;
     let mut found = Vec::new();
     for section in &sections {
@@ -59,7 +59,7 @@ pub(crate) fn certificates(text: &str) -> Result<Vec<(usize, CertificateDer<'sta
 ///
 /// # Errors
 /// What is wrong, on which line, and what to do.
-pub(crate) fn private_key(text: &str) -> Result<PrivateKeyDer<'static>, String> {
+pub fn private_key(text: &str) -> Result<PrivateKeyDer<'static>, String> {
     let sections = sections(text)?;
     for section in &sections {
         match section.label {
@@ -72,7 +72,7 @@ pub(crate) fn private_key(text: &str) -> Result<PrivateKeyDer<'static>, String> 
 }
 
 /// Explains what to do about a private key that the cryptography provider refuses.
-pub(crate) fn unusable(key: &PrivateKeyDer<'_>) -> String {
+pub fn unusable(key: &PrivateKeyDer<'_>) -> String {
     /// Object identifiers of P-256, P-384, and explicit curve parameters.
     const CURVES: [&[u8]; 3] = [
         &[6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7],

@@ -222,7 +222,7 @@ impl Frame {
     }
 
     /// Decodes the beginning of a body. The frame lacks what follows its header: entries, or a payload.
-    #[cfg(any(test, feature = "host"))]
+    #[cfg(any(test, feature = "record"))]
     pub(crate) fn parse_head(start: &[u8]) -> Option<Frame> {
         postcard::from_bytes::<Head>(start).ok().map(Frame::from)
     }

@@ -61,18 +61,22 @@ pub struct Op {
 
 /// What an operation does to its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Action {
+pub enum Action {
     /// Only the condition counts.
     Check,
     /// Checks that no key begins with this one.
     CheckNone,
+    /// Sets the value.
     Set(Bytes, Expiry),
+    /// Deletes the key.
     Delete,
     /// Changes when the key expires.
     Expire(Expiry),
     /// Adds a number to a counter. The sum must lie within these bounds, which are included.
     Add {
+        /// The number to add.
         by: i64,
+        /// The bounds of the sum.
         within: Option<(i64, i64)>,
     },
     /// Concerns a lease, and no key.
@@ -81,7 +85,7 @@ pub(crate) enum Action {
 
 /// What an operation does to a lease. Nodes send these for their programs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LeaseAction {
+pub enum LeaseAction {
     /// Grants a lease whose id is the revision of the batch.
     Grant(Duration),
     /// Lets it live as long again as it was granted for.
@@ -99,8 +103,10 @@ impl Action {
 
 /// What a key has to be like.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Condition {
+pub enum Condition {
+    /// The key is as expected.
     Is(Expect),
+    /// The key exists.
     Exists,
 }
 
@@ -148,7 +154,6 @@ impl Op {
     }
 
     /// Asks for the value that the operation before it leaves. In the log, it is a check without a condition.
-    #[cfg(any(test, feature = "host"))]
     pub(crate) fn read_back(key: impl IntoBytes) -> Op {
         Op::new(key, Action::Check)
     }
@@ -361,10 +366,10 @@ impl Batch {
 }
 
 /// A batch as a recording has it: whether it is independent, the number and bytes of its operations, and its mistake.
-#[cfg(any(test, feature = "host"))]
+#[cfg(any(test, feature = "record"))]
 pub(crate) type BatchParts = (bool, u32, Bytes, Option<String>);
 
-#[cfg(any(test, feature = "host"))]
+#[cfg(any(test, feature = "record"))]
 impl Batch {
     pub(crate) fn parts(&self) -> (bool, u32, &Bytes, &Option<String>) {
         (self.operations.independent, self.operations.count, &self.operations.bytes, &self.mistake)

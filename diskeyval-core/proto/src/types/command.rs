@@ -195,7 +195,7 @@ impl Command {
 }
 
 /// Returns the number in a value, if it is one that a counter can have: decimal, without leading zeros or a plus sign.
-pub(crate) fn counter(value: &[u8]) -> Option<i64> {
+pub fn counter(value: &[u8]) -> Option<i64> {
     let text = core::str::from_utf8(value).ok()?;
     let digits = text.strip_prefix('-').unwrap_or(text);
     let is_plain =

@@ -9,7 +9,7 @@ use bytes::Bytes;
 ///
 /// [`Bytes::copy_from_slice`] needs a second allocation once the bytes are shared, and each clone and drop reads the
 /// reference count there. Entries live long and are shared by the log and the map, so that memory is rarely in a cache.
-pub(crate) fn compact(parts: &[&[u8]]) -> Bytes {
+pub fn compact(parts: &[&[u8]]) -> Bytes {
     let len = parts.iter().map(|part| part.len()).sum();
     match SIZES.get(size_class(len)) {
         Some(copy) => copy(parts, len),
@@ -65,7 +65,7 @@ fn copy<const N: usize>(parts: &[&[u8]], len: usize) -> Bytes {
 }
 
 /// How many byte strings are touched at once: about as many as a processor can wait for.
-pub(crate) const TOUCHED: usize = 16;
+pub const TOUCHED: usize = 16;
 
 /// Reads the first byte of each. What is about to be freed one after the other is then already in the cache, with its
 /// reference count, and the processor has waited for all of it at the same time.

@@ -17,8 +17,7 @@ use crate::types::{ConfigError, Level, NodeId};
 pub use address::Address;
 pub use clients::{ClientAccess, ClientConfig, ClientSettings};
 pub use limits::Limits;
-#[cfg(feature = "host")]
-pub(crate) use limits::MIN_MEMORY;
+pub use limits::MIN_MEMORY;
 pub(crate) use limits::{MAX_BATCH, MAX_FRAME, MAX_KEY};
 pub use redis::{Redis, RedisTls};
 pub use tls::{Tls, TlsFiles};

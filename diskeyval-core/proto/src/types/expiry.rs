@@ -38,15 +38,15 @@ impl From<LeaseId> for Expiry {
 }
 
 /// The shortest and the longest time to live.
-pub(crate) const TTLS: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(10 * 365 * 24 * 3600)];
+pub const TTLS: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(10 * 365 * 24 * 3600)];
 
 /// Returns a time in milliseconds.
-pub(crate) fn millis(span: Duration) -> u64 {
+pub fn millis(span: Duration) -> u64 {
     u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Returns a time to live in whole milliseconds, rounded up; `None` if it is too short or too long.
-pub(crate) fn whole(ttl: Duration) -> Option<Duration> {
+pub fn whole(ttl: Duration) -> Option<Duration> {
     let [least, most] = TTLS;
     let millis = ttl.as_nanos().div_ceil(1_000_000);
     (least..=most).contains(&ttl).then(|| u64::try_from(millis).ok().map(Duration::from_millis)).flatten()

@@ -1,5 +1,4 @@
 //! How long requests and fsyncs take. The driver measures its own, and the engine those of remote clients.
-#![cfg_attr(not(feature = "host"), allow(dead_code, reason = "only a driver reports them"))]
 
 use alloc::format;
 use alloc::string::String;
@@ -9,7 +8,7 @@ use core::time::Duration;
 use super::{Instant, NodeId, millis};
 
 /// The upper bounds of a histogram, in microseconds.
-pub(crate) const BUCKETS: [u64; 15] = [
+pub const BUCKETS: [u64; 15] = [
     100, 250, 500, 1000, 2500, 5000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000,
     10_000_000,
 ];
@@ -21,21 +20,28 @@ const KEPT: Duration = Duration::from_secs(600);
 /// How many bytes of a key are kept.
 const KEY: usize = 46;
 
+/// A kind of operation whose latency is measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Measured {
+pub enum Measured {
+    /// A write or a batch.
     Write,
+    /// A read.
     Read,
+    /// An fsync.
     Fsync,
 }
 
 impl Measured {
-    pub(crate) const ALL: [Measured; 3] = [Measured::Write, Measured::Read, Measured::Fsync];
+    /// All kinds, in the order of [`Latencies::histograms`].
+    pub const ALL: [Measured; 3] = [Measured::Write, Measured::Read, Measured::Fsync];
 
-    pub(crate) fn name(self) -> &'static str {
+    /// Returns the name in metrics.
+    pub fn name(self) -> &'static str {
         ["write", "read", "fsync"][self as usize]
     }
 
-    pub(crate) fn begin(self, key: &[u8], at: Instant) -> Begun {
+    /// Begins to measure an operation on a key.
+    pub fn begin(self, key: &[u8], at: Instant) -> Begun {
         let (mut start, len) = ([0; KEY], key.len().min(KEY));
         start[..len].copy_from_slice(&key[..len]);
         Begun { what: self, at, key: (start, u8::try_from(len).unwrap_or_default()) }
@@ -44,27 +50,30 @@ impl Measured {
 
 /// Something that is being measured. It allocates nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Begun {
-    pub(crate) what: Measured,
-    pub(crate) at: Instant,
+pub struct Begun {
+    /// The kind of the operation.
+    pub what: Measured,
+    /// When the operation began.
+    pub at: Instant,
     key: ([u8; KEY], u8),
 }
 
 impl Begun {
     /// Returns the beginning of its first key.
-    pub(crate) fn key(&self) -> &[u8] {
+    pub fn key(&self) -> &[u8] {
         &self.key.0[..usize::from(self.key.1)]
     }
 }
 
+/// A histogram for each kind of operation, and the slowest operations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Latencies {
+pub struct Latencies {
     /// For each kind: the count in each bucket and beyond the last, and the sum in microseconds.
-    pub(crate) histograms: [([u64; BUCKETS.len() + 1], u64); 3],
+    pub histograms: [([u64; BUCKETS.len() + 1], u64); 3],
     /// With the microseconds that each took, the slowest first.
-    pub(crate) slowest: Vec<(u64, Begun)>,
+    pub slowest: Vec<(u64, Begun)>,
     /// When old ones were last dropped.
-    pub(crate) now: Instant,
+    pub now: Instant,
     /// Only in a status.
     pub(crate) slow: SlowDisks,
 }
@@ -101,7 +110,8 @@ pub(crate) fn slow_disk_remedy(fsync: Duration, timeout: Duration) -> String {
 }
 
 impl Latencies {
-    pub(crate) fn end(&mut self, begun: &Begun, now: Instant) {
+    /// Counts an operation that ends now.
+    pub fn end(&mut self, begun: &Begun, now: Instant) {
         let took = u64::try_from(now.since(begun.at).as_micros()).unwrap_or(u64::MAX);
         let (counts, sum) = &mut self.histograms[begun.what as usize];
         counts[BUCKETS.partition_point(|bound| *bound < took)] += 1;
@@ -124,7 +134,8 @@ impl Latencies {
         }
     }
 
-    pub(crate) fn add(&mut self, other: &mut Latencies, now: Instant) {
+    /// Adds the counts and the slowest operations of `other`.
+    pub fn add(&mut self, other: &mut Latencies, now: Instant) {
         for ((counts, sum), (more, time)) in self.histograms.iter_mut().zip(other.histograms) {
             counts.iter_mut().zip(more).for_each(|(count, more)| *count += more);
             *sum = sum.saturating_add(time);

@@ -64,7 +64,7 @@ impl Position {
         Position { cluster, revision }
     }
 
-    #[cfg(any(test, feature = "host"))]
+    #[cfg(any(test, feature = "record"))]
     pub(crate) fn parts(self) -> (Option<ClusterId>, u64) {
         (self.cluster, self.revision)
     }

@@ -1,13 +1,13 @@
 //! What a script may use: steps, memory and time. Functions outside of Lua charge for their work, too.
 
+use alloc::format;
+use alloc::string::String;
 use core::time::Duration;
-use std::format;
-use std::string::String;
 
+use diskeyval_proto::Instant;
 use mlua::Lua;
 
-use crate::host::Clock;
-use crate::types::Instant;
+use crate::Clock;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
@@ -35,7 +35,7 @@ pub(super) struct Budget {
 }
 
 pub(super) fn begin(lua: &Lua, limits: Limits, clock: Option<Clock>) {
-    let until = clock.map(|clock| (clock.clone(), clock.now() + limits.time));
+    let until = clock.map(|clock| (clock, clock() + limits.time));
     lua.set_app_data(Budget { limits, steps: 0, bytes: 0, until, exceeded: None });
 }
 
@@ -53,7 +53,7 @@ pub(super) fn charge(lua: &Lua, steps: usize, bytes: usize) -> mlua::Result<()> 
         format!("{} MiB of memory", limits.bytes >> 20)
     } else if *used > limits.steps {
         format!("{} steps", limits.steps)
-    } else if until.as_ref().is_some_and(|(clock, until)| clock.now() > *until) {
+    } else if until.as_ref().is_some_and(|(clock, until)| clock() > *until) {
         format!("{:?}", limits.time)
     } else {
         return Ok(());

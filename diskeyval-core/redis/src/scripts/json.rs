@@ -1,7 +1,7 @@
 //! `cjson.encode` and `cjson.decode`.
 
-use std::format;
-use std::vec::Vec;
+use alloc::format;
+use alloc::vec::Vec;
 
 use mlua::{Error, Lua, LuaString, Result, Table, Value};
 use serde_json::Value as Json;

@@ -1,8 +1,8 @@
 //! `string.find` with the patterns of Lua 5.1. Lua's own cannot be interrupted, and a few bytes of pattern keep it busy for years.
 //! This one charges for each step.
 
-use std::vec;
-use std::vec::Vec;
+use alloc::vec;
+use alloc::vec::Vec;
 
 use mlua::{Error, Lua, LuaString, MultiValue, Result, Value};
 
@@ -35,7 +35,7 @@ enum Item<'p> {
 }
 
 fn malformed(why: &str) -> Error {
-    Error::runtime(std::format!("malformed pattern ({why})"))
+    Error::runtime(alloc::format!("malformed pattern ({why})"))
 }
 
 /// Takes a class from the start of a pattern: a byte, `%` and a byte, or a set.
@@ -293,7 +293,7 @@ mod tests {
 
         #[test]
         fn patterns_match_as_in_lua(text in "[ab1 ()]{0,8}", parts in collection::vec(sample::select(PARTS), 0..5), from in -4..10) {
-            let words = [text, parts.concat(), std::format!("{from}")];
+            let words = [text, parts.concat(), alloc::format!("{from}")];
             let lua = Lua::new();
             lua.globals().set("ARGV", words.clone()).expect("memory");
             let theirs: Function = lua.load(SCRIPT).into_function().expect("it compiles");

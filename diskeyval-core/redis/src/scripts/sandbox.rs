@@ -1,10 +1,10 @@
 //! A Lua interpreter in which scripts reach nothing but their commands, and leave nothing for the next one. `sandbox.lua` has what
 //! they see.
 
-use std::collections::BTreeMap;
-use std::format;
-use std::string::{String, ToString};
-use std::vec::Vec;
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 use mlua::chunk::ChunkMode;
@@ -16,7 +16,7 @@ use super::super::reply::Reply;
 use super::super::transaction::Failure;
 use super::budget::{self, Limits, charge};
 use super::{json, pattern, sha1, values};
-use crate::host::Clock;
+use crate::Clock;
 
 /// After so many instructions, the budget is checked. A single one can copy all the memory that a script has.
 const CHECK_EVERY: u16 = 100;
@@ -77,9 +77,9 @@ fn natives(lua: &Lua) -> mlua::Result<Table> {
         let text = text.as_bytes();
         let text = text[..text.len().min(1000)].escape_ascii();
         charge(lua, LOG_STEPS, 0).map(|()| match level {
-            ..=1 => tracing::debug!("a Redis script says: {text}"),
-            2 => tracing::info!("a Redis script says: {text}"),
-            _ => tracing::warn!("a Redis script says: {text}"),
+            ..=1 => tracing::debug!(target: crate::LOG, "a Redis script says: {text}"),
+            2 => tracing::info!(target: crate::LOG, "a Redis script says: {text}"),
+            _ => tracing::warn!(target: crate::LOG, "a Redis script says: {text}"),
         })
     };
     natives.set("log", lua.create_function(log)?)?;

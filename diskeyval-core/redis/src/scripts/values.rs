@@ -1,7 +1,7 @@
 //! Converts between replies and values of Lua, as Redis does.
 
-use std::string::ToString;
-use std::vec::Vec;
+use alloc::string::ToString;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 use mlua::{Error, Lua, Result, Value};
@@ -65,7 +65,7 @@ pub(super) fn reply(lua: &Lua, value: &Value, depth: usize) -> Result<Reply> {
         Value::Number(number) => Reply::Integer(*number as i64),
         Value::Table(_) if depth == DEEPEST => return Err(Error::runtime("the reply is nested too deeply")),
         Value::Table(table) => match (text(table.raw_get("err")?)?, text(table.raw_get("ok")?)?) {
-            (Some(why), _) => Reply::Error(std::string::String::from_utf8_lossy(&why).into_owned().into()),
+            (Some(why), _) => Reply::Error(alloc::string::String::from_utf8_lossy(&why).into_owned().into()),
             (_, Some(word)) => Reply::Status(word),
             _ => Reply::Array(
                 table

@@ -3,13 +3,13 @@
 //! The leader refuses a batch as a whole. The requests in it that do not grow the state are sent again without the others, so that
 //! a `DEL` succeeds beside any number of failing `SET`s.
 
+use diskeyval_proto::internal::{Action, OpExt, ViewExt};
+use diskeyval_proto::{Batch, Error, Op, Read, View};
+
 use super::super::refusal::in_words;
 use super::super::reply::Reply;
 use super::super::round::Writes;
 use super::{Ask, Server, UnderWay};
-use crate::io::Read;
-use crate::kv::View;
-use crate::types::{Action, Batch, Error, Op};
 
 /// For how many milliseconds after a refusal the next one is expected.
 const FULL_FOR: u64 = 60_000;
@@ -47,5 +47,5 @@ impl Server {
 }
 
 fn deletes(op: &Op) -> bool {
-    matches!(op.action, Action::Delete)
+    matches!(op.action(), Action::Delete)
 }

@@ -6,10 +6,12 @@
 //!   └───────────── wait for the turn of this node ◀── claimed ┴─── lost ─┘
 //! ```
 
-use std::boxed::Box;
-use std::vec::Vec;
+use alloc::boxed::Box;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{OpExt, TOUCHED, ViewExt, compact, millis};
+use diskeyval_proto::{BatchResult, Error, MAX_OPERATIONS, Op, Read, View};
 
 use super::super::claims::KeySet;
 use super::super::client::{Busy, Client, Next};
@@ -22,9 +24,6 @@ use super::super::reply::Reply;
 use super::super::round::OPERATION;
 use super::super::transaction::{Keys, Transaction};
 use super::{Ask, Server, UnderWay};
-use crate::io::Read;
-use crate::kv::View;
-use crate::types::{BatchResult, Error, MAX_OPERATIONS, Op, TOUCHED, compact, millis};
 
 /// The clients of a lane share a view. Each lane has one under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -134,7 +133,7 @@ impl Server {
             Ok(view) => view,
             Err(error) => return ids.into_iter().for_each(|id| self.refuse(id, lane, &error)),
         };
-        self.common.settings.quota = view.usage.quota;
+        self.common.settings.quota = view.usage().quota;
         let mut alone = Vec::new();
         let commits_alone = |id: &mut u64| self.clients.get(id).is_some_and(|client| client.commits_alone);
         for id in ids.extract_if(.., commits_alone).collect::<Vec<_>>() {
@@ -156,7 +155,7 @@ impl Server {
                 continue;
             }
             let room = self.common.settings.max_batch().saturating_sub(group.bytes + OPERATION);
-            let end = end.take_if(|end| group.keys.len() < MAX_OPERATIONS && end.key.len() <= room);
+            let end = end.take_if(|end| group.keys.len() < MAX_OPERATIONS && end.key().len() <= room);
             self.commit(lane, group, keys, end);
         }
         if end.is_some() {
@@ -220,7 +219,7 @@ impl Server {
     }
 
     pub(super) fn job_done(&mut self, id: u64, done: Option<Box<Done>>) {
-        let Some((copy, portion, keys)) = done.map(|done| *done) else {
+        let Some(Done(copy, portion, keys)) = done.map(|done| *done) else {
             return self
                 .finish(id, &Reply::Error("TRYAGAIN the node has no thread for a long script".into()));
         };

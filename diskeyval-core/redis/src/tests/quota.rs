@@ -1,8 +1,10 @@
 //! Clients of a node whose quota is reached.
 
+use diskeyval_proto::internal::ViewExt;
+use diskeyval_proto::internal::fixtures::{operations, out_of_memory};
+
 use super::super::server::Ask;
 use super::*;
-use crate::types::NodeId;
 
 /// Sends one request or pipeline for each client at once, to a node that refuses every batch that grows the state.
 fn at_the_quota(local: &mut LocalRedis, sent: &[&[&str]]) -> Vec<String> {
@@ -14,15 +16,12 @@ fn at_the_quota(local: &mut LocalRedis, sent: &[&[&str]]) -> Vec<String> {
     }
     while local.server.has_work() {
         for (number, ask) in local.server.work() {
-            let grows = |batch: &crate::types::Batch| {
-                let operations = batch.clone().into_operations().expect("a good batch");
-                operations.iter().any(|op| local.store.view().grows_by(&op))
+            let grows = |batch: &diskeyval_proto::Batch| {
+                operations(batch.clone()).iter().any(|op| local.store.view().grows_by(op))
             };
             match ask {
                 Ask::Batch(batch) if grows(&batch) => {
-                    let member = NodeId::new("n1").expect("a good name");
-                    let refusal = Refusal::OutOfMemory { used: 1, quota: 1, member };
-                    local.server.answered(number, Answer::Batched(Err(refusal.into())));
+                    local.server.answered(number, Answer::Batched(Err(out_of_memory().into())));
                 }
                 ask => local.answer(number, ask),
             }

@@ -8,13 +8,12 @@ mod tests;
 
 use std::collections::VecDeque;
 use std::time::Duration;
-use std::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{TTLS, ViewExt};
+use diskeyval_proto::{Doubt, Error, Refusal, View};
 
-use crate::host::{Commit, Handle, Pending};
-use crate::kv::View;
-use crate::types::{Doubt, Error, Refusal, TTLS};
+use crate::{Commit, Handle, Pending};
 
 /// The most writes of a round.
 const MOST_WRITES: usize = 1024;

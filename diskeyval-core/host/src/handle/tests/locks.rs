@@ -1,14 +1,12 @@
 //! The cost of locks, their order, and how their holders learn of a loss.
 
 use std::collections::VecDeque;
-use std::format;
 
 use bytes::Bytes;
+use diskeyval_proto::{Error, Expiry, Op, Read, Refusal};
 
 use super::*;
-use crate::host::{LockPlace, Turn};
-use crate::io::Read;
-use crate::types::{Error, Expiry, Op, Refusal};
+use crate::{LockPlace, Turn};
 
 const TTL: Duration = Duration::from_secs(3600);
 

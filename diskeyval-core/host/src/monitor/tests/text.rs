@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use diskeyval_proto::internal::{Measured, StatusExt};
+
 use super::*;
-use crate::host::monitor::openmetrics::Format;
+use crate::monitor::openmetrics::Format;
 
 /// Splits an escaped string from the rest after its closing quote.
 fn quoted(text: &str) -> (&str, &str) {
@@ -68,11 +70,9 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
 
 #[test]
 fn the_text_follows_the_grammar_and_has_every_counter() {
-    let metrics = Metrics { elections_started: 7, ..Metrics::default() };
-    let (mut status, start) = (status(), crate::Instant::ZERO);
-    status
-        .latencies
-        .end(&crate::types::Measured::Read.begin(b"k", start), start + Duration::from_millis(700));
+    let metrics = metrics();
+    let (mut status, start) = (status(), Instant::ZERO);
+    status.latencies_mut().end(&Measured::Read.begin(b"k", start), start + Duration::from_millis(700));
     let text = openmetrics(&status, &metrics);
     let families = checked(&text);
     let json = serde_json::to_value(metrics).expect("JSON");

@@ -1,62 +1,10 @@
-use alloc::vec;
-
 use super::*;
+use crate::internal::fixtures::{DATE, backup, bytes_of, expiring, read, state};
 use crate::io::{Answer, Effect, Input, Read, Request};
-use crate::kv::Machine;
 use crate::script::{World, run_command};
-use crate::types::{
-    Batch, Content, EntryId, Genesis, Incarnation, Index, Instant, LeaseAction, LeaseId, Membership, NodeId,
-    Op, Owner, Seat, StorageKind, Ticket, Write,
-};
+use crate::types::{Batch, Instant, Op, Ticket};
 
 const SECOND: Duration = Duration::from_secs(1);
-
-/// The date of the backups of these tests.
-pub(crate) const DATE: Duration = Duration::from_secs(1_800_000_000);
-
-/// Returns the state after these batches, all at time 0. The first one has the revision 3.
-pub(crate) fn state(batches: impl IntoIterator<Item = Batch>) -> Snapshot {
-    let node = NodeId::new("n1").expect("a name");
-    let members = Membership::of(vec![Seat { id: node.clone(), bound: Some(Incarnation(1)), address: None }]);
-    let genesis = Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members };
-    let mut machine = Machine::default();
-    machine.apply(Index(1), Payload::Genesis(genesis.clone()));
-    machine.apply(Index(2), Payload::OpenSession(Owner { node, incarnation: Incarnation(1), boot: 1 }));
-    for (seq, batch) in (1..).zip(batches) {
-        let content = Content::Batch(batch.into_operations().expect("a good batch"));
-        machine
-            .apply(machine.applied().next(), Payload::Write(Write { session: 2, seq, floor: seq, content }));
-    }
-    let last = EntryId::new(machine.applied().0, 1);
-    Snapshot { last, genesis, configuration: EntryId::new(1, 1), machine }
-}
-
-/// Returns a state with a key that stays, keys that live 10 s and 100 s, and a key with a lease of 50 s.
-pub(crate) fn expiring() -> Snapshot {
-    let keys = [
-        Op::set("stays", "v"),
-        Op::set("10 s", "v").expires(10 * SECOND),
-        Op::set("100 s", "v").expires(100 * SECOND),
-        Op::set("leased", "v").expires(LeaseId(3)),
-    ];
-    state([Op::lease(LeaseAction::Grant(50 * SECOND)).into(), keys.into()])
-}
-
-fn bytes_of(mut stream: BackupStream, date: Option<Duration>) -> Vec<u8> {
-    date.into_iter().for_each(|date| stream.set_date(date));
-    stream.flat_map(|piece| piece.expect("memory is good")).collect()
-}
-
-fn read(bytes: &[u8]) -> Result<Backup, BadBackup> {
-    let mut reader = BackupReader::default();
-    reader.push(bytes)?;
-    reader.finish()
-}
-
-/// Writes a backup, and reads it again.
-pub(crate) fn backup(state: Snapshot, date: Option<Duration>) -> Backup {
-    read(&bytes_of(BackupStream::new(state), date)).expect("a backup")
-}
 
 /// Returns the keys, each with the whole seconds that it has to live. The state must survive being stored.
 fn lives(backup: Backup) -> Vec<(String, Option<u64>)> {

@@ -254,7 +254,7 @@ impl Limits {
 }
 
 /// The least `memory_bytes`.
-pub(crate) const MIN_MEMORY: usize = 16 << 20;
+pub const MIN_MEMORY: usize = 16 << 20;
 
 /// Largest key and value that any member can be configured to accept.
 pub(crate) const MAX_KEY: usize = 1 << 16;

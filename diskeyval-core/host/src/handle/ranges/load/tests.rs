@@ -1,19 +1,18 @@
 //! Loads backups into a cluster that is only a function, with a simulated clock.
 
-use std::boxed::Box;
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, Waker};
-use std::{format, vec};
+
+use diskeyval_proto::internal::fixtures::{DATE, applied, expiring_backup, operations, view_after};
+use diskeyval_proto::internal::{Action, BackupExt, OpExt};
+use diskeyval_proto::testkit::id;
+use diskeyval_proto::{Answer, Expiry, Limits, Op, OpResult, Outcome, Request};
 
 use super::*;
-use crate::host::{About, Link, Runtime, Sleep, TimeSource};
-use crate::io::{Answer, Request};
-use crate::kv::backups::{DATE, backup, expiring, state};
-use crate::testkit::id;
-use crate::types::{Action, BatchResult, Expiry, Limits, Op, OpResult, Outcome};
+use crate::{About, Link, Runtime, Sleep, TimeSource};
 
 const SECOND: Duration = Duration::from_secs(1);
 const OVERLOADED: Error = Error::Refused(Refusal::Overloaded { limit: "maxWrites" });
@@ -67,11 +66,10 @@ fn write(request: Request, keys: &mut BTreeMap<Bytes, Option<u64>>) -> Answer {
             Answer::Written(Ok(Outcome::Set { revision: 1 }))
         }
         Request::Batch(batch) => {
-            let op = batch.operations().next().expect("one operation");
-            let Action::Set(_, Expiry::After(ttl)) = op.action else { panic!("{op:?}") };
-            assert!(batch.into_operations().is_ok(), "a node refuses a time to live of {ttl:?}");
-            keys.insert(op.key, Some(ttl.as_secs()));
-            Answer::Batched(Ok(BatchResult::new(1, true, vec![OpResult::Set])))
+            let (key, action, _) = operations(batch).remove(0).into_parts();
+            let Action::Set(_, Expiry::After(ttl)) = action else { panic!("{action:?}") };
+            keys.insert(key, Some(ttl.as_secs()));
+            Answer::Batched(Ok(applied(1, vec![OpResult::Set])))
         }
         other => panic!("{other:?}"),
     }
@@ -79,7 +77,7 @@ fn write(request: Request, keys: &mut BTreeMap<Bytes, Option<u64>>) -> Answer {
 
 fn plain(count: usize, size: usize) -> View {
     let value = Bytes::from(vec![0; size]);
-    state((0..count).map(|key| Op::set(format!("k{key}"), value.clone()).into())).machine.view()
+    view_after((0..count).map(|key| Op::set(format!("k{key}"), value.clone()).into()))
 }
 
 fn lives<const N: usize>(
@@ -90,7 +88,7 @@ fn lives<const N: usize>(
 
 #[test]
 fn keys_keep_what_is_left_of_their_time_and_those_of_leases_are_left_out() {
-    let loaded = |date, seconds| load(backup(expiring(), date).view_at(DATE + seconds * SECOND), |_| None);
+    let loaded = |date, seconds| load(expiring_backup(date).view_at(DATE + seconds * SECOND), |_| None);
     assert_eq!(loaded(Some(DATE), 4), lives([("10 s", Some(6)), ("100 s", Some(96)), ("stays", None)]));
     assert_eq!(loaded(Some(DATE), 10), lives([("100 s", Some(90)), ("stays", None)]));
     for date in [None, Some(DATE + 60 * SECOND)] {
@@ -100,13 +98,13 @@ fn keys_keep_what_is_left_of_their_time_and_those_of_leases_are_left_out() {
 
 #[test]
 fn the_longest_time_to_live_is_loaded() {
-    let view = state([Op::set("k", "v").expires(TTLS[1]).into()]).machine.view();
+    let view = view_after([Op::set("k", "v").expires(TTLS[1]).into()]);
     assert_eq!(load(view, |_| None), lives([("k", Some(TTLS[1].as_secs()))]));
 }
 
 #[test]
 fn the_time_of_the_load_counts() {
-    let loaded = load(expiring().machine.view(), |write| (write.now < 20 * SECOND).then_some(OVERLOADED));
+    let loaded = load(expiring_backup(None).view(), |write| (write.now < 20 * SECOND).then_some(OVERLOADED));
     assert_eq!(loaded, lives([("100 s", Some(80)), ("stays", None)]));
 }
 

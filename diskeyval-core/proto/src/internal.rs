@@ -1,0 +1,119 @@
+//! What `diskeyval-host` and `diskeyval-redis` need of the engine, and programs do not.
+//!
+//! `diskeyval-core` does not re-export this module, so anything here can change in any release. Private methods and fields of
+//! public types are reached through extension traits: a method with `#[doc(hidden)]` would be public in `diskeyval-core`, too.
+
+#[cfg(any(test, feature = "inspect"))]
+pub mod fixtures;
+mod id_hasher;
+
+use core::net::IpAddr;
+use core::time::Duration;
+
+use bytes::Bytes;
+
+pub use self::id_hasher::{BuildIdHasher, IdHasher};
+use crate::io::{Answer, Request};
+pub use crate::kv::Usage;
+use crate::kv::{Backup, View};
+pub use crate::mutants::Mutant;
+#[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
+pub use crate::tls::provider;
+pub use crate::types::config::MIN_MEMORY;
+pub use crate::types::{
+    Action, BUCKETS, Begun, Condition, Latencies, Measured, TOUCHED, TTLS, compact, counter, millis, whole,
+};
+use crate::types::{
+    Address, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange, Limits, Op,
+    Position, Redis, Settings, Status, Update, Versioned,
+};
+
+#[cfg(feature = "tls")]
+pub mod pem {
+    pub use crate::tls::pem::{certificates, private_key, unusable};
+}
+
+#[inline]
+pub fn is(mutant: Mutant) -> bool {
+    crate::mutants::is(mutant)
+}
+
+/// Defines a trait, and implements it for one type. In a body, the name of a method means the private method of that type.
+macro_rules! extend {
+    ($trait:ident for $type:ty { $(fn $name:ident$(<$life:lifetime>)?($($inputs:tt)*) $(-> $output:ty)? $body:block)* }) => {
+        pub trait $trait {
+            $(fn $name$(<$life>)?($($inputs)*) $(-> $output)?;)*
+        }
+
+        impl $trait for $type {
+            $(#[inline] fn $name$(<$life>)?($($inputs)*) $(-> $output)? $body)*
+        }
+    };
+}
+
+extend!(AddressExt for Address {
+    fn check(&self) -> Result<(), ConfigError> { self.check() }
+});
+
+extend!(BackupExt for Backup {
+    fn view_at(&self, since_1970: Duration) -> View { self.view_at(since_1970) }
+});
+
+extend!(BatchResultExt for BatchResult {
+    fn value_mut(&mut self) -> &mut Option<Bytes> { &mut self.value }
+});
+
+extend!(KeyRangeExt for KeyRange {
+    fn from_key(start: Bytes) -> KeyRange { KeyRange::from_key(start) }
+    fn rest(&self, key: &Bytes, reversed: bool) -> KeyRange { self.rest(key, reversed) }
+});
+
+extend!(LimitsExt for Limits {
+    fn fitted(&self) -> Limits { self.fitted() }
+    fn default_quotas(&self) -> Option<[usize; 3]> { self.default_quotas() }
+});
+
+extend!(OpExt for Op {
+    fn new(key: impl IntoBytes, action: Action) -> Self { Op::new(key, action) }
+    fn read_back(key: impl IntoBytes) -> Op { Op::read_back(key) }
+    fn key(&self) -> &Bytes { &self.key }
+    fn action(&self) -> &Action { &self.action }
+    fn into_parts(self) -> (Bytes, Action, Option<Condition>) { (self.key, self.action, self.condition) }
+});
+
+extend!(PositionExt for Position {
+    fn new(cluster: Option<ClusterId>, revision: u64) -> Self { Position::new(cluster, revision) }
+});
+
+extend!(RedisExt for Redis {
+    fn check_password(&self, ip: IpAddr) -> Result<(), ConfigError> { self.check_password(ip) }
+});
+
+extend!(RequestExt for Request {
+    fn begin(&self, now: Instant) -> Option<Begun> { self.begin(now) }
+    fn has_effect(&self) -> bool { self.has_effect() }
+    fn refused(&self, why: Error) -> Answer { self.refused(why) }
+});
+
+extend!(SettingsExt for Settings {
+    fn set_joins(&mut self) { self.joins = true }
+});
+
+extend!(StatusExt for Status {
+    fn latencies(&self) -> &Latencies { &self.latencies }
+    fn latencies_mut(&mut self) -> &mut Latencies { &mut self.latencies }
+});
+
+extend!(UpdateExt for Update {
+    fn of_present(key: Bytes, found: Versioned) -> Update {
+        Update { key, value: Some(found.value), revision: found.revision, previous: None, cause: Cause::Set }
+    }
+});
+
+extend!(ViewExt for View {
+    fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.touch(keys) }
+    fn has_lease(&self, key: &[u8]) -> bool { self.has_lease(key) }
+    fn grows_by(&self, op: &Op) -> bool { self.grows_by(op) }
+    fn expiring(&self) -> usize { self.expiring() }
+    fn usage(&self) -> Usage { self.usage }
+});

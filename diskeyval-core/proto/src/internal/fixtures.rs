@@ -1,0 +1,153 @@
+//! Values for the tests of the three crates. Outside this crate, they cannot be built field by field.
+
+use alloc::vec;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use bytes::Bytes;
+
+use crate::kv::{Backup, BackupReader, BackupStream, BadBackup, Machine, Snapshot, View};
+use crate::testkit::id;
+use crate::types::{
+    Batch, BatchResult, Cause, ClusterId, Content, EntryId, Genesis, Incarnation, Index, LeaseAction,
+    LeaseId, MemberStatus, Membership, NodeId, Op, OpResult, Owner, Part, Payload, Position, Refusal,
+    RoleName, Seat, Standing, Status, StorageKind, Term, Update, Versioned, Write,
+};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The date of the backups of these tests.
+pub const DATE: Duration = Duration::from_secs(1_800_000_000);
+
+/// Returns the state after these batches, all at time 0. The first one has the revision 3.
+pub(crate) fn state(batches: impl IntoIterator<Item = Batch>) -> Snapshot {
+    let node = NodeId::new("n1").expect("a name");
+    let members = Membership::of(vec![Seat { id: node.clone(), bound: Some(Incarnation(1)), address: None }]);
+    let genesis = Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members };
+    let mut machine = Machine::default();
+    machine.apply(Index(1), Payload::Genesis(genesis.clone()));
+    machine.apply(Index(2), Payload::OpenSession(Owner { node, incarnation: Incarnation(1), boot: 1 }));
+    for (seq, batch) in (1..).zip(batches) {
+        let content = Content::Batch(batch.into_operations().expect("a good batch"));
+        machine
+            .apply(machine.applied().next(), Payload::Write(Write { session: 2, seq, floor: seq, content }));
+    }
+    let last = EntryId { index: machine.applied(), term: Term(1) };
+    Snapshot { last, genesis, configuration: EntryId { index: Index(1), term: Term(1) }, machine }
+}
+
+/// Returns a state with a key that stays, keys that live 10 s and 100 s, and a key with a lease of 50 s.
+pub(crate) fn expiring() -> Snapshot {
+    let keys = [
+        Op::set("stays", "v"),
+        Op::set("10 s", "v").expires(10 * SECOND),
+        Op::set("100 s", "v").expires(100 * SECOND),
+        Op::set("leased", "v").expires(LeaseId(3)),
+    ];
+    state([Op::lease(LeaseAction::Grant(50 * SECOND)).into(), keys.into()])
+}
+
+pub(crate) fn bytes_of(mut stream: BackupStream, date: Option<Duration>) -> Vec<u8> {
+    date.into_iter().for_each(|date| stream.set_date(date));
+    stream.flat_map(|piece| piece.expect("memory is good")).collect()
+}
+
+pub(crate) fn read(bytes: &[u8]) -> Result<Backup, BadBackup> {
+    let mut reader = BackupReader::default();
+    reader.push(bytes)?;
+    reader.finish()
+}
+
+/// Writes a backup, and reads it again.
+pub(crate) fn backup(state: Snapshot, date: Option<Duration>) -> Backup {
+    read(&bytes_of(BackupStream::new(state), date)).expect("a backup")
+}
+
+/// Returns the keys after these batches.
+pub fn view_after(batches: impl IntoIterator<Item = Batch>) -> View {
+    state(batches).machine.view()
+}
+
+/// Returns a backup of a key that stays, keys that live 10 s and 100 s, and a key with a lease of 50 s.
+pub fn expiring_backup(date: Option<Duration>) -> Backup {
+    backup(expiring(), date)
+}
+
+/// Returns a backup without keys, whose last entry has this term.
+pub fn empty_backup(term: Term) -> Backup {
+    let mut state = state([]);
+    state.last.term = term;
+    backup(state, None)
+}
+
+/// Returns a view of these keys.
+pub fn view_of(pairs: impl IntoIterator<Item = (Bytes, Versioned)>, position: Position) -> View {
+    View::of(pairs, position)
+}
+
+/// Returns the update that deletes a key.
+pub fn deletion(key: &'static str, revision: u64) -> Update {
+    Update { key: key.into(), value: None, revision, previous: None, cause: Cause::Deleted }
+}
+
+/// Returns the operations of a batch, and panics if a node would refuse the batch.
+pub fn operations(batch: Batch) -> Vec<Op> {
+    batch.into_operations().expect("a good batch").iter().collect()
+}
+
+/// Returns the result of a batch that was applied.
+pub fn applied(revision: u64, results: Vec<OpResult>) -> BatchResult {
+    BatchResult::new(revision, true, results)
+}
+
+/// Returns a refusal for the quota.
+pub fn out_of_memory() -> Refusal {
+    Refusal::OutOfMemory { used: 1, quota: 1, member: id("n1") }
+}
+
+pub(crate) const NAMES: [&str; 3] = ["node-1", "node-2", "node-3"];
+
+pub(crate) fn life(number: u128) -> Incarnation {
+    Incarnation(number << 96)
+}
+
+/// Returns the status of one of three admitted nodes, from 1 to 3. The first leads in term 7, and nothing is wrong.
+pub fn node(number: usize) -> Status {
+    let leads = number == 1;
+    let member = |(seat, name): (u128, &&str)| MemberStatus {
+        part: Part::Voter,
+        node_id: id(name),
+        address: "127.0.0.1:1".into(),
+        seat: Some(life(seat)),
+        linked: true,
+        trouble: None,
+        disk_full: false,
+        quota_bytes: None,
+        matched: leads.then_some(Index(100)),
+        heard: None,
+    };
+    Status {
+        node_id: id(NAMES[number - 1]),
+        incarnation: life(number as u128),
+        cluster_id: Some(ClusterId(5)),
+        standing: Standing::Member,
+        role: if leads { RoleName::Leader } else { RoleName::Follower },
+        term: Term(7),
+        leader: Some(id("node-1")),
+        last_index: Index(100),
+        last_term: Term(7),
+        commit_index: Index(100),
+        last_applied: Index(100),
+        keys: 3,
+        state_bytes: 0,
+        log_limit: 0,
+        released_index: Index(0),
+        log_bytes: 1000,
+        state_hash: 9,
+        members: (1..).zip(&NAMES).map(member).collect(),
+        trouble: None,
+        level: 2,
+        certificates: None,
+        latencies: Default::default(),
+    }
+}

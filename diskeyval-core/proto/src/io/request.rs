@@ -1,0 +1,98 @@
+//! What each kind of request needs, whether it changes anything, and how it is measured and refused.
+
+use super::{Answer, Needs, Read, Request};
+use crate::kv::View;
+use crate::types::{Begun, Error, Instant, Measured};
+
+impl Request {
+    /// Begins to measure this request, if it is a write or a read.
+    pub(crate) fn begin(&self, now: Instant) -> Option<Begun> {
+        Some(match self {
+            Request::Write(command) => Measured::Write.begin(command.key(), now),
+            Request::Batch(batch) => Measured::Write.begin(batch.first_key(), now),
+            Request::Get { key, .. } => Measured::Read.begin(key, now),
+            Request::Scan { scan, .. } => Measured::Read.begin(scan.range().start(), now),
+            Request::ViewOf { range, .. } => Measured::Read.begin(range.start(), now),
+            Request::ViewWith { .. } => Measured::Read.begin(b"", now),
+            _ => return None,
+        })
+    }
+
+    pub(crate) fn needs(&self) -> Needs {
+        match self {
+            Request::View | Request::Status | Request::Stop => Needs::Nothing,
+            Request::RenewLinks
+            | Request::Get { read: Read::Local, .. }
+            | Request::ViewWith { read: Read::Local }
+            | Request::ViewOf { read: Read::Local, .. }
+            | Request::Backup { read: Read::Local }
+            | Request::Scan { read: Read::Local, .. } => Needs::Node,
+            Request::Scan { scan, .. } if scan.view().is_some() => Needs::Node,
+            Request::Write(_)
+            | Request::Batch(_)
+            | Request::Lease { .. }
+            | Request::EndLease { .. }
+            | Request::Get { .. }
+            | Request::ViewWith { .. }
+            | Request::ViewOf { .. }
+            | Request::Scan { .. }
+            | Request::Backup { .. }
+            | Request::Restore { .. }
+            | Request::Watch { .. }
+            | Request::Snapshot
+            | Request::TransferLeadership { .. }
+            | Request::ChangeMembers { .. }
+            | Request::Recover => Needs::Cluster,
+        }
+    }
+
+    /// Returns `true` if this request can change anything. If its answer is lost, the outcome is then unknown.
+    pub(crate) fn has_effect(&self) -> bool {
+        match self {
+            Request::Write(_)
+            | Request::Batch(_)
+            | Request::Lease { .. }
+            | Request::EndLease { .. }
+            | Request::TransferLeadership { .. }
+            | Request::ChangeMembers { .. }
+            | Request::Recover
+            | Request::Restore { .. }
+            | Request::Snapshot => true,
+            Request::Get { .. }
+            | Request::View
+            | Request::ViewWith { .. }
+            | Request::ViewOf { .. }
+            | Request::Scan { .. }
+            | Request::Backup { .. }
+            | Request::Watch { .. }
+            | Request::Status
+            | Request::RenewLinks
+            | Request::Stop => false,
+        }
+    }
+
+    /// Returns the answer to this request if it is refused, by a node or by a client. Some answers have no place for an error.
+    pub(crate) fn refused(&self, why: impl Into<Error>) -> Answer {
+        let why = why.into();
+        match self {
+            Request::Write(_) => Answer::Written(Err(why)),
+            Request::Batch(_) => Answer::Batched(Err(why)),
+            Request::Lease { .. } => Answer::Leased(Err(why)),
+            Request::EndLease { .. } => Answer::LeaseEnded(Err(why)),
+            Request::Get { .. } => Answer::Read(Err(why)),
+            Request::View => Answer::View(View::of([], 0.into())),
+            Request::ViewWith { .. } | Request::ViewOf { .. } => Answer::Viewed(Err(why)),
+            Request::Scan { .. } => Answer::Scanned(Err(why)),
+            Request::Backup { .. } => Answer::Backup(Err(why)),
+            Request::Watch { .. } => Answer::Watched(Err(why)),
+            // Only a client refuses a status. It has none.
+            Request::Snapshot | Request::Status => Answer::Snapshot(Err(why)),
+            Request::TransferLeadership { .. } => Answer::Transferred(Err(why)),
+            Request::ChangeMembers { .. } => Answer::MembersChanged(Err(why)),
+            Request::Recover | Request::Restore { .. } => Answer::Recovered(Err(why)),
+            // There are no links any more that use the former certificates.
+            Request::RenewLinks => Answer::LinksRenewed,
+            Request::Stop => Answer::Stopped,
+        }
+    }
+}
