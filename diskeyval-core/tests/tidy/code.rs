@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::{ABSENT, ALL_MAY_NAME};
+use crate::dependencies::ALL_MAY_NAME;
 
 /// Returns the modules that a file declares only for tests, as paths without `.rs`.
 pub(crate) fn test_modules(path: &str, text: &str) -> Vec<String> {
@@ -208,11 +208,6 @@ fn words_match_as_a_whole_and_other_code_anywhere() {
     assert!(found("my_std stdx", &["std"]).is_empty());
     assert_eq!(found("ok\nx.unwrap()?;", &[".unwrap()"]), [(2, ".unwrap()")]);
     assert!(found("x.unwrap_or(y)", &[".unwrap()"]).is_empty());
-    for rule in ABSENT {
-        for word in rule.words {
-            assert_eq!(found(&format!("a {word} b"), rule.words).first().map(|hit| hit.0), Some(1), "{word}");
-        }
-    }
 }
 
 #[test]

@@ -55,6 +55,17 @@ pub(crate) fn headings(text: &str) -> BTreeSet<String> {
         .collect()
 }
 
+/// Returns the commands of conversation scripts: the first words of the patterns in `run_command`.
+pub(crate) fn script_commands(source: &str) -> BTreeSet<String> {
+    let arms = source.lines().map(str::trim).filter_map(|line| line.strip_prefix("[\""));
+    let commands: BTreeSet<String> = arms
+        .filter(|line| line.contains("=>"))
+        .filter_map(|line| Some(line.split_once('"')?.0.to_owned()))
+        .collect();
+    assert!(commands.len() > 10, "the commands were not found: {commands:?}");
+    commands
+}
+
 /// Returns what in a line should have been removed.
 pub(crate) fn leftover(line: &str) -> Option<String> {
     // Split in two, so that this file does not match.

@@ -1,0 +1,200 @@
+//! The dependency map: which crates each crate may depend on, and which modules each module of the engine may name.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use crate::code::strangers;
+use crate::{ENGINE, report, root, sources};
+
+/// For each package: all its dependencies for programs, and the reason. Tests may use others.
+const MAY_DEPEND_ON: &[(&str, &[&str], &str)] = &[
+    (
+        "diskeyval-core/proto",
+        &["bytes", "lz4_flex", "postcard", "rustls", "serde", "serde_json", "x509-cert", "xxhash-rust"],
+        "the engine has no sockets, files or threads",
+    ),
+    (
+        "diskeyval-core/redis",
+        &[
+            "bytes",
+            "diskeyval-proto",
+            "hashbrown",
+            "mlua",
+            "postcard",
+            "serde_json",
+            "sha1_smol",
+            "tracing",
+            "xxhash-rust",
+        ],
+        "the Redis server has no sockets, files or threads",
+    ),
+    ("diskeyval-core", &["diskeyval-host", "diskeyval-proto"], "the facade only re-exports"),
+];
+
+/// For each package: crates that it must not depend on, unless a feature asks for them.
+const MUST_NOT_DEPEND_ON: &[(&str, &[&str], &str)] = &[
+    ("diskeyval-core/host", &["smol", "tokio"], "both adapters use this crate"),
+    ("diskeyval-mio", &["diskeyval-smol", "smol", "tokio"], "only the command uses the other adapter"),
+    ("diskeyval-smol", &["diskeyval-mio", "mio", "tokio"], "its sockets are those of smol"),
+];
+
+/// For each file or folder in `diskeyval-core/proto/src`: the modules of the engine that it may use, and the reason.
+/// Tests may use everything. Parts that are not listed here are in [`MAY_NAME_ALL`].
+const MAY_NAME: &[(&str, &[&str], &str)] = &[
+    ("mutants.rs", &[], "every part may use it, so it depends on none"),
+    ("prng.rs", &[], "a generator, nothing else"),
+    ("bounded.rs", &[], "lists of anything"),
+    ("text.rs", &[], "bytes, and how they look"),
+    ("types.rs", &[], "only re-exports"),
+    ("types/", &["bounded"], "plain data without behaviour"),
+    ("identity.rs", &["types"], "a pure function of a certificate"),
+    ("explain.rs", &["types"], "a pure function of the statuses of nodes"),
+    ("explain/", &["types"], "a pure function of the statuses of nodes"),
+    ("tls.rs", &["identity", "types"], "policy; sessions and sockets are the adapter's"),
+    ("tls/", &["identity", "types"], "descriptions of errors, and dates"),
+    (
+        "kv/",
+        &["bounded", "io", "types"],
+        "no peers, connections, time or randomness: the state must be the same on every node",
+    ),
+    ("io.rs", &["identity", "kv", "types"], "the contract, on one page"),
+    ("io/", &["kv", "types"], "the same"),
+    ("turn.rs", &["io"], "how any engine is used"),
+    ("store/", &["bounded", "io", "text", "types"], "it stores records without interpreting them"),
+    (
+        "raft/",
+        &["kv", "prng", "store", "types"],
+        "no bytes on the wire, no sockets, no requests of the program",
+    ),
+    (
+        "transport.rs",
+        &["identity", "io", "prng", "raft", "types"],
+        "no log, no votes, no keys: from raft/ it names the messages that it carries, no more",
+    ),
+    (
+        "transport/",
+        &["bounded", "identity", "io", "raft", "types"],
+        "no log, no votes, no keys: from raft/ it names the messages that it carries, no more",
+    ),
+    ("bootstrap.rs", &["transport", "types"], "decides by the contacts of the transport"),
+    (
+        "requests.rs",
+        &["io", "kv", "transport", "types"],
+        "the requests of the program, independent of consensus",
+    ),
+    (
+        "requests/",
+        &["io", "kv", "raft", "transport", "types"],
+        "pending reads and leader requests: from raft/ it uses only the reasons for refusals",
+    ),
+    (
+        "snapshot.rs",
+        &["io", "kv", "raft", "requests", "types"],
+        "the state on its way to disks and nodes; no links, and no bytes on the wire",
+    ),
+    (
+        "snapshot/",
+        &["io", "kv", "raft", "requests", "types"],
+        "the state on its way to disks and nodes; no links, and no bytes on the wire",
+    ),
+    (
+        "client.rs",
+        &["identity", "io", "kv", "prng", "requests", "transport", "turn", "types"],
+        "a program that is no member: no log, no votes and no disk",
+    ),
+    (
+        "client/",
+        &["io", "kv", "prng", "requests", "transport", "types"],
+        "a program that is no member: no log, no votes and no disk",
+    ),
+    ("storage.rs", &["io", "kv", "store", "types"], "examines a directory without a node"),
+    (
+        "storage/",
+        &["io", "kv", "prng", "store", "types"],
+        "recovers the directory of one node: no peers, no time",
+    ),
+    ("testkit.rs", &[], "only re-exports"),
+    (
+        "testkit/",
+        &["engine", "identity", "io", "types"],
+        "it replaces an adapter, and uses what adapters use",
+    ),
+    ("record.rs", &["engine", "io", "types"], "recorders see what a driver sees"),
+    (
+        "record/",
+        &["engine", "identity", "io", "kv", "prng", "raft", "transport", "types"],
+        "it reads inputs, effects and messages, and no part of the engine knows of it",
+    ),
+    ("internal.rs", &["io", "kv", "tls", "types"], "what the host and the Redis server need"),
+    ("internal/", &["kv", "testkit", "types"], "the same for their tests"),
+    ("lib.rs", &[], "the public API"),
+];
+
+/// These may use everything: the engine connects all parts, and `inspect` reads all of them.
+const MAY_NAME_ALL: &[&str] = &["engine", "inspect"];
+
+/// Everything may use these. Outside the tests of the simulator, they contain no code.
+pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants"];
+
+#[test]
+fn crates_follow_the_dependency_map() {
+    let of = |package: &str| {
+        dependencies(&fs::read_to_string(root().join(package).join("Cargo.toml")).expect(package))
+    };
+    for (package, allowed, why) in MAY_DEPEND_ON {
+        let found: BTreeSet<String> = of(package).into_iter().map(|(name, _)| name).collect();
+        assert_eq!(found, allowed.iter().map(|name| (*name).to_owned()).collect(), "{package}: {why}");
+    }
+    for (package, forbidden, why) in MUST_NOT_DEPEND_ON {
+        for (name, is_optional) in of(package) {
+            assert!(is_optional || !forbidden.contains(&name.as_str()), "{package} depends on {name}: {why}");
+        }
+    }
+}
+
+#[test]
+fn the_modules_of_the_engine_follow_the_dependency_map() {
+    let mut broken = Vec::new();
+    for (part, may_name, why) in MAY_NAME {
+        for (path, code) in sources(&[&format!("{ENGINE}{part}")]) {
+            for name in strangers(code, may_name, part) {
+                broken.push(format!("{path} names `crate::{name}`: {why}"));
+            }
+        }
+    }
+    let is_listed = |path: &str| {
+        let parts = MAY_NAME.iter().map(|(part, ..)| part).chain(MAY_NAME_ALL);
+        path.strip_prefix(ENGINE).is_some_and(|rest| parts.clone().any(|part| rest.starts_with(part)))
+    };
+    for (path, _) in sources(&[ENGINE]) {
+        if !is_listed(path) {
+            broken.push(format!("{path} is not on the map: give it a line in MAY_NAME"));
+        }
+    }
+    report(&broken);
+}
+
+/// Returns the dependencies in a manifest, without those of tests, and whether each is optional.
+fn dependencies(manifest: &str) -> Vec<(String, bool)> {
+    let mut found = Vec::new();
+    let mut is_within = false;
+    for line in manifest.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        if line.starts_with('[') {
+            assert!(!line.contains("dependencies."), "write each dependency as one line: {line}");
+            is_within = line.ends_with("dependencies]") && !line.ends_with("dev-dependencies]");
+        } else if is_within {
+            let name = line.split(['.', ' ']).next().unwrap_or_default();
+            found.push((name.to_owned(), line.contains("optional = true")));
+        }
+    }
+    found
+}
+
+#[test]
+fn dependencies_are_read_from_all_their_sections() {
+    let manifest = "[features]\nx = []\n[dependencies]\n# why\na.workspace = true\nb = { optional = true }\n\
+                    [dev-dependencies]\nc = \"1\"\n[target.'cfg(unix)'.dependencies]\nd = \"1\"\n";
+    let expected =
+        [("a", false), ("b", true), ("d", false)].map(|(name, is_optional)| (name.to_owned(), is_optional));
+    assert_eq!(dependencies(manifest), expected);
+}
