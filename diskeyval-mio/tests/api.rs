@@ -19,7 +19,7 @@ const NAME: &str = "mio";
 
 fn sources() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    vec![root.join("src"), root.join("../diskeyval-core/host/src/recover.rs")]
+    vec![root.join("src"), root.join("../diskeyval-core/host/src/disk/recover.rs")]
 }
 
 fn is_of_the_process(thread: &str) -> bool {

@@ -1,0 +1,307 @@
+//! What a program calls, defined once for all adapters, for nodes and for clients.
+//!
+//! ```text
+//! adapter: names, docs, and how to wait ──▶ Handle: typed calls and procedures ──▶ Inbox ──▶ the engine's driver
+//! ```
+//!
+//! A call is one request, and returns a [`Pending`]. A procedure consists of several, and is an `async fn`: it takes the time
+//! from its [`Link`], and pauses by the [`Runtime`] of the adapter. So a simulation can run it, too.
+
+mod block_on;
+mod certificates;
+mod for_ports;
+mod key_watches;
+mod keys;
+mod leases;
+mod locks;
+mod members;
+mod pending;
+mod predecessor;
+mod published;
+mod ranges;
+mod subscription;
+#[cfg(test)]
+mod tests;
+mod watcher;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::future::{Future, poll_fn};
+use std::pin::{Pin, pin};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
+use std::time::Duration;
+
+use diskeyval_proto::internal::RequestExt;
+
+pub use block_on::{Blocking, wait};
+use key_watches::KeyWatches;
+pub use leases::{Lease, Lock};
+pub use locks::Campaign;
+pub use pending::{Pending, Promise, ReadAnswer};
+pub use published::Published;
+pub use subscription::{Subscribers, Subscription};
+pub use watcher::Watcher;
+
+use crate::ports::redis::RedisFiles;
+use crate::{Ask, End, Flight, Inbox, News, Renewal, TimeSource};
+use diskeyval_proto::record::FlightRecording;
+use diskeyval_proto::{Answer, Config, Instant, Limits, NodeId, Peer, Request, explain};
+
+/// Returns a function that takes the result of a request out of its answer, and may change it.
+macro_rules! answered {
+    ($kind:ident) => {
+        |answer| if let diskeyval_proto::Answer::$kind(result) = answer { Some(result) } else { None }
+    };
+    ($kind:ident, $change:expr) => {
+        |answer| {
+            if let diskeyval_proto::Answer::$kind(result) = answer { Some($change(result)) } else { None }
+        }
+    };
+}
+use answered;
+
+/// How an adapter lets a procedure pause.
+pub trait Runtime: Send + Sync {
+    /// Completes after `span`.
+    fn sleep(&self, span: Duration) -> Sleep;
+
+    /// Returns the clock of the node.
+    fn clock(&self) -> TimeSource {
+        TimeSource::default()
+    }
+}
+
+/// A pause of a procedure.
+pub type Sleep = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
+
+/// Waits for a future, for `span` at most. Returns `None` if it was not ready by then.
+pub async fn within<T>(runtime: &dyn Runtime, span: Duration, future: impl Future<Output = T>) -> Option<T> {
+    let (mut future, mut late) = (pin!(future), None);
+    let both = poll_fn(|context| {
+        if let Poll::Ready(found) = future.as_mut().poll(context) {
+            return Poll::Ready(Some(found));
+        }
+        // A timer costs a system call, and most answers are there at once, or never need one.
+        let late = late.get_or_insert_with(|| runtime.sleep(span));
+        late.as_mut().poll(context).map(|()| None)
+    });
+    both.await
+}
+
+/// What handles share with the driver of their node or client.
+pub struct Link {
+    /// The requests of the program.
+    pub inbox: Inbox<Promise>,
+    /// The state of the node.
+    pub published: Published,
+    /// The readers of events.
+    pub subscribers: Subscribers,
+    about: About,
+    clock: TimeSource,
+    runtime: Box<dyn Runtime>,
+    /// The certificates in use, and their files.
+    renewal: Option<Mutex<Renewal>>,
+    /// The files of the port for Redis clients.
+    pub(crate) redis: Mutex<Option<RedisFiles>>,
+    /// The locks that commands have taken.
+    locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
+    key_watches: KeyWatches,
+    flight: Option<Flight>,
+}
+
+/// What does not change while a node or client runs.
+#[derive(Clone, Debug)]
+pub struct About {
+    /// Its id, or the name of the client.
+    pub id: NodeId,
+    /// Whether it is a client.
+    pub is_client: bool,
+    /// Whether it joins an existing cluster, and knows no members until that has admitted it.
+    pub joins: bool,
+    /// The peers of the configuration.
+    pub peers: Vec<Peer>,
+    /// Whether it reads a directory first.
+    pub has_disk: bool,
+}
+
+impl About {
+    /// Describes a node.
+    pub fn node(config: &Config) -> About {
+        let (id, peers) = (config.node_id.clone(), config.peers.clone());
+        About { id, is_client: false, joins: config.join, peers, has_disk: config.persistence.is_some() }
+    }
+
+    /// Describes a client.
+    pub fn client(id: NodeId) -> About {
+        About { id, is_client: true, joins: false, peers: Vec::new(), has_disk: false }
+    }
+}
+
+impl Link {
+    /// Creates what handles share. `wake` ends the driver's wait.
+    pub fn new(
+        about: About,
+        limits: &Limits,
+        renewal: Option<Renewal>,
+        runtime: impl Runtime + 'static,
+        wake: impl Fn() + Send + Sync + 'static,
+    ) -> Link {
+        let published = Published::default();
+        if !about.has_disk {
+            published.change(News::open);
+        }
+        Link {
+            inbox: Inbox::new(limits, wake),
+            published,
+            subscribers: Subscribers::new(limits.max_watchers),
+            about,
+            clock: runtime.clock(),
+            runtime: Box::new(runtime),
+            renewal: renewal.map(Mutex::new),
+            locks: Mutex::default(),
+            key_watches: KeyWatches::default(),
+            redis: Mutex::default(),
+            flight: None,
+        }
+    }
+
+    /// Lets handles read the flight recorder of a node, and tells it how long requests wait for a turn.
+    #[must_use]
+    pub fn with_flight(self, flight: Option<Flight>) -> Link {
+        flight.iter().for_each(|flight| self.inbox.time_by(flight.clock()));
+        Link { flight, ..self }
+    }
+
+    /// Asks the engine to stop. Nobody waits for the answer: the end is published.
+    pub fn stop(&self) {
+        self.inbox.stop(|| Promise::new::<()>(|_| None).0);
+    }
+
+    /// Takes the requests that were sent since the last call. This is for simulations, which have no driver.
+    pub fn take_requests(&self) -> Vec<(Request, Duration, Promise)> {
+        let mut asks = Vec::new();
+        self.inbox.take(&mut asks);
+        let requests = asks.into_iter().filter_map(|ask| match ask {
+            Ask::Request { request, budget, reply } => Some((request, budget, reply)),
+            _ => None,
+        });
+        requests.collect()
+    }
+
+    /// Notes until when a lease is valid; `None` if it has ended. This is for simulations.
+    pub fn lease(&self, number: u64, valid_until: Option<Instant>) {
+        self.published.change(|news| news.lease(number, valid_until, &self.clock));
+        // A simulation has no driver that would end the pause.
+        self.inbox.resume();
+    }
+
+    /// Refuses all requests from now on, and publishes the end.
+    pub fn end(&self, end: &End) {
+        self.inbox.end(end);
+        self.published.change(|news| news.end(end.clone()));
+        self.subscribers.close();
+        // They hold this link.
+        drop(std::mem::take(&mut *lock(&self.locks)));
+    }
+}
+
+impl fmt::Debug for Link {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Link").field("about", &self.about).finish_non_exhaustive()
+    }
+}
+
+/// A panic of another thread while it held the lock does no harm: the content is valid at every step.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Makes requests of a node or a client. It does not keep the node running.
+#[derive(Clone, Debug)]
+pub struct Handle {
+    link: Arc<Link>,
+    budget: Duration,
+    /// Whether the program has chosen the time limit for this handle. Otherwise it is the one for reads and writes.
+    is_explicit: bool,
+}
+
+impl Handle {
+    /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership changes may take longer.
+    pub fn new(link: Arc<Link>, budget: Duration) -> Handle {
+        Handle { link, budget, is_explicit: false }
+    }
+
+    /// Returns what the flight recorder has, also after the node has ended; `None` if there is none.
+    pub fn record(&self) -> Option<FlightRecording> {
+        self.link.flight.as_ref()?.recording("it was asked for")
+    }
+
+    /// Returns a handle with another time limit for all requests.
+    #[must_use]
+    pub fn with_timeout(&self, budget: Duration) -> Handle {
+        Handle { link: self.link.clone(), budget, is_explicit: true }
+    }
+
+    /// Returns a handle for a request that may need this long, unless the program has chosen a time limit.
+    fn allowing(&self, needed: Duration) -> Handle {
+        self.with_timeout(if self.is_explicit { self.budget } else { self.budget.max(needed) })
+    }
+
+    /// Returns what it shares with the driver.
+    pub fn link(&self) -> &Arc<Link> {
+        &self.link
+    }
+
+    /// Returns the id of the node, or the name of the client.
+    pub fn id(&self) -> &NodeId {
+        &self.link.about.id
+    }
+
+    /// Sends a request. `read` takes its result out of the answer.
+    pub fn ask<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
+        let (promise, pending) = Promise::new(read);
+        self.link.inbox.ask(request, self.budget, promise);
+        pending
+    }
+
+    /// Sends any request, and waits for its whole answer. An error that does not come from the engine has its place there, too.
+    pub async fn answer(&self, request: Request) -> Answer {
+        let asked = request.clone();
+        self.ask(request, |answer| Some(Ok(answer))).await.unwrap_or_else(|why| asked.refused(why))
+    }
+
+    /// Returns the time of the node's clock.
+    pub fn now(&self) -> Instant {
+        self.link.clock.now()
+    }
+
+    /// Pauses.
+    pub fn sleep(&self, span: Duration) -> Sleep {
+        self.link.runtime.sleep(span)
+    }
+
+    /// Waits for a future, for `span` at most. Returns `None` if it was not ready by then.
+    pub async fn within<T>(&self, span: Duration, future: impl Future<Output = T>) -> Option<T> {
+        within(&*self.link.runtime, span, future).await
+    }
+
+    /// Says what is wrong with each member.
+    async fn obstacles(&self) -> String {
+        match self.status().await {
+            Ok(status) => explain(&[status]).to_string(),
+            Err(error) => error.to_string(),
+        }
+    }
+
+    /// Returns `true` if this is the handle of a client.
+    fn is_client(&self) -> bool {
+        self.link.about.is_client
+    }
+}
+
+impl AsRef<Handle> for Handle {
+    fn as_ref(&self) -> &Handle {
+        self
+    }
+}

@@ -1,0 +1,76 @@
+//! Renewal of certificates while the node runs.
+
+use std::time::Duration;
+
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{Answer, Request, Tls};
+
+use super::{Handle, Link, Pending, Promise, lock};
+use crate::{Ask, Renewal, RenewalError, log};
+
+impl Handle {
+    /// Uses these certificates from now on. The answer arrives when all connections use them.
+    ///
+    /// # Errors
+    /// They cannot be used.
+    pub fn reload_tls(&self, tls: &Tls) -> Result<Pending<()>, RenewalError> {
+        let renewed = self.link.renew(self.budget, |renewal| Ok(Some(renewal.take(tls)?)))?;
+        renewed.ok_or(RenewalError::NoFiles)
+    }
+
+    /// Reads the certificate files again, and those of the Redis port. This may block. Returns `None` if the former are unchanged.
+    ///
+    /// # Errors
+    /// There are no files, or they cannot be used.
+    pub fn reload(&self) -> Result<Option<Pending<()>>, RenewalError> {
+        let renewed = self.link.renew(self.budget, Renewal::reload);
+        let redis = lock(&self.link.redis);
+        let Some(files) = redis.as_ref().filter(|files| files.exist()) else { return renewed };
+        files
+            .reload()
+            .map_err(RenewalError::from)
+            .inspect_err(|error| tracing::warn!(target: log::HANDLE, "{error}"))?;
+        if matches!(renewed, Err(RenewalError::NoFiles)) { Ok(None) } else { renewed }
+    }
+}
+
+impl Link {
+    /// Returns how often to look whether certificate files have changed, if there are any.
+    pub fn look_every(&self) -> Option<Duration> {
+        lock(self.renewal.as_ref()?).look_every()
+    }
+
+    /// Uses certificate files that have changed. This may block.
+    pub fn look_at_files(&self, budget: Duration) {
+        // The answer arrives later, and is not needed. An error is reported as an event.
+        drop(self.renew(budget, Renewal::look));
+    }
+
+    fn renew(
+        &self,
+        budget: Duration,
+        take: impl FnOnce(&mut Renewal) -> Result<Option<Policy>, RenewalError>,
+    ) -> Result<Option<Pending<()>>, RenewalError> {
+        let Some(renewal) = &self.renewal else { return Ok(None) };
+        // Locked until they are queued: the driver must get the newest ones last.
+        let mut renewal = lock(renewal);
+        match take(&mut renewal) {
+            Ok(None) => Ok(None),
+            Ok(Some(policy)) => {
+                if let Some(Err(error)) = lock(&self.redis).as_mut().map(|files| files.renew(&policy)) {
+                    tracing::warn!(target: log::HANDLE, "{}", RenewalError::from(error));
+                }
+                self.inbox.push(Ask::Certificates { policy: Box::new(policy) });
+                let (promise, pending) =
+                    Promise::new(|answer| matches!(answer, Answer::LinksRenewed).then_some(Ok(())));
+                self.inbox.ask(Request::RenewLinks, budget, promise);
+                Ok(Some(pending))
+            }
+            Err(error) => {
+                drop(renewal);
+                self.inbox.refuse_certificates(&error);
+                Err(error)
+            }
+        }
+    }
+}

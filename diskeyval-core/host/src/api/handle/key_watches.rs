@@ -1,0 +1,296 @@
+//! Watches of the keys in the queues of locks: a process watches its own key, and the key that it waits for.
+//!
+//! 1. A watch ends with the first change of its key. No thread or task waits for that: the driver handles each answer, and sends
+//!    the next request.
+//! 2. All callers that watch a key share one request. So callers that give up leave one request at most, which ends with the key.
+//! 3. A node takes a limited number of requests from a client, which needs some to renew its leases. So the keys beyond
+//!    [`MOST_SEPARATE`] share one request for the queues of all locks.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_proto::{Answer, Error, KeyRange, Position, Read, Request, Update, View, Watched};
+use event_listener::Event;
+
+use super::{Handle, Link, Promise, lock};
+use crate::Ask;
+use crate::api::lock_queue::QUEUES;
+
+/// The largest number of keys that have a request of their own.
+const MOST_SEPARATE: usize = 256;
+
+/// How long one request waits for a change.
+const WAIT: Duration = Duration::from_secs(60);
+
+/// The time limit of the other requests.
+const BUDGET: Duration = Duration::from_secs(5);
+
+/// The watch of one key at one revision.
+#[derive(Debug, Default)]
+pub(super) struct KeyWatch {
+    end: OnceLock<Result<(), Error>>,
+    ended: Event,
+}
+
+impl KeyWatch {
+    /// Returns `true` if the key has changed, or cannot be watched any more.
+    pub(super) fn has_ended(&self) -> bool {
+        self.end.get().is_some()
+    }
+
+    /// Waits until the key has changed. Returns an error if the key cannot be watched any more.
+    pub(super) async fn wait(&self) -> Result<(), Error> {
+        loop {
+            // Listens before it reads, so that no change is missed.
+            let ended = self.ended.listen();
+            if let Some(end) = self.end.get() {
+                return end.clone();
+            }
+            ended.await;
+        }
+    }
+}
+
+/// The keys that a node or client watches for its locks.
+#[derive(Default)]
+pub(super) struct KeyWatches(Mutex<State>);
+
+/// A key and its revision.
+type Version = (Bytes, u64);
+
+#[derive(Default)]
+struct State {
+    /// The keys that have a request of their own.
+    separate: BTreeMap<Version, Entry>,
+    /// The keys that share a request.
+    shared: BTreeMap<Version, Entry>,
+    /// The revision up to which the shared request has reported. `None`: there is no such request.
+    shared_up_to: Option<u64>,
+    /// The client has no right to read the queues of all locks.
+    is_sharing_refused: bool,
+}
+
+#[derive(Default)]
+struct Entry {
+    watch: Arc<KeyWatch>,
+    /// The number of the lease of this process that is lost when the key changes.
+    lease: Option<u64>,
+}
+
+/// The keys that a request is for.
+enum Scope {
+    Separate(Version),
+    Shared,
+    /// A key that joins the shared request, and may have changed before. No other request follows.
+    Joining(Version),
+}
+
+/// The request that comes next.
+enum Step {
+    /// Waits for updates after a position.
+    Watch(Position),
+    /// Reads the keys.
+    Read,
+    /// Reads the keys after a pause.
+    ReadLater,
+}
+
+/// What has become of a key.
+#[derive(Clone)]
+enum KeyChange {
+    Deleted,
+    Overwritten,
+    Unknown(Error),
+}
+
+/// What an answer causes. This is done outside the mutex, since a request can be refused at once.
+#[derive(Default)]
+struct Actions {
+    ended: Vec<(Bytes, Entry, KeyChange)>,
+    requests: Vec<(Scope, Step)>,
+}
+
+impl Handle {
+    /// Watches a key that still had its revision at `seen`. The lease with the number `lease` is ended when the key changes.
+    pub(super) fn watch_key(&self, version: Version, seen: Position, lease: Option<u64>) -> Arc<KeyWatch> {
+        let mut actions = Actions::default();
+        let watch = lock(&self.link.key_watches.0).add(version, seen, lease, &mut actions);
+        actions.perform(&self.link);
+        watch
+    }
+}
+
+impl State {
+    fn add(
+        &mut self,
+        version: Version,
+        seen: Position,
+        lease: Option<u64>,
+        actions: &mut Actions,
+    ) -> Arc<KeyWatch> {
+        if let Some(entry) = self.separate.get_mut(&version).or(self.shared.get_mut(&version)) {
+            entry.lease = entry.lease.or(lease);
+            return entry.watch.clone();
+        }
+        let watch = Arc::<KeyWatch>::default();
+        let entry = Entry { watch: watch.clone(), lease };
+        if self.separate.len() < MOST_SEPARATE || self.is_sharing_refused {
+            self.separate.insert(version.clone(), entry);
+            actions.requests.push((Scope::Separate(version), Step::Watch(seen)));
+            return watch;
+        }
+        self.shared.insert(version.clone(), entry);
+        match self.shared_up_to {
+            None => {
+                self.shared_up_to = Some(seen.revision());
+                actions.requests.push((Scope::Shared, Step::Watch(seen)));
+            }
+            Some(up_to) if up_to > seen.revision() => {
+                actions.requests.push((Scope::Joining(version), Step::Read));
+            }
+            Some(_) => {}
+        }
+        watch
+    }
+
+    fn keys_of(&mut self, scope: &Scope) -> &mut BTreeMap<Version, Entry> {
+        match scope {
+            Scope::Separate(_) => &mut self.separate,
+            Scope::Shared | Scope::Joining(_) => &mut self.shared,
+        }
+    }
+
+    /// Ends the watches of a scope for which `change` returns something, and drops those that no caller has any more.
+    fn end_if(
+        &mut self,
+        scope: &Scope,
+        actions: &mut Actions,
+        change: impl Fn(&Version) -> Option<KeyChange>,
+    ) {
+        let versions: Vec<Version> = match scope {
+            Scope::Separate(version) | Scope::Joining(version) => [version.clone()].into(),
+            Scope::Shared => self.shared.keys().cloned().collect(),
+        };
+        let keys = self.keys_of(scope);
+        for version in versions {
+            if let Some(change) = change(&version) {
+                actions.ended.extend(keys.remove(&version).map(|entry| (version.0, entry, change)));
+            } else if keys.get(&version).is_some_and(|entry| Arc::strong_count(&entry.watch) == 1) {
+                keys.remove(&version);
+            }
+        }
+    }
+
+    fn take_updates(&mut self, scope: &Scope, updates: Vec<Update>, actions: &mut Actions) {
+        if updates.is_empty() {
+            return self.end_if(scope, actions, |_| None);
+        }
+        for Update { key, value, revision, .. } in updates {
+            let change = if value.is_some() { KeyChange::Overwritten } else { KeyChange::Deleted };
+            let earlier = self.keys_of(scope).extract_if((key.clone(), 0)..(key, revision), |_, _| true);
+            actions.ended.extend(earlier.map(|((key, _), entry)| (key, entry, change.clone())));
+        }
+    }
+
+    fn take_view(&mut self, scope: &Scope, view: &View, actions: &mut Actions) {
+        self.end_if(scope, actions, |(key, revision)| match view.get(key) {
+            _ if view.revision() < *revision => None,
+            Some(found) => (found.revision != *revision).then_some(KeyChange::Overwritten),
+            None => Some(KeyChange::Deleted),
+        });
+    }
+
+    fn take_answer(&mut self, scope: Scope, answer: Result<Watched, Error>, actions: &mut Actions) {
+        let next = match answer {
+            Ok(Watched::Updates { updates, position }) => {
+                self.take_updates(&scope, updates, actions);
+                Step::Watch(position)
+            }
+            Ok(Watched::Gap { view }) => {
+                self.take_view(&scope, &view, actions);
+                Step::Watch(view.position())
+            }
+            Err(error) if error.is_retryable() => Step::ReadLater,
+            Err(_) if matches!(scope, Scope::Shared) => return self.stop_sharing(actions),
+            Err(error) => return self.end_if(&scope, actions, |_| Some(KeyChange::Unknown(error.clone()))),
+        };
+        let is_needed = match (&scope, &next) {
+            (Scope::Separate(version), _) => self.separate.contains_key(version),
+            (Scope::Joining(_), Step::Watch(_)) => false,
+            (Scope::Joining(version), Step::Read | Step::ReadLater) => self.shared.contains_key(version),
+            (Scope::Shared, _) if self.shared.is_empty() => {
+                self.shared_up_to = None;
+                false
+            }
+            (Scope::Shared, Step::Watch(position)) => {
+                self.shared_up_to = Some(position.revision());
+                true
+            }
+            (Scope::Shared, Step::Read | Step::ReadLater) => true,
+        };
+        actions.requests.extend(is_needed.then_some((scope, next)));
+    }
+
+    /// Gives each key a request of its own.
+    fn stop_sharing(&mut self, actions: &mut Actions) {
+        (self.is_sharing_refused, self.shared_up_to) = (true, None);
+        let requests = self.shared.keys().map(|version| (Scope::Separate(version.clone()), Step::Read));
+        actions.requests.extend(requests);
+        self.separate.append(&mut self.shared);
+    }
+}
+
+impl Actions {
+    fn perform(self, link: &Arc<Link>) {
+        for (key, Entry { watch, lease }, change) in self.ended {
+            let end = if let KeyChange::Unknown(error) = &change { Err(error.clone()) } else { Ok(()) };
+            watch.end.get_or_init(|| end);
+            watch.ended.notify(usize::MAX);
+            let Some(number) = lease else { continue };
+            // Wakes `wait_lost`.
+            link.published.change(|news| !news.lease_left(number).is_zero());
+            // Nobody waits for these answers: a lease that is not renewed ends by itself.
+            let handle = Handle::new(link.clone(), BUDGET);
+            drop(handle.end_lease(number));
+            if matches!(change, KeyChange::Overwritten) {
+                // The key may have left its lease, and would block the lock for ever.
+                drop(handle.delete(key));
+            }
+        }
+        for (scope, step) in self.requests {
+            send(link, scope, &step);
+        }
+    }
+}
+
+fn send(link: &Arc<Link>, scope: Scope, step: &Step) {
+    let range = match &scope {
+        Scope::Separate((key, _)) | Scope::Joining((key, _)) => KeyRange::one(key.clone()),
+        Scope::Shared => KeyRange::prefix(QUEUES),
+    };
+    let (request, budget) = match step {
+        Step::Watch(after) => (Request::Watch { range, after: *after, with_keys: true }, WAIT),
+        Step::Read | Step::ReadLater => (Request::ViewOf { range, read: Read::Local }, BUDGET),
+    };
+    // The link owns its waiting requests.
+    let weak = Arc::downgrade(link);
+    let reply = Promise::calling(move |answer| answered(&weak, scope, answer));
+    match step {
+        Step::Watch(_) | Step::Read => link.inbox.ask(request, budget, reply),
+        Step::ReadLater => link.inbox.postpone(Ask::Request { request, budget, reply }),
+    }
+}
+
+fn answered(link: &Weak<Link>, scope: Scope, answer: Result<Answer, Error>) {
+    let Some(link) = link.upgrade() else { return };
+    let answer = answer.and_then(|answer| match answer {
+        Answer::Watched(watched) => watched,
+        Answer::Viewed(view) => view.map(|view| Watched::Gap { view }),
+        _ => Err(super::pending::mismatch()),
+    });
+    let mut actions = Actions::default();
+    lock(&link.key_watches.0).take_answer(scope, answer, &mut actions);
+    actions.perform(&link);
+}

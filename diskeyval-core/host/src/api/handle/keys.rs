@@ -1,0 +1,203 @@
+//! Calls about single keys, and batches.
+
+use bytes::Bytes;
+use diskeyval_proto::internal::{BatchResultExt, Mutant, OpExt, is};
+use diskeyval_proto::{
+    Batch, BatchResult, Command, Error, Expect, Expiry, IntoBytes, Op, OpResult, Outcome, Read, Refusal,
+    Request, Versioned,
+};
+
+use super::{Handle, Pending, answered};
+use crate::api::typed::holds_no;
+use crate::{Added, Commit, Deleted, Encoding, Swap};
+
+type Batched = Result<BatchResult, Error>;
+type Found = Result<Option<Versioned>, Error>;
+
+/// # Writes
+impl Handle {
+    /// Sends a write.
+    pub fn submit(&self, command: Command) -> Pending<Outcome> {
+        self.ask(Request::Write(command), answered!(Written))
+    }
+
+    /// Sets the value of a key.
+    pub fn set(&self, key: impl IntoBytes, value: impl IntoBytes) -> Pending<Commit> {
+        let command = Command::set(key, value);
+        self.ask(Request::Write(command), answered!(Written, |result: Result<_, _>| result.map(Commit::from)))
+    }
+
+    /// Removes a key.
+    pub fn delete(&self, key: impl IntoBytes) -> Pending<Deleted> {
+        let command = Command::delete(key);
+        self.ask(
+            Request::Write(command),
+            answered!(Written, |result: Result<_, _>| result.map(Deleted::from)),
+        )
+    }
+
+    /// Carries out several operations as one write.
+    pub fn batch(&self, batch: impl Into<Batch>) -> Pending<BatchResult> {
+        self.ask(Request::Batch(batch.into()), answered!(Batched))
+    }
+
+    /// Adds a number to a counter.
+    pub fn add(&self, key: impl IntoBytes, by: i64) -> Pending<Added> {
+        let batch = Op::add(key, by).into();
+        self.ask(Request::Batch(batch), answered!(Batched, |result: Batched| result.map(Added::from)))
+    }
+
+    /// Returns the value of a counter.
+    pub async fn counter(&self, key: impl IntoBytes) -> Result<i64, Error> {
+        let key = key.into_bytes();
+        let found = self.get_with(key.clone(), Read::Linearizable).await?;
+        found
+            .map_or(Some(0), |found| diskeyval_proto::internal::counter(&found.value))
+            .ok_or_else(|| holds_no(&key, "counter", "it is no decimal number"))
+    }
+
+    /// Sets the value of a key, and lets the key expire.
+    pub fn set_with(
+        &self,
+        key: impl IntoBytes,
+        value: impl IntoBytes,
+        expiry: impl Into<Expiry>,
+    ) -> Pending<Commit> {
+        let batch = Op::set(key, value).expires(expiry).into();
+        self.ask(
+            Request::Batch(batch),
+            answered!(Batched, |result: Batched| result.and_then(Commit::try_from)),
+        )
+    }
+
+    /// Changes when a key expires. Returns whether the key exists.
+    pub fn expire(&self, key: impl IntoBytes, expiry: impl Into<Expiry>) -> Pending<bool> {
+        self.ask(Request::Batch(Op::expire(key, expiry).into()), answered!(Batched, key_found))
+    }
+
+    /// Deletes a key if it is as expected.
+    pub fn compare_and_delete(&self, key: impl IntoBytes, expect: Expect) -> Pending<Swap> {
+        let batch = Op::delete(key).only_if(expect).into();
+        self.ask(Request::Batch(batch), answered!(Batched, |result: Batched| result.map(Swap::from)))
+    }
+
+    /// Sets the value of a key if the key is as expected. It keeps the time at which it expires.
+    pub async fn compare_and_set(
+        &self,
+        key: impl IntoBytes,
+        expect: Expect,
+        value: impl IntoBytes,
+    ) -> Result<Swap, Error> {
+        let (key, value) = (key.into_bytes(), value.into_bytes());
+        let set = Op::set(key.clone(), value.clone()).expires(Expiry::Keep).only_if(expect.clone());
+        match self.batch(set).await {
+            // Before all members are upgraded to batches, no key expires.
+            Err(Error::Refused(Refusal::NotYet { .. })) => {
+                self.submit(Command::compare_and_set(key, expect, value)).await.map(Swap::from)
+            }
+            result => result.map(Swap::from),
+        }
+    }
+
+    /// Replaces the value of a key by what `change` makes of it, until nobody else has changed it meanwhile.
+    pub async fn update<V: IntoBytes>(
+        &self,
+        key: impl IntoBytes,
+        mut change: impl FnMut(Option<&[u8]>) -> V,
+    ) -> Result<Commit, Error> {
+        let value =
+            |found: Option<Versioned>| Ok(change(found.as_ref().map(|found| &found.value[..])).into_bytes());
+        self.update_found(key.into_bytes(), value).await
+    }
+
+    /// As [`update`](Handle::update), for a value of a Rust type.
+    pub async fn update_typed<T: serde::Serialize + serde::de::DeserializeOwned>(
+        &self,
+        key: impl IntoBytes,
+        encoding: Encoding,
+        mut change: impl FnMut(Option<T>) -> T,
+    ) -> Result<Commit, Error> {
+        let key = key.into_bytes();
+        let name = key.clone();
+        let value = |found: Option<Versioned>| {
+            let found = found.map(|found| encoding.decode(&name, &found)).transpose()?;
+            encoding.encode(&change(found.map(|found| found.value)))
+        };
+        self.update_found(key, value).await
+    }
+
+    async fn update_found(
+        &self,
+        key: Bytes,
+        mut change: impl FnMut(Option<Versioned>) -> Result<Bytes, Error>,
+    ) -> Result<Commit, Error> {
+        loop {
+            let found = self.get_with(key.clone(), Read::Linearizable).await?;
+            let expect = found.as_ref().map_or(Expect::Absent, |found| Expect::Revision(found.revision));
+            let value = change(found)?;
+            if is(Mutant::UpdateOverwrites) {
+                return self.set(key, value).await;
+            }
+            if let Swap::Swapped { revision } = self.compare_and_set(key.clone(), expect, value).await? {
+                return Ok(Commit { revision });
+            }
+        }
+    }
+}
+
+/// # Reads
+impl Handle {
+    /// Returns the value of a key.
+    pub fn get(&self, key: impl IntoBytes) -> Pending<Option<Bytes>> {
+        self.ask(
+            linearizable(key),
+            answered!(Read, |read: Found| read.map(|found| found.map(|found| found.value))),
+        )
+    }
+
+    /// Returns the value of a key with its revision.
+    pub fn get_with(&self, key: impl IntoBytes, read: Read) -> Pending<Option<Versioned>> {
+        self.ask(Request::Get { key: key.into_bytes(), read }, answered!(Read))
+    }
+
+    /// Returns the value of a key, and changes when the key expires, as one operation.
+    pub async fn get_and_expire(
+        &self,
+        key: impl IntoBytes,
+        expiry: impl Into<Expiry>,
+    ) -> Result<Option<Versioned>, Error> {
+        let (key, expiry) = (key.into_bytes(), expiry.into());
+        let mut result = self.batch([Op::expire(key.clone(), expiry), Op::read_back(key.clone())]).await?;
+        loop {
+            let (value, revision) = (result.value_mut().take(), result.revision);
+            if !matches!(result.results[..], [OpResult::Mismatch { .. }])
+                && (!key_found(Ok(result))? || value.is_some())
+            {
+                return Ok(value.map(|value| Versioned { value, revision }));
+            }
+            // The answer has no value: it is large, the key has changed since, or the node is of an earlier release.
+            let found = match self.get_with(key.clone(), Read::Linearizable).await? {
+                Some(found) if found.revision != revision => found,
+                found => return Ok(found),
+            };
+            result =
+                self.batch(Op::expire(key.clone(), expiry).only_if(Expect::Revision(found.revision))).await?;
+            *result.value_mut() = Some(found.value);
+        }
+    }
+
+    /// Returns whether a key exists.
+    pub fn exists(&self, key: impl IntoBytes) -> Pending<bool> {
+        self.ask(linearizable(key), answered!(Read, |read: Found| read.map(|found| found.is_some())))
+    }
+}
+
+fn linearizable(key: impl IntoBytes) -> Request {
+    Request::Get { key: key.into_bytes(), read: Read::Linearizable }
+}
+
+fn key_found(result: Batched) -> Result<bool, Error> {
+    let result = result?;
+    let found = result.results.first() == Some(&OpResult::Expires { found: true });
+    Commit::try_from(result).map(|_| found)
+}

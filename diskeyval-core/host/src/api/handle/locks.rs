@@ -1,0 +1,203 @@
+//! Waits for locks and for leadership.
+
+use std::future::{Future, poll_fn};
+use std::pin::pin;
+use std::task::Poll;
+use std::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::{Error, Instant, IntoBytes, Read, Refusal};
+
+use super::key_watches::KeyWatch;
+use super::predecessor::Search;
+use super::{Handle, Lease, Lock};
+use crate::LockPlace;
+use crate::command::Awaited;
+
+/// How often to look whether the caller of a command has left. That takes no request.
+const LOOK: Duration = Duration::from_secs(1);
+
+/// How often a process queues again. Nothing pauses it so often: the time to live is shorter than a request takes.
+const TRIES: u32 = 100;
+
+/// The pause before a candidate tries again.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// How long a caller waits for a lock.
+#[derive(Clone, Copy, Default)]
+struct Patience<'a> {
+    end: Option<Instant>,
+    /// `None`: the caller cannot leave, except by dropping the future.
+    is_awaited: Option<Awaited<'a>>,
+}
+
+impl Patience<'_> {
+    fn has_left(&self) -> bool {
+        self.is_awaited.is_some_and(|is_awaited| !is_awaited())
+    }
+}
+
+impl Handle {
+    /// Takes a lock that one process of the cluster can hold at a time. Waits its turn, in the order of the calls.
+    pub async fn lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Lock, Error> {
+        let name = name.into_bytes();
+        loop {
+            if let Some(lock) = self.queue_up(&name, ttl, Patience::default()).await? {
+                return Ok(lock);
+            }
+        }
+    }
+
+    /// Takes a lock, but waits for `timeout` at most.
+    pub async fn lock_timeout(
+        &self,
+        name: impl IntoBytes,
+        ttl: Duration,
+        timeout: Duration,
+    ) -> Result<Option<Lock>, Error> {
+        let name = name.into_bytes();
+        self.queue_up(&name, ttl, Patience { end: Some(self.now() + timeout), is_awaited: None }).await
+    }
+
+    /// Takes a lock if no process holds it or waits for it.
+    pub async fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
+        let name = name.into_bytes();
+        let mut lease = self.lease(ttl).await?;
+        let place = LockPlace::new(&name, lease.id());
+        let result = self.batch(place.enter(self.id(), true)).await?;
+        match LockPlace::has_entered(&result.results)? {
+            true if lease.is_lost() && !is(Mutant::LossUnnoticed) => Err(Refusal::LeaseEnded.into()),
+            true => {
+                lease.depend_on(place.key(), result.revision);
+                Ok(Some(Lock::new(lease, result.revision)))
+            }
+            false => Ok(None),
+        }
+    }
+
+    /// Waits for a lock until `end`. When it is the turn of a caller who does not wait any more, the next one has it.
+    ///
+    /// A process that was cut off or paused for longer than `ttl` has lost its place, and queues again.
+    pub async fn wait_for_lock(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        end: Option<Instant>,
+        is_awaited: Awaited<'_>,
+    ) -> Result<Option<Lock>, Error> {
+        self.queue_up(name, ttl, Patience { end, is_awaited: Some(is_awaited) }).await
+    }
+
+    async fn queue_up(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        patience: Patience<'_>,
+    ) -> Result<Option<Lock>, Error> {
+        for _ in 0..TRIES {
+            let mut lease = self.lease(ttl).await?;
+            let place = LockPlace::new(name, lease.id());
+            let entered = self.batch(place.enter(self.id(), false)).await?;
+            LockPlace::has_entered(&entered.results)?;
+            match self.wait_in_queue(&mut lease, &place, entered.revision, patience).await {
+                Ok(holds) => return Ok(holds.then(|| Lock::new(lease, entered.revision))),
+                Err(Error::Refused(Refusal::LeaseEnded)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Err(Refusal::LeaseEnded.into())
+    }
+
+    /// Waits until no key is before the own one, which has this revision. Returns `false` if the caller waits no longer.
+    async fn wait_in_queue(
+        &self,
+        lease: &mut Lease,
+        place: &LockPlace,
+        revision: u64,
+        patience: Patience<'_>,
+    ) -> Result<bool, Error> {
+        let own = lease.depend_on(place.key(), revision);
+        let mut search = Search::new(place, revision);
+        loop {
+            let found = self.get_with(place.key().clone(), Read::Local);
+            let predecessor = search.predecessor(self).await?;
+            if found.await?.is_none_or(|found| found.revision != revision) {
+                return Err(Refusal::LeaseEnded.into());
+            }
+            let Some(predecessor) = predecessor else {
+                // A node that was cut off does not know that others have the lock.
+                return match lease.is_lost() && !is(Mutant::LossUnnoticed) {
+                    true => Err(Refusal::LeaseEnded.into()),
+                    false => Ok(!patience.has_left()),
+                };
+            };
+            let before = self.watch_key((predecessor.key, predecessor.revision), predecessor.seen, None);
+            if !self.wait_for_change(lease, [&before, &own], patience).await? {
+                return Ok(false);
+            }
+        }
+    }
+
+    /// Waits until one of two keys changes. Returns `false` if the caller waits no longer.
+    async fn wait_for_change(
+        &self,
+        lease: &Lease,
+        [one, other]: [&KeyWatch; 2],
+        patience: Patience<'_>,
+    ) -> Result<bool, Error> {
+        let (mut one, mut other) = (pin!(one.wait()), pin!(other.wait()));
+        loop {
+            let left = patience.end.map_or(Duration::MAX, |end| end.since(self.now()));
+            if left.is_zero() || patience.has_left() {
+                return Ok(false);
+            }
+            let remaining = match lease.remaining() {
+                Duration::ZERO if is(Mutant::LossUnnoticed) => LOOK,
+                Duration::ZERO => return Err(Refusal::LeaseEnded.into()),
+                remaining => remaining,
+            };
+            let span = left.min(remaining).min(patience.is_awaited.map_or(Duration::MAX, |_| LOOK));
+            let changed = poll_fn(|context| match one.as_mut().poll(context) {
+                Poll::Pending => other.as_mut().poll(context),
+                ready => ready,
+            });
+            if let Some(changed) = self.within(span, changed).await {
+                return changed.map(|()| true);
+            }
+        }
+    }
+
+    /// Takes part in elections.
+    pub fn campaign(&self, name: impl IntoBytes, ttl: Duration) -> Campaign {
+        Campaign { handle: self.clone(), name: name.into_bytes(), ttl }
+    }
+}
+
+/// The elections in which this process takes part.
+#[derive(Debug)]
+pub struct Campaign {
+    handle: Handle,
+    name: Bytes,
+    ttl: Duration,
+}
+
+impl Campaign {
+    /// Waits until this process is elected. Returns `None` when the node has stopped.
+    ///
+    /// It repeats what fails for a temporary reason, such as an outage, and returns other errors.
+    pub async fn next(&mut self) -> Option<Result<Lock, Error>> {
+        loop {
+            match self.handle.lock(self.name.clone(), self.ttl).await {
+                Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return None,
+                // An attempt that fails has released the lock, so another one is safe.
+                Err(error) if error.is_retryable() || is_over(&error) => self.handle.sleep(PAUSE).await,
+                result => return Some(result),
+            }
+        }
+    }
+}
+
+fn is_over(error: &Error) -> bool {
+    matches!(error, Error::Unknown(_) | Error::Refused(Refusal::LeaseEnded))
+}

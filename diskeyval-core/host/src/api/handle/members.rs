@@ -1,0 +1,112 @@
+//! The state of a node, its members, and what an operator asks of it.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_proto::{
+    Error, MemberChange, MemberStatus, Metrics, NodeId, Part, Read, Recovery, Refusal, Request, Status,
+    StorageFault,
+};
+
+use super::{Handle, Pending, answered};
+use crate::{News, log};
+
+/// The time limit for a change of the members or the leader, or a recovery: a node may have to receive or write a large state.
+const CHANGE_WITHIN: Duration = Duration::from_secs(60);
+
+/// The time limit for a snapshot: one that is under way has to end first, and the disk serves the log as well.
+const SNAPSHOT_WITHIN: Duration = Duration::from_secs(600);
+
+/// # State
+impl Handle {
+    /// Returns the state of this node, and what it knows about its peers.
+    pub fn status(&self) -> Pending<Status> {
+        self.ask(Request::Status, answered!(Status, |status: Box<_>| Ok(*status)))
+    }
+
+    /// Returns the counters since the start. Does not wait.
+    pub fn metrics(&self) -> Metrics {
+        self.link.published.read(|news| news.metrics)
+    }
+
+    /// Returns the leader, if one is known. Does not wait.
+    pub fn leader_id(&self) -> Option<NodeId> {
+        self.link.published.read(|news| news.leader.clone())
+    }
+
+    /// Returns whether the node is an admitted member and knows of no membership change in progress, or whether a node serves the
+    /// client. Does not wait.
+    pub fn ready(&self) -> bool {
+        self.link.published.read(|news| news.is_member)
+    }
+
+    /// Waits until the node has read its directory.
+    pub async fn wait_open(&self) -> Result<(), StorageFault> {
+        self.link.published.wait(News::open_or_end).await
+    }
+
+    /// Waits until a leader is known.
+    pub async fn wait_leader(&self, timeout: Duration) -> Result<NodeId, Error> {
+        match self.within(timeout, self.link.published.wait(News::leader_or_end)).await {
+            Some(known) => known,
+            None => Err(Refusal::NoQuorum { why: self.obstacles().await }.into()),
+        }
+    }
+
+    /// Waits until the node is [ready](Handle::ready).
+    pub async fn wait_ready(&self, timeout: Duration) -> Result<(), Error> {
+        match self.within(timeout, self.link.published.wait(News::member_or_end)).await {
+            Some(ready) => ready,
+            None => Err(Refusal::NotAdmitted { why: self.obstacles().await }.into()),
+        }
+    }
+
+    /// Waits until a linearizable read is answered.
+    pub async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
+        // A read of any key does, and nobody needs the value.
+        self.with_timeout(timeout).get_with(Bytes::new(), Read::Lease).await.map(drop)
+    }
+
+    /// Waits until everything is closed.
+    pub async fn wait_end(&self) {
+        self.link.published.wait(|news| news.end.as_ref().map(drop)).await;
+    }
+}
+
+/// # Members and leadership
+impl Handle {
+    /// Changes the members. Returns the revision at which the change is in force.
+    pub fn change(&self, change: MemberChange) -> Pending<u64> {
+        self.allowing(CHANGE_WITHIN).ask(Request::ChangeMembers { change }, answered!(MembersChanged))
+    }
+
+    /// Returns the members.
+    pub async fn members(&self) -> Result<Vec<MemberStatus>, Error> {
+        let status = self.status().await?;
+        if self.link.about.joins && status.cluster_id.is_none() {
+            return Ok(Vec::new());
+        }
+        let mut members = status.members;
+        members.retain(|member| member.part != Part::Stranger);
+        Ok(members)
+    }
+
+    /// Transfers leadership to a node, or to the most up-to-date one.
+    pub fn transfer_leadership(&self, to: Option<&NodeId>) -> Pending<()> {
+        self.allowing(CHANGE_WITHIN)
+            .ask(Request::TransferLeadership { to: to.cloned() }, answered!(Transferred))
+    }
+
+    /// Forces a new cluster from this node.
+    pub async fn recover_accepting_data_loss(&self) -> Result<Recovery, Error> {
+        let recovery = self.allowing(CHANGE_WITHIN).ask(Request::Recover, answered!(Recovered)).await?;
+        let Recovery { node, former, cluster, kept, .. } = &recovery;
+        tracing::warn!(target: log::HANDLE, %node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
+        Ok(recovery)
+    }
+
+    /// Writes a snapshot, and returns its revision.
+    pub fn snapshot(&self) -> Pending<u64> {
+        self.allowing(SNAPSHOT_WITHIN).ask(Request::Snapshot, answered!(Snapshot))
+    }
+}

@@ -1,0 +1,96 @@
+//! Scans, watches and backups.
+
+mod load;
+
+use diskeyval_proto::internal::BackupExt;
+use diskeyval_proto::{
+    Backup, BackupStream, Error, IntoBytes, KeyRange, Page, Position, Read, Refusal, Request, Scan, View,
+    Watched,
+};
+
+use super::{Handle, Pending, Watcher, answered};
+use crate::driver::clock::since_1970;
+use crate::{Feed, Watch};
+
+impl Handle {
+    /// Returns all keys and values as this node has applied them.
+    pub fn view(&self) -> Pending<View> {
+        match self.is_client() {
+            true => self.view_with(Read::Local),
+            false => self.ask(Request::View, answered!(View, Ok)),
+        }
+    }
+
+    /// Returns all keys and values with the consistency of `read`.
+    pub fn view_with(&self, read: Read) -> Pending<View> {
+        self.ask(Request::ViewWith { read }, answered!(Viewed))
+    }
+
+    /// Returns a page of a range.
+    pub async fn scan(&self, scan: impl Into<Scan>, read: Read) -> Result<Page, Error> {
+        let scan = scan.into();
+        if scan.range().is_reversed() {
+            return Err(Refusal::ReversedRange.into());
+        }
+        match scan.view() {
+            _ if self.is_client() => {
+                let scan = Box::new(scan);
+                self.ask(Request::Scan { scan, read }, answered!(Scanned)).await.map(|page| *page)
+            }
+            Some(view) => Ok(view.scan(&scan)),
+            None => {
+                scan.check()?;
+                Ok(self.view_with(read).await?.scan(&scan))
+            }
+        }
+    }
+
+    /// Returns the number of keys in a range.
+    pub async fn count(&self, range: KeyRange) -> Result<u64, Error> {
+        Ok(self.scan(Scan::from(range).count_only(), Read::Linearizable).await?.count)
+    }
+
+    /// Returns the number of keys.
+    pub async fn len(&self) -> Result<usize, Error> {
+        Ok(usize::try_from(self.count(KeyRange::all()).await?).unwrap_or(usize::MAX))
+    }
+
+    /// Returns whether there are no keys.
+    pub async fn is_empty(&self) -> Result<bool, Error> {
+        Ok(self.len().await? == 0)
+    }
+
+    /// Reports every update of a range of keys, from now on or from a position.
+    pub async fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher, Error> {
+        let watch = watch.into();
+        if watch.range().is_reversed() {
+            return Err(Refusal::ReversedRange.into());
+        }
+        let view = self.ask(watch.first_request(), answered!(Viewed)).await?;
+        Ok(Watcher::new(Feed::new(watch, view), self))
+    }
+
+    /// Reports the present keys with a prefix, then every update of them.
+    pub async fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher, Error> {
+        self.watch(Watch::from(KeyRange::prefix(prefix)).with_present()).await
+    }
+
+    /// Waits for updates of a range after a position, once.
+    pub fn watched(&self, range: KeyRange, after: Position) -> Pending<Watched> {
+        self.ask(Request::Watch { range, after, with_keys: false }, answered!(Watched))
+    }
+
+    /// Returns a backup of all keys at one revision.
+    pub fn backup(&self, read: Read) -> Pending<BackupStream> {
+        self.ask(Request::Backup { read }, answered!(Backup))
+    }
+
+    /// Writes the keys of a backup to an empty store, except those that have expired or have a lease. Returns how many it has written.
+    pub async fn load(&self, backup: &Backup) -> Result<usize, Error> {
+        let keys = self.len().await?;
+        if keys > 0 {
+            return Err(Refusal::NotEmpty { keys }.into());
+        }
+        load::write_keys(self, backup.view_at(since_1970())).await
+    }
+}

@@ -1,0 +1,4 @@
+//! Certificates and clusters for development and tests.
+
+pub mod certs;
+pub(crate) mod cluster;

@@ -1,0 +1,11 @@
+//! The files of a node, and backups.
+
+pub(crate) mod backup;
+pub(crate) mod deferred_close;
+pub(crate) mod directory;
+pub(crate) mod files;
+pub(crate) mod permissions;
+pub(crate) mod recover;
+pub(crate) mod restore;
+pub(crate) mod text_files;
+pub(crate) mod worker;

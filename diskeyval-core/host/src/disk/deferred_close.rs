@@ -1,0 +1,78 @@
+//! Closes removed files, which releases their blocks. For a large file, that takes as long as dozens of flushes, so it is
+//! done on a thread of its own.
+
+use std::fs::File;
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::thread::{self, JoinHandle};
+
+use crate::Clock;
+
+/// Closes one file after the other.
+#[derive(Debug, Default)]
+pub(crate) struct Closer {
+    running: Option<(Sender<File>, JoinHandle<()>)>,
+}
+
+impl Closer {
+    /// Closes a file soon.
+    pub(crate) fn close(&mut self, file: File) {
+        if self.running.is_none() {
+            let (files, received) = mpsc::channel();
+            let thread = thread::Builder::new().name("dkv-close".into());
+            let thread = thread.spawn(move || close_all(&received));
+            self.running = thread.ok().map(|thread| (files, thread));
+        }
+        // Without a thread, the file is closed here.
+        if let Some((files, _)) = &self.running {
+            let _ = files.send(file);
+        }
+    }
+
+    /// Waits until all files are closed. Returns `false` if there were none since the last call.
+    pub(crate) fn wait(&mut self) -> bool {
+        let Some((files, thread)) = self.running.take() else { return false };
+        drop(files);
+        // The thread only closes files, so its result does not matter.
+        let _ = thread.join();
+        true
+    }
+}
+
+/// Closes each file that arrives, and then rests for as long as that took. After a snapshot there are dozens, and the
+/// node needs the processor as well.
+fn close_all(files: &Receiver<File>) {
+    let clock = Clock::new();
+    for file in files {
+        let begin = clock.now();
+        drop(file);
+        thread::sleep(clock.now().since(begin));
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::io::Read as _;
+    use std::os::fd::OwnedFd;
+    use std::os::unix::net::UnixStream;
+
+    use super::*;
+
+    #[test]
+    fn waiting_ends_when_all_are_closed() {
+        let mut closer = Closer::default();
+        for _ in 0..2 {
+            assert!(!closer.wait());
+            let pairs = [(); 3].map(|()| UnixStream::pair().expect("a pair"));
+            let others = pairs.map(|(one, other)| {
+                closer.close(OwnedFd::from(one).into());
+                other
+            });
+            assert!(closer.wait());
+            for mut other in others {
+                // Otherwise it would fail, as nothing is there to read.
+                other.set_nonblocking(true).expect("an open socket");
+                assert_eq!(other.read_to_end(&mut Vec::new()).expect("closed"), 0);
+            }
+        }
+    }
+}

@@ -1,0 +1,398 @@
+//! Carries out disk operations on real files.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+
+use bytes::Bytes;
+use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName};
+use tracing::warn;
+
+use crate::disk::deferred_close::Closer;
+use crate::disk::permissions;
+use crate::error::too_many_open;
+use crate::{Directory, log};
+
+/// Carries out disk operations.
+pub trait Perform: Send + 'static {
+    /// Carries out one operation. May block.
+    ///
+    /// # Errors
+    /// Why the operation failed, or was only done in part.
+    fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError>;
+}
+
+/// The number of files that stay open, unless more have data that is not durable yet.
+const MAX_OPEN: usize = 8;
+
+/// How much of a new file is filled at a time, and the largest size of combined writes.
+const CHUNK: usize = 1 << 20;
+
+/// The files of a directory.
+#[derive(Debug)]
+pub struct Files {
+    directory: Directory,
+    open: BTreeMap<FileName, Open>,
+    uses: u64,
+    /// A buffer to combine writes to adjacent places.
+    gathered: Vec<u8>,
+    removed: Closer,
+}
+
+/// An open file.
+#[derive(Debug)]
+struct Open {
+    file: File,
+    /// Whether there is written data that is not durable yet. Then the file must stay open: the system may
+    /// report a write error only to those who had the file open at that time.
+    dirty: bool,
+    used: u64,
+}
+
+impl Perform for Files {
+    fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
+        let verb = verb(&what);
+        let done = match what {
+            DiskOp::List => self.list().map(DiskDone::Listed),
+            DiskOp::Create { file, size } => self.create(file, size).map(|()| DiskDone::Done),
+            DiskOp::Write { file, at, parts } => self.write(file, at, &parts).map(|()| DiskDone::Done),
+            DiskOp::Sync { file } => self.sync(file).map(|()| DiskDone::Done),
+            DiskOp::Read { file, at, len } => self.read(file, at, len).map(DiskDone::Read),
+            DiskOp::Remove { file } => self.remove(file).map(|()| DiskDone::Done),
+            DiskOp::SetAside { file, under } => self.set_aside(file, under).map(|()| DiskDone::Done),
+        };
+        done.map_err(|error| match error.kind() {
+            _ if is_full(&error) => DiskError::Full,
+            _ if too_many_open(&error).is_some() => DiskError::TooManyOpen,
+            ErrorKind::NotFound => DiskError::Missing,
+            _ => DiskError::Failed(format!("{verb}: {error}")),
+        })
+    }
+}
+
+impl Files {
+    /// Carries out operations in this directory.
+    pub fn new(directory: Directory) -> Files {
+        let (open, removed) = (BTreeMap::new(), Closer::default());
+        Files { directory, open, uses: 0, gathered: Vec::new(), removed }
+    }
+
+    #[cfg(test)]
+    fn open_files(&self) -> usize {
+        self.open.len()
+    }
+
+    fn list(&self) -> io::Result<Vec<(FileName, u64)>> {
+        let mut files = Vec::new();
+        for entry in self.directory.entries()? {
+            let entry = entry?;
+            let Some(file) = entry.file_name().to_str().and_then(FileName::parse) else { continue };
+            let found = fs::metadata(entry.path())?;
+            if !found.is_file() {
+                return Err(io::Error::other(format!("{file} is there, and is no file")));
+            }
+            files.push((file, found.len()));
+        }
+        Ok(files)
+    }
+
+    /// Creates a file of zeros. It gets its name when it is complete and durable, so a crash leaves either
+    /// the whole file or none.
+    fn create(&mut self, file: FileName, size: u64) -> io::Result<()> {
+        let path = self.directory.path_of(file);
+        if path.try_exists()? {
+            return Err(ErrorKind::AlreadyExists.into());
+        }
+        let unfinished = self.directory.path_of_unfinished(file);
+        let filled = match fill(&unfinished, size) {
+            // Removed files may still occupy the space or the file descriptor that this one needs.
+            Err(error) if lacks_room(&error) && self.removed.wait() => fill(&unfinished, size),
+            filled => filled,
+        };
+        let made = filled.and_then(|made| {
+            fs::rename(&unfinished, &path)?;
+            Ok(made)
+        });
+        match made.and_then(|made| self.directory.sync().map(|()| made)) {
+            Ok(made) => {
+                self.keep(file, made);
+                Ok(())
+            }
+            Err(error) => {
+                // Either file may exist.
+                let _ = fs::remove_file(&unfinished);
+                let _ = fs::remove_file(&path);
+                let _ = self.directory.sync();
+                Err(error)
+            }
+        }
+    }
+
+    fn write(&mut self, file: FileName, mut at: u64, parts: &[Bytes]) -> io::Result<()> {
+        let mut gathered = std::mem::take(&mut self.gathered);
+        let open = self.find(file)?;
+        open.dirty = true;
+        let mut put = |bytes: &[u8]| {
+            let here = at;
+            at += bytes.len() as u64;
+            write_all_at(&open.file, bytes, here)
+        };
+        let mut write = || {
+            for part in parts {
+                if !gathered.is_empty() && gathered.len() + part.len() > CHUNK {
+                    put(&gathered)?;
+                    gathered.clear();
+                }
+                // Large parts, and single ones, are written without copying.
+                if parts.len() == 1 || part.len() >= CHUNK {
+                    put(part)?;
+                } else {
+                    gathered.extend_from_slice(part);
+                }
+            }
+            if gathered.is_empty() { Ok(()) } else { put(&gathered) }
+        };
+        let written = write();
+        gathered.clear();
+        self.gathered = gathered;
+        written
+    }
+
+    fn sync(&mut self, file: FileName) -> io::Result<()> {
+        let open = self.find(file)?;
+        open.file.sync_data()?;
+        open.dirty = false;
+        Ok(())
+    }
+
+    fn read(&mut self, file: FileName, at: u64, len: usize) -> io::Result<Bytes> {
+        let found = self.find(file)?.file.metadata()?;
+        if is_nameless(&found)
+            && let Err(error) = self.put_back(file)
+        {
+            warn!(target: log::FILES, %file, %error, "this file was removed by another process while it is in use, and cannot be restored");
+            // The file can still be read. An incomplete copy only takes space.
+            let _ = fs::remove_file(self.directory.path_of_unfinished(file));
+        }
+        let open = self.find(file)?;
+        // Allocate no more than the file contains.
+        let there = found.len().saturating_sub(at);
+        let len = usize::try_from(there).map_or(len, |there| len.min(there));
+        let mut bytes = vec![0; len];
+        let mut filled = 0;
+        while filled < len {
+            match read_at(&open.file, &mut bytes[filled..], at + filled as u64) {
+                Ok(0) => break,
+                Ok(more) => filled += more,
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) => return Err(error),
+            }
+        }
+        bytes.truncate(filled);
+        forget(&open.file, at + filled as u64, found.len());
+        Ok(bytes.into())
+    }
+
+    /// Restores a file that another program has removed while it was open, before its content is lost.
+    fn put_back(&mut self, file: FileName) -> io::Result<()> {
+        let unfinished = self.directory.path_of_unfinished(file);
+        let mut copy = permissions::file().create(true).truncate(true).open(&unfinished)?;
+        let mut bytes = vec![0; CHUNK];
+        let (mut at, open) = (0, self.find(file)?);
+        loop {
+            let more = read_at(&open.file, &mut bytes, at)?;
+            if more == 0 {
+                break;
+            }
+            copy.write_all(&bytes[..more])?;
+            at += more as u64;
+        }
+        copy.sync_all()?;
+        fs::rename(&unfinished, self.directory.path_of(file))?;
+        self.directory.sync()?;
+        warn!(target: log::FILES, %file, "this file was removed by another process while it is in use; it is restored");
+        // Everything in the copy is durable.
+        self.open.remove(&file);
+        self.keep(file, copy);
+        Ok(())
+    }
+
+    fn remove(&mut self, file: FileName) -> io::Result<()> {
+        let path = self.directory.path_of(file);
+        let open = self.open.remove(&file).map(|open| open.file).or_else(|| File::open(&path).ok());
+        match fs::remove_file(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            removed => removed?,
+        }
+        if let Some(open) = open {
+            self.removed.close(open);
+        }
+        // This is needed even if the file was missing: its removal may not be durable yet.
+        self.directory.sync()
+    }
+
+    fn set_aside(&mut self, file: FileName, under: u64) -> io::Result<()> {
+        self.open.remove(&file);
+        let aside = self.directory.path_of_aside(file, under);
+        let path = self.directory.path_of(file);
+        // A quarantined file is never overwritten.
+        if path.try_exists()? {
+            if aside.try_exists()? {
+                return Err(ErrorKind::AlreadyExists.into());
+            }
+            fs::rename(path, aside)?;
+        }
+        self.directory.sync()
+    }
+
+    /// Returns an open file, and opens it if necessary.
+    fn find(&mut self, file: FileName) -> io::Result<&mut Open> {
+        if !self.open.contains_key(&file) {
+            let path = self.directory.path_of(file);
+            let open = || permissions::file().open(&path);
+            let opened = match open() {
+                // Another file can be closed and opened again later.
+                Err(error)
+                    if too_many_open(&error).is_some() && (self.close_one() || self.removed.wait()) =>
+                {
+                    open()
+                }
+                opened => opened,
+            }?;
+            self.keep(file, opened);
+        }
+        self.uses += 1;
+        let open = self.open.get_mut(&file).ok_or(ErrorKind::NotFound)?;
+        open.used = self.uses;
+        Ok(open)
+    }
+
+    fn keep(&mut self, name: FileName, file: File) {
+        while self.open.len() >= MAX_OPEN && self.close_one() {}
+        self.uses += 1;
+        self.open.insert(name, Open { file, dirty: false, used: self.uses });
+    }
+
+    /// Closes the file that was not used for the longest time. Returns `false` if all are needed.
+    fn close_one(&mut self) -> bool {
+        // The superblock, the current segment and the next one must stay open, since there may be no
+        // descriptor left later. Between these two segments there may be the file that only reserves space.
+        let newest = self.open.keys().filter_map(segment).rev().nth(2);
+        let is_needed = |name: &FileName| match segment(name) {
+            Some(number) => newest.is_none_or(|newest| number >= newest),
+            None => *name == FileName::Superblock,
+        };
+        let clean = self.open.iter().filter(|(name, open)| !open.dirty && !is_needed(name));
+        let oldest = clean.min_by_key(|(_, open)| open.used).map(|(name, _)| *name);
+        oldest.is_some_and(|oldest| self.open.remove(&oldest).is_some())
+    }
+}
+
+fn segment(name: &FileName) -> Option<u64> {
+    if let FileName::Segment(number) = name { Some(*number) } else { None }
+}
+
+fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
+}
+
+/// Returns whether the disk is full, or too many files are open.
+fn lacks_room(error: &io::Error) -> bool {
+    is_full(error) || too_many_open(error).is_some()
+}
+
+/// Returns whether a file was removed from its directory.
+#[cfg(unix)]
+fn is_nameless(found: &fs::Metadata) -> bool {
+    std::os::unix::fs::MetadataExt::nlink(found) == 0
+}
+
+/// On other systems, an open file cannot be removed.
+#[cfg(not(unix))]
+fn is_nameless(_: &fs::Metadata) -> bool {
+    false
+}
+
+/// Drops a file up to the end of a read from the cache of the operating system, so that the next read shows what the disk
+/// holds. Written data that is not durable yet stays in the cache.
+#[cfg(target_os = "linux")]
+fn forget(file: &File, end: u64, size: u64) {
+    // Linux drops the pieces of its cache only as a whole, and they can be larger than a read. So this begins at the start
+    // of the file. Without a length it goes to the end.
+    let len = std::num::NonZeroU64::new(end).filter(|_| end < size);
+    // Without this, corruption is only found later.
+    let _ = rustix::fs::fadvise(file, 0, len, rustix::fs::Advice::DontNeed);
+}
+
+#[cfg(not(target_os = "linux"))]
+fn forget(_: &File, _: u64, _: u64) {}
+
+/// Creates a file with all its blocks. They are written, not only reserved: later writes then change only
+/// data and no metadata, which makes each sync a third faster (ext4: 80 µs instead of 130 µs).
+fn fill(path: &std::path::Path, size: u64) -> io::Result<File> {
+    let file = permissions::file().create(true).truncate(true).open(path)?;
+    let zeros = vec![0; usize::try_from(size).map_or(CHUNK, |size| size.min(CHUNK))];
+    let mut at = 0;
+    while at < size {
+        let len = usize::try_from(size - at).map_or(CHUNK, |left| left.min(CHUNK));
+        write_all_at(&file, &zeros[..len], at)?;
+        at += len as u64;
+    }
+    file.sync_all()?;
+    Ok(file)
+}
+
+#[cfg(unix)]
+fn write_all_at(file: &File, bytes: &[u8], at: u64) -> io::Result<()> {
+    std::os::unix::fs::FileExt::write_all_at(file, bytes, at)
+}
+
+#[cfg(unix)]
+fn read_at(file: &File, bytes: &mut [u8], at: u64) -> io::Result<usize> {
+    std::os::unix::fs::FileExt::read_at(file, bytes, at)
+}
+
+// Only one thread uses the file, so its position does not change in between.
+#[cfg(not(unix))]
+fn write_all_at(mut file: &File, bytes: &[u8], at: u64) -> io::Result<()> {
+    use std::io::{Seek, SeekFrom};
+    file.seek(SeekFrom::Start(at))?;
+    file.write_all(bytes)
+}
+
+#[cfg(not(unix))]
+fn read_at(mut file: &File, bytes: &mut [u8], at: u64) -> io::Result<usize> {
+    use std::io::{Read, Seek, SeekFrom};
+    file.seek(SeekFrom::Start(at))?;
+    file.read(bytes)
+}
+
+/// Returns whether `what` is only a part of what `next` completes, so that it need not be reported
+/// separately.
+pub fn belongs_to(what: &DiskOp, next: &DiskOp) -> bool {
+    match (what, next) {
+        (DiskOp::Write { file, .. }, DiskOp::Write { file: next, .. } | DiskOp::Sync { file: next }) => {
+            file == next
+        }
+        _ => false,
+    }
+}
+
+/// Describes an operation for error messages.
+pub fn verb(what: &DiskOp) -> String {
+    match what {
+        DiskOp::List => "listing the directory".to_owned(),
+        DiskOp::Create { file, size } => format!("making {file} with {size} bytes"),
+        DiskOp::Write { file, at, parts } => {
+            let bytes: usize = parts.iter().map(|part| part.len()).sum();
+            format!("writing {bytes} bytes to {file} at {at}")
+        }
+        DiskOp::Sync { file } => format!("making {file} durable"),
+        DiskOp::Read { file, at, len } => format!("reading {len} bytes of {file} at {at}"),
+        DiskOp::Remove { file } => format!("removing {file}"),
+        DiskOp::SetAside { file, .. } => format!("setting {file} aside"),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,184 @@
+//! Creates the directory of a node from a backup: a node runs without connections until it has written the keys.
+
+use std::fs;
+use std::io;
+use std::path::Path;
+use std::thread;
+use std::time::Duration;
+
+use diskeyval_proto::internal::SettingsExt;
+use diskeyval_proto::{
+    Answer, Backup, Config, Effect, Engine, Error, Input, NodeId, Recovery, Refusal, Request, Standing,
+    Ticket,
+};
+
+use crate::disk::directory::{end_restore, is_half_restored};
+use crate::driver::clock::since_1970;
+use crate::driver::start;
+use crate::{BackupError, Clock, Directory, Files, Perform, StartError};
+
+/// How many revisions are reserved for each second since 1970: no cluster writes a million entries a second for long.
+const REVISIONS_PER_SECOND: u64 = 1 << 20;
+
+/// How long a directory may take to get the keys of a backup.
+const RESTORE_WITHIN: Duration = Duration::from_secs(24 * 3600);
+
+/// Creates the directory of a node with the keys of a backup. Started there, the node is the only member of a new cluster, and
+/// others can join it.
+///
+/// The time since the date of the backup counts ([`Backup::as_of`]): keys and leases that have expired are left out, and the others
+/// have that much less to live. The time until the node is started is an outage, which hardly counts, so start it soon.
+///
+/// Revisions of the new cluster are greater than those of the former one, even if that went on after the backup, so they stay valid
+/// as fencing tokens. `above` raises them further: set it if programs have seen greater ones.
+///
+/// After a crash at any time, the directory is complete, or no node starts there
+/// ([`StartError::HalfRestored`]).
+///
+/// # Errors
+/// The directory is not empty, or cannot be used.
+pub fn restore(
+    backup: Backup,
+    dir: impl AsRef<Path>,
+    node_id: NodeId,
+    above: u64,
+) -> Result<Recovery, BackupError> {
+    restore_by(backup, dir.as_ref(), &node_id, above, |files| files)
+}
+
+/// Restores a backup through whatever carries out the disk operations.
+fn restore_by<P: Perform>(
+    backup: Backup,
+    dir: &Path,
+    node_id: &NodeId,
+    above: u64,
+    perform: impl FnOnce(Files) -> P,
+) -> Result<Recovery, BackupError> {
+    let unreadable = |source| StartError::Directory { path: dir.to_path_buf(), source };
+    match fs::read_dir(dir).map(|mut entries| entries.next().is_some()) {
+        Ok(false) => {}
+        Ok(true) if is_half_restored(dir).map_err(unreadable)? => {
+            return Err(StartError::HalfRestored { path: dir.to_path_buf() }.into());
+        }
+        Ok(true) => return Err(BackupError::NotEmpty { path: dir.to_path_buf() }),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) => return Err(unreadable(error).into()),
+    }
+    let text = dir.to_str().ok_or_else(|| unreadable(io::Error::other("its name is no text")))?;
+    let config = Config::new(node_id.as_str()).map_err(StartError::from)?.persist(text);
+    let mut settings = config.validate().map_err(StartError::from)?;
+    // It must not found a cluster without the keys before it gets them.
+    settings.set_joins();
+    let seed = start::seed()?;
+    let files = perform(Files::new(Directory::begin_restore(text)?));
+    let now = since_1970();
+    let request = Request::Restore {
+        backup: Box::new(backup.as_of(now)),
+        above: above.max(now.as_secs().saturating_mul(REVISIONS_PER_SECOND)),
+    };
+    let recovery = run(Engine::open(settings, seed), files, request)?;
+    end_restore(dir).map_err(unreadable)?;
+    Ok(recovery)
+}
+
+/// Runs a node without connections until it has carried out the request and stopped.
+fn run(mut engine: Engine, mut files: impl Perform, request: Request) -> Result<Recovery, BackupError> {
+    let clock = Clock::new();
+    let mut inputs: Vec<Input> = Vec::new();
+    let mut request = Some(request);
+    let mut recovery = None;
+    loop {
+        let mut turn = engine.turn(clock.now());
+        inputs.drain(..).for_each(|input| turn.input(input));
+        for effect in turn.end() {
+            match effect {
+                Effect::Disk { op, what } => inputs.push(Input::Disk { op, result: files.perform(what) }),
+                Effect::Answer { answer: Answer::Recovered(result), .. } => {
+                    recovery = Some(result?);
+                    let request = Request::Stop;
+                    inputs.push(Input::Ask { ticket: Ticket(2), request, budget: RESTORE_WITHIN });
+                }
+                Effect::Answer { answer: Answer::Stopped, .. } => {
+                    return recovery.ok_or_else(|| Error::from(Refusal::Stopped).into());
+                }
+                Effect::Halt { fault } => {
+                    return Err(Error::from(Refusal::Halted(fault)).into());
+                }
+                _ => {}
+            }
+        }
+        if engine.status().standing != Standing::Opening
+            && let Some(request) = request.take()
+        {
+            inputs.push(Input::Ask { ticket: Ticket(1), request, budget: RESTORE_WITHIN });
+        }
+        if inputs.is_empty()
+            && let Some(deadline) = engine.deadline()
+        {
+            thread::sleep(clock.until(deadline.at));
+        }
+    }
+}
+
+// Without a provider of cryptography there are no random numbers.
+#[cfg(all(test, any(feature = "ring", feature = "aws-lc-rs")))]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use diskeyval_proto::internal::fixtures::empty_backup;
+    use diskeyval_proto::testkit::id;
+    use diskeyval_proto::{DiskDone, DiskError, DiskOp, Term};
+
+    use super::*;
+
+    /// Carries out so many operations and no more, like a process that is killed.
+    struct Killed {
+        files: Files,
+        left: Arc<AtomicUsize>,
+    }
+
+    impl Perform for Killed {
+        fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
+            let left = self.left.load(Ordering::Relaxed).checked_sub(1);
+            self.left.store(left.unwrap_or_default(), Ordering::Relaxed);
+            left.map_or(Err(DiskError::Failed("killed".to_string())), |_| self.files.perform(what))
+        }
+    }
+
+    fn backup() -> Backup {
+        // Of a cluster that has had other leaders.
+        empty_backup(Term(3))
+    }
+
+    #[test]
+    fn no_node_starts_from_a_part_of_a_backup() {
+        let (scratch, id) = (tempfile::tempdir().expect("a directory"), id("n1"));
+        let is_refused =
+            |error: &StartError| error.to_string().contains("delete that directory and restore again");
+        let mut interrupted = 0;
+        for count in 0.. {
+            let dir = scratch.path().join(count.to_string());
+            let path = dir.to_str().expect("text");
+            let left = Arc::new(AtomicUsize::new(count));
+            let restored = restore_by(backup(), &dir, &id, 0, |files| Killed { files, left: left.clone() });
+            if restored.is_ok() {
+                Directory::open(path).expect("it is complete");
+                let again = restore(backup(), &dir, id.clone(), 0).expect_err("it has files");
+                assert!(matches!(again, BackupError::NotEmpty { .. }), "{again}");
+            } else {
+                interrupted += 1;
+                assert!(
+                    Directory::open(path).is_err_and(|error| is_refused(&error)),
+                    "after {count} operations"
+                );
+                let again = restore(backup(), &dir, id.clone(), 0).expect_err("it has files");
+                assert!(matches!(&again, BackupError::Directory(error) if is_refused(error)), "{again}");
+            }
+            if left.load(Ordering::Relaxed) > 0 {
+                break;
+            }
+        }
+        assert!(interrupted > 5, "{interrupted}");
+    }
+}

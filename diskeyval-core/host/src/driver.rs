@@ -1,0 +1,10 @@
+//! What runs an engine: the preparation of a node, its turns, and what goes in and out of a turn.
+
+pub(crate) mod clock;
+pub(crate) mod event_log;
+pub(crate) mod inbox;
+pub(crate) mod memory;
+pub(crate) mod node_state;
+pub(crate) mod recorders;
+pub(crate) mod start;
+pub(crate) mod turns;

@@ -1,0 +1,394 @@
+//! Requests on their way from the threads of a program to the driver of its node.
+
+use std::fmt;
+use std::mem;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request};
+
+use crate::{Clock, End, RenewalError};
+
+/// A message to the driver.
+#[derive(Debug)]
+pub enum Ask<R> {
+    /// A request for the engine.
+    Request {
+        /// The request.
+        request: Request,
+        /// How long it may take.
+        budget: Duration,
+        /// Receives the answer.
+        reply: R,
+    },
+    /// The program begins or ceases to listen for changes of keys.
+    Listen {
+        /// Whether it listens.
+        changes: bool,
+    },
+    /// Use these certificates from now on. A request to reconnect follows.
+    Certificates {
+        /// Certificates and rules for TLS.
+        policy: Box<Policy>,
+    },
+    /// Report an event that does not come from the engine.
+    Tell {
+        /// The event.
+        event: Event,
+    },
+}
+
+/// Receives the answer to a request.
+pub trait Requester {
+    /// From now on the request can have taken effect: if its answer is lost, the outcome is unknown.
+    fn doubtful(&mut self);
+
+    /// Refuses the request, on the thread that made it.
+    fn refuse(self, why: Refusal);
+}
+
+/// Requests since the last turn. The driver takes all of them at once.
+pub struct Inbox<R> {
+    inside: Mutex<Inside<R>>,
+    wake: Box<dyn Fn() + Send + Sync>,
+}
+
+struct Inside<R> {
+    asks: Vec<Ask<R>>,
+    /// Requests that were refused, and are sent again after a pause.
+    postponed: Vec<Ask<R>>,
+    waiting: Waiting,
+    /// Number of subscribers.
+    listeners: usize,
+    stopping: bool,
+    /// Whether the driver may be waiting. Only then does a request cost the system call that wakes it.
+    asleep: bool,
+    end: Option<End>,
+    /// How many leases were requested.
+    leases: u64,
+    /// The clock of the flight recorder, and its reading when the first of `asks` came.
+    clock: Option<Clock>,
+    since: Option<Instant>,
+}
+
+impl<R: Requester> Inbox<R> {
+    /// Creates an empty inbox. `wake` ends the driver's wait.
+    pub fn new(limits: &Limits, wake: impl Fn() + Send + Sync + 'static) -> Inbox<R> {
+        let inside = Inside {
+            asks: Vec::new(),
+            postponed: Vec::new(),
+            waiting: Waiting::new(limits),
+            listeners: 0,
+            stopping: false,
+            asleep: false,
+            end: None,
+            leases: 0,
+            clock: None,
+            since: None,
+        };
+        Inbox { inside: Mutex::new(inside), wake: Box::new(wake) }
+    }
+
+    /// Adds a request, or refuses it at once.
+    pub fn ask(&self, request: Request, budget: Duration, reply: R) {
+        self.push(Ask::Request { request, budget, reply });
+    }
+
+    /// Returns a number for a new lease.
+    pub fn next_lease(&self) -> u64 {
+        let mut inside = self.lock();
+        inside.leases += 1;
+        inside.leases
+    }
+
+    /// Asks the engine to stop, unless it was asked before.
+    pub fn stop(&self, reply: impl FnOnce() -> R) {
+        if !mem::replace(&mut self.lock().stopping, true) {
+            self.ask(Request::Stop, Duration::from_secs(3600), reply());
+        }
+    }
+
+    /// Whether the engine was asked to stop.
+    pub fn is_stopping(&self) -> bool {
+        self.lock().stopping
+    }
+
+    /// Adds a message. A request is refused at once if the node has ended or too many wait.
+    pub fn push(&self, ask: Ask<R>) {
+        let mut inside = self.lock();
+        let admitted = match (&inside.end, &ask) {
+            (Some(end), _) => Err(end.refusal()),
+            (None, Ask::Request { request, .. }) => inside.waiting.admit(request),
+            (None, _) => Ok(()),
+        };
+        match (admitted, ask) {
+            (Ok(()), ask) => self.put(inside, ask),
+            (Err(why), Ask::Request { reply, .. }) => {
+                drop(inside);
+                reply.refuse(why);
+            }
+            (Err(_), _) => {}
+        }
+    }
+
+    /// Keeps a request until the driver has paused. Only the driver calls this, while it delivers answers.
+    pub(crate) fn postpone(&self, ask: Ask<R>) {
+        let mut inside = self.lock();
+        if inside.end.is_none() {
+            return inside.postponed.push(ask);
+        }
+        drop(inside);
+        self.push(ask);
+    }
+
+    /// Returns `true` if requests wait for [`resume`](Inbox::resume).
+    pub(crate) fn has_postponed(&self) -> bool {
+        !self.lock().postponed.is_empty()
+    }
+
+    /// Adds the requests that were postponed.
+    pub(crate) fn resume(&self) {
+        let postponed = mem::take(&mut self.lock().postponed);
+        postponed.into_iter().for_each(|ask| self.push(ask));
+    }
+
+    /// Adds or removes a subscriber. The engine creates change events while there is one.
+    pub fn listen(&self, more: bool) {
+        let mut inside = self.lock();
+        let before = inside.listeners;
+        inside.listeners = if more { before + 1 } else { before.saturating_sub(1) };
+        // Pushed under the lock: the last message to the engine must match the count.
+        if (before == 0) != (inside.listeners == 0) && inside.end.is_none() {
+            self.put(inside, Ask::Listen { changes: more });
+        }
+    }
+
+    /// Reports certificates that cannot be used.
+    pub fn refuse_certificates(&self, error: &RenewalError) {
+        if let RenewalError::Bad(why) = error {
+            self.push(Ask::Tell { event: Event::CertsRefused { why: format!("{why}") } });
+        }
+    }
+
+    /// Marks the driver as waiting. Returns false if a request is there already: then it must not wait.
+    pub fn may_wait(&self) -> bool {
+        let mut inside = self.lock();
+        inside.asleep = inside.asks.is_empty();
+        inside.asleep
+    }
+
+    /// Notes from now on when messages come.
+    pub(crate) fn time_by(&self, clock: Clock) {
+        self.lock().clock = Some(clock);
+    }
+
+    /// Takes all messages, and returns when the first came. `room` is empty, and its memory is used for the next ones.
+    pub(crate) fn take(&self, room: &mut Vec<Ask<R>>) -> Option<Instant> {
+        let mut inside = self.lock();
+        inside.asleep = false;
+        inside.waiting.end();
+        mem::swap(&mut inside.asks, room);
+        inside.since.take()
+    }
+
+    /// Adds the refused requests to the counters.
+    pub(crate) fn add_to(&self, metrics: &mut Metrics) {
+        self.lock().waiting.add_to(metrics);
+    }
+
+    /// Refuses all requests, present and future: the node has ended, and no driver will.
+    pub fn end(&self, end: &End) {
+        for ask in self.close(end.clone()) {
+            if let Ask::Request { reply, .. } = ask {
+                reply.refuse(end.refusal());
+            }
+        }
+    }
+
+    /// Refuses future requests, and returns the present ones. The first end counts.
+    pub(crate) fn close(&self, end: End) -> Vec<Ask<R>> {
+        let mut inside = self.lock();
+        inside.end.get_or_insert(end);
+        let mut asks = mem::take(&mut inside.asks);
+        asks.append(&mut inside.postponed);
+        asks
+    }
+
+    fn put(&self, mut inside: MutexGuard<'_, Inside<R>>, ask: Ask<R>) {
+        if inside.asks.is_empty() {
+            inside.since = inside.clock.as_ref().map(Clock::now);
+        }
+        inside.asks.push(ask);
+        let asleep = mem::take(&mut inside.asleep);
+        drop(inside);
+        if asleep {
+            (self.wake)();
+        }
+    }
+
+    /// A panic of another thread while it held the lock does no harm: the content is valid at every step.
+    fn lock(&self) -> MutexGuard<'_, Inside<R>> {
+        self.inside.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<R> fmt::Debug for Inbox<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Inbox").finish_non_exhaustive()
+    }
+}
+
+/// Counts the requests that wait for the next turn.
+#[derive(Debug)]
+pub struct Waiting {
+    requests: usize,
+    bytes: usize,
+    max_requests: usize,
+    max_bytes: usize,
+    writes_refused: u64,
+    reads_refused: u64,
+}
+
+impl Waiting {
+    /// Allows as much as the engine accepts in one turn: it would refuse more.
+    pub fn new(limits: &Limits) -> Waiting {
+        Waiting {
+            requests: 0,
+            bytes: 0,
+            max_requests: limits.max_writes.saturating_add(limits.max_reads),
+            max_bytes: limits.max_write_bytes,
+            writes_refused: 0,
+            reads_refused: 0,
+        }
+    }
+
+    /// Admits a request. Only writes and reads are refused: stopping, for example, is always possible.
+    ///
+    /// # Errors
+    /// [`Refusal::Overloaded`]: too much waits already.
+    pub fn admit(&mut self, request: &Request) -> Result<(), Refusal> {
+        let (size, count, refused) = match request {
+            Request::Write(command) => (command.payload(), "maxWrites", &mut self.writes_refused),
+            Request::Batch(batch) => (batch.size(), "maxWrites", &mut self.writes_refused),
+            Request::Get { key, .. } => (key.len(), "maxReads", &mut self.reads_refused),
+            _ => return Ok(()),
+        };
+        // One request always fits, so that the engine can say that it is too large.
+        let is_too_much = self.bytes > 0 && size > 0 && self.bytes + size > self.max_bytes;
+        if self.requests >= self.max_requests || is_too_much {
+            *refused += 1;
+            let limit = if self.requests >= self.max_requests { count } else { "maxWriteBytes" };
+            return Err(Refusal::Overloaded { limit });
+        }
+        self.requests += 1;
+        self.bytes += size;
+        Ok(())
+    }
+
+    /// The engine has taken all requests.
+    pub fn end(&mut self) {
+        (self.requests, self.bytes) = (0, 0);
+    }
+
+    /// Adds the refused requests to the counters.
+    pub fn add_to(&self, metrics: &mut Metrics) {
+        metrics.writes_refused += self.writes_refused;
+        metrics.read_barriers_failed += self.reads_refused;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+    use std::sync::mpsc::{self, Receiver, Sender, TryRecvError};
+
+    use super::*;
+    use diskeyval_proto::{Command, Read};
+
+    /// Receives the reason of a refusal.
+    struct Caller(Sender<Refusal>);
+
+    impl Requester for Caller {
+        fn doubtful(&mut self) {}
+
+        fn refuse(self, why: Refusal) {
+            self.0.send(why).expect("the test listens");
+        }
+    }
+
+    fn inbox(limits: &Limits) -> (Inbox<Caller>, Arc<AtomicUsize>) {
+        let woken = Arc::new(AtomicUsize::new(0));
+        let count = woken.clone();
+        let wake = move || {
+            count.fetch_add(1, Ordering::Relaxed);
+        };
+        (Inbox::new(limits, wake), woken)
+    }
+
+    fn ask(inbox: &Inbox<Caller>, request: Request) -> Receiver<Refusal> {
+        let (caller, refused) = mpsc::channel();
+        inbox.ask(request, Duration::ZERO, Caller(caller));
+        refused
+    }
+
+    fn write(inbox: &Inbox<Caller>, value: usize) -> Receiver<Refusal> {
+        ask(inbox, Request::Write(Command::Set { key: "k".into(), value: vec![0; value].into() }))
+    }
+
+    fn taken(inbox: &Inbox<Caller>) -> Vec<Ask<Caller>> {
+        let mut asks = Vec::new();
+        inbox.take(&mut asks);
+        asks
+    }
+
+    #[test]
+    fn the_driver_is_woken_once_and_only_if_it_sleeps() {
+        let (inbox, woken) = inbox(&Limits::default());
+        let woken = || woken.swap(0, Ordering::Relaxed);
+        let _one = write(&inbox, 1);
+        assert_eq!(woken(), 0, "it is awake, and looks before it sleeps");
+        assert!(!inbox.may_wait(), "something is waiting");
+        assert_eq!(taken(&inbox).len(), 1);
+        assert!(inbox.may_wait());
+        let _two = write(&inbox, 1);
+        let _three = write(&inbox, 1);
+        assert_eq!(woken(), 1, "once is enough");
+    }
+
+    #[test]
+    fn what_waits_is_bounded_and_the_rest_is_refused() {
+        let mut limits = Limits::default();
+        (limits.max_writes, limits.max_reads, limits.max_write_bytes) = (1, 2, 1000);
+        let (inbox, _) = inbox(&limits);
+        let first = write(&inbox, 2000);
+        assert_eq!(first.try_recv(), Err(TryRecvError::Empty), "a first one is the engine's to judge");
+        let overloaded = |limit| Ok(Refusal::Overloaded { limit });
+        assert_eq!(write(&inbox, 1).try_recv(), overloaded("maxWriteBytes"));
+        let read = || ask(&inbox, Request::Get { key: bytes::Bytes::new(), read: Read::Local });
+        let _reads = [read(), read()];
+        assert_eq!(write(&inbox, 0).try_recv(), overloaded("maxWrites"));
+        let stop = ask(&inbox, Request::Stop);
+        assert_eq!(stop.try_recv(), Err(TryRecvError::Empty), "to stop is always possible");
+    }
+
+    #[test]
+    fn after_the_end_everything_is_refused() {
+        let (inbox, _) = inbox(&Limits::default());
+        let waiting = write(&inbox, 1);
+        inbox.end(&End::Stopped);
+        assert_eq!(waiting.try_recv(), Ok(Refusal::Stopped));
+        assert_eq!(write(&inbox, 1).try_recv(), Ok(Refusal::Stopped));
+    }
+
+    #[test]
+    fn changes_are_told_as_long_as_anybody_wants_them() {
+        let (inbox, _) = inbox(&Limits::default());
+        for more in [true, true, false, false, true] {
+            inbox.listen(more);
+        }
+        let told = taken(&inbox).into_iter().map(|ask| matches!(ask, Ask::Listen { changes: true }));
+        assert!(told.eq([true, false, true]));
+    }
+}

@@ -1,0 +1,139 @@
+//! The state of a node that a program can read without asking the engine, and why the node has ended.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use diskeyval_proto::{Doubt, Error, Fault, Instant, Metrics, NodeId, Refusal, StorageFault};
+
+use crate::TimeSource;
+
+/// The state that a driver publishes after each turn. Each change returns whether waiting threads must look again.
+#[derive(Clone, Debug, Default)]
+pub struct News {
+    /// The leader, if one is known.
+    pub leader: Option<NodeId>,
+    /// Whether this node leads.
+    pub is_leader: bool,
+    /// Whether this node is a member and serves requests.
+    pub is_member: bool,
+    /// Its counters.
+    pub metrics: Metrics,
+    /// Whether this node has read its directory.
+    pub is_open: bool,
+    /// Why the node has ended, once everything is closed.
+    pub end: Option<End>,
+    /// Until when each lease of this node is valid, by this clock.
+    leases: BTreeMap<u64, Instant>,
+    clock: TimeSource,
+}
+
+impl News {
+    /// Takes the results of a turn.
+    pub(crate) fn update(
+        &mut self,
+        leader: Option<&NodeId>,
+        is_leader: bool,
+        is_member: bool,
+        metrics: Metrics,
+    ) -> bool {
+        self.metrics = metrics;
+        if self.leader.as_ref() == leader && self.is_leader == is_leader && self.is_member == is_member {
+            return false;
+        }
+        self.leader = leader.cloned();
+        self.is_leader = is_leader;
+        self.is_member = is_member;
+        true
+    }
+
+    /// Notes until when a lease is valid; `None` if it has ended.
+    pub(crate) fn lease(&mut self, handle: u64, valid_until: Option<Instant>, clock: &TimeSource) -> bool {
+        self.clock = clock.clone();
+        match valid_until {
+            Some(valid_until) => _ = self.leases.insert(handle, valid_until),
+            None => _ = self.leases.remove(&handle),
+        }
+        valid_until.is_none()
+    }
+
+    /// Returns how long a lease is still valid if it is not renewed; zero if it has ended.
+    pub fn lease_left(&self, handle: u64) -> Duration {
+        self.leases.get(&handle).map_or(Duration::ZERO, |until| until.since(self.clock.now()))
+    }
+
+    /// Marks the directory as read.
+    pub fn open(&mut self) -> bool {
+        self.is_open = true;
+        true
+    }
+
+    /// Marks the node as ended: it has no leader any more. The first end counts.
+    pub fn end(&mut self, end: End) -> bool {
+        let is_first = self.end.is_none();
+        if is_first {
+            *self = News { metrics: self.metrics, end: Some(end), ..News::default() };
+        }
+        is_first
+    }
+
+    /// Returns the leader, or why there will be none. `None` means: wait.
+    pub fn leader_or_end(&self) -> Option<Result<NodeId, Error>> {
+        self.ended().or_else(|| self.leader.clone().map(Ok))
+    }
+
+    /// Returns success once this node is a member, or why it will not be. `None` means: wait.
+    pub fn member_or_end(&self) -> Option<Result<(), Error>> {
+        self.ended().or_else(|| self.is_member.then_some(Ok(())))
+    }
+
+    /// Returns success once this node has read its directory, or why it cannot. `None` means: wait. Other errors are
+    /// reported by the running node.
+    pub fn open_or_end(&self) -> Option<Result<(), StorageFault>> {
+        match &self.end {
+            Some(End::Halted(Fault::Storage(fault))) => Some(Err(fault.clone())),
+            Some(_) => Some(Ok(())),
+            None => self.is_open.then_some(Ok(())),
+        }
+    }
+
+    /// Returns the fault that has halted this node.
+    pub fn fault(&self) -> Option<Fault> {
+        match &self.end {
+            Some(End::Halted(fault)) => Some(fault.clone()),
+            _ => None,
+        }
+    }
+
+    fn ended<T>(&self) -> Option<Result<T, Error>> {
+        self.end.as_ref().map(|end| Err(end.refusal().into()))
+    }
+}
+
+/// Why a node takes no more requests.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum End {
+    /// The program stopped it.
+    Stopped,
+    /// It halted because of a fault.
+    Halted(Fault),
+    /// Its driver was dropped, or panicked because of a bug.
+    Crashed,
+}
+
+impl End {
+    /// Returns the error of a request that had no effect.
+    pub fn refusal(&self) -> Refusal {
+        match self {
+            End::Stopped | End::Crashed => Refusal::Stopped,
+            End::Halted(fault) => Refusal::Halted(fault.clone()),
+        }
+    }
+
+    /// Returns the error of a request that may have taken effect.
+    pub fn doubt(&self) -> Doubt {
+        match self {
+            End::Stopped | End::Crashed => Doubt::Stopped,
+            End::Halted(fault) => Doubt::Halted(fault.clone()),
+        }
+    }
+}

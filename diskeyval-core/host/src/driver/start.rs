@@ -1,0 +1,273 @@
+//! Prepares everything that a node needs, before it runs.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr, TcpListener, ToSocketAddrs};
+use std::sync::Arc;
+
+use diskeyval_proto::internal::{AddressExt, pem};
+#[cfg(unix)]
+use std::time::Duration;
+
+use rustls::crypto::CryptoProvider;
+
+use crate::driver::memory::with_memory;
+use crate::{Directory, Renewal, StartError, in_words};
+use diskeyval_proto::identity::{Identity, of_certificate};
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{
+    Address, ClientConfig, ClientSettings, Config, ConfigError, DialError, Seed, Settings, Tls,
+};
+
+/// The number of connections that may wait to be accepted, if the operating system allows that many
+/// (`somaxconn`, 4096 on Linux). The standard library requests 128, which a flood of connections fills
+/// between two turns of a node. TCP then delays all others for seconds, including those of members.
+#[cfg(unix)]
+const WAITING_ROOM: i32 = 4096;
+
+/// The same at the ports of programs, as in Redis.
+#[cfg(unix)]
+const PROGRAMS_WAITING: i32 = 511;
+
+/// After this time without a packet, the system asks whether an idle client is still there, as in Redis.
+#[cfg(unix)]
+const KEEPALIVE: Duration = Duration::from_secs(300);
+
+/// What a node needs to run. Everything was checked, and its directory is locked.
+#[derive(Debug)]
+pub struct Ground {
+    /// The checked configuration.
+    pub settings: Settings,
+    /// The TLS settings.
+    pub policy: Policy,
+    /// The certificates in use, and where to find new ones.
+    pub renewal: Renewal,
+    /// The seed of all random numbers of the engine.
+    pub seed: Seed,
+    /// The listening address.
+    pub local_addr: SocketAddr,
+    /// The directory, if the node stores its data on disk.
+    pub directory: Option<Directory>,
+}
+
+/// What a client needs to run. Everything was checked.
+#[derive(Debug)]
+pub struct ClientGround {
+    /// The checked configuration.
+    pub settings: ClientSettings,
+    /// The TLS settings.
+    pub policy: Policy,
+    /// The certificates in use, and where to find new ones.
+    pub renewal: Renewal,
+    /// The seed of all random numbers of the engine.
+    pub seed: Seed,
+}
+
+/// Checks everything that can be wrong with the configuration of a client. May block.
+///
+/// # Errors
+/// The configuration is invalid.
+pub fn prepare_client(config: &ClientConfig) -> Result<ClientGround, StartError> {
+    let settings = config.validate()?;
+    let (renewal, policy) = Renewal::begin_as_client(config)?;
+    Ok(ClientGround { settings, policy, renewal, seed: seed()? })
+}
+
+/// Returns the name of the client that a certificate (PEM) names.
+///
+/// # Errors
+/// What is wrong with the certificate.
+pub fn client_name(cert: &str) -> Result<String, String> {
+    let certificates = pem::certificates(cert)?;
+    let (_, own) = certificates.first().ok_or("it holds no certificate")?;
+    match of_certificate(own) {
+        Ok(Identity::Client(name)) => Ok(name),
+        Ok(Identity::Node(node)) => Err(format!(
+            "it is the certificate of the node {node}: a client has one of its own (`diskeyval certs --client NAME`)"
+        )),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// Binds the configured address. May block while a host name is resolved.
+///
+/// # Errors
+/// The configuration is invalid, or the address cannot be used.
+pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
+    let settings = config.validate()?;
+    let address = settings.own_address();
+    address.check()?;
+    let bound = resolve(address).and_then(|addresses| TcpListener::bind(&*addresses));
+    bound.map_err(|source| StartError::Bind { address: address.clone(), source })
+}
+
+/// Checks everything that can be wrong, and locks the directory. Writes the real port and address of the
+/// listener, and the memory of the process, to the configuration, and extends the queue of the listener. May block.
+///
+/// # Errors
+/// The configuration is invalid, or the directory cannot be used.
+pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<Ground, StartError> {
+    // The listener works already. If its queue cannot be extended, it stays as it was.
+    #[cfg(unix)]
+    let _ = rustix::net::listen(listener, WAITING_ROOM);
+    let local_addr =
+        listener.local_addr().map_err(|source| StartError::io("ask for the address of a socket", source))?;
+    config.port = local_addr.port();
+    // A host name stays: other machines may know the name, but not the address.
+    if config.host.parse::<IpAddr>().is_ok() {
+        config.host = local_addr.ip().to_string();
+    }
+    config.limits = with_memory(&config.limits);
+    let settings = config.validate()?;
+    let (renewal, policy) = Renewal::begin(config)?;
+    let seed = seed()?;
+    // This is last, since it creates a directory, and everything before can fail without a trace.
+    let directory = config.persistence.as_ref().map(|kept| Directory::open(&kept.dir)).transpose()?;
+    Ok(Ground { settings, policy, renewal, seed, local_addr, directory })
+}
+
+/// Listens for programs that are no members: hundreds can connect at once, and one whose machine is gone is noticed.
+pub(crate) fn listen(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
+    let listener = TcpListener::bind(addresses)?;
+    #[cfg(unix)]
+    {
+        use rustix::net::sockopt;
+        // Accepted connections inherit this. The port works without it as well.
+        let _ = rustix::net::listen(&listener, PROGRAMS_WAITING);
+        let _ = sockopt::set_socket_keepalive(&listener, true);
+        #[cfg(not(target_os = "openbsd"))]
+        let _ = sockopt::set_tcp_keepidle(&listener, KEEPALIVE)
+            .and_then(|()| sockopt::set_tcp_keepintvl(&listener, KEEPALIVE / 3))
+            .and_then(|()| sockopt::set_tcp_keepcnt(&listener, 3));
+    }
+    Ok(listener)
+}
+
+/// Returns all addresses of a host, in the order of the resolver. May block while the name is resolved.
+///
+/// # Errors
+/// Those of the resolver, or that the name has no address.
+pub fn resolve(address: &Address) -> io::Result<Vec<SocketAddr>> {
+    let found: Vec<_> = (address.host(), address.port()).to_socket_addrs()?.collect();
+    if found.is_empty() {
+        return Err(io::Error::new(io::ErrorKind::NotFound, "the name has no address"));
+    }
+    Ok(found)
+}
+
+/// Converts the error of a connection attempt.
+pub fn dial_error(address: &SocketAddr, error: &io::Error) -> DialError {
+    match (error.kind(), address) {
+        (io::ErrorKind::ConnectionRefused, _) => DialError::Refused,
+        (io::ErrorKind::TimedOut, _) => DialError::Silent,
+        // The operating system reports only "invalid argument".
+        (_, SocketAddr::V6(v6)) if v6.ip().is_unicast_link_local() && v6.scope_id() == 0 => {
+            DialError::Other(format!(
+                "{} is a link-local address without its network interface: add the name of that, as in [{}%eth0]:{}",
+                v6.ip(),
+                v6.ip(),
+                v6.port()
+            ))
+        }
+        _ => DialError::Other(in_words(error)),
+    }
+}
+
+/// Returns random bytes from the cryptography provider.
+pub(crate) fn seed() -> Result<Seed, StartError> {
+    let mut seed = [0; 32];
+    match provider() {
+        Some(provider) if provider.secure_random.fill(&mut seed).is_ok() => Ok(Seed(seed)),
+        _ => {
+            let source = io::Error::other("the generator failed, or none was built in");
+            Err(StartError::io("draw random numbers", source))
+        }
+    }
+}
+
+pub(crate) fn policy(pem: &Tls, own: &Identity) -> Result<Policy, ConfigError> {
+    match provider() {
+        Some(provider) => Policy::of(pem, own, Arc::new(provider)),
+        None => {
+            let why = "this program was built without cryptography: enable the feature `ring` or `aws-lc-rs`"
+                .into();
+            Err(ConfigError::BadTls { part: "cert", why })
+        }
+    }
+}
+
+fn provider() -> Option<CryptoProvider> {
+    #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
+    let provider = Some(diskeyval_proto::internal::provider());
+    #[cfg(not(any(feature = "ring", feature = "aws-lc-rs")))]
+    let provider = None;
+    provider
+}
+
+pub(crate) fn no_tls() -> ConfigError {
+    ConfigError::BadTls {
+        part: "cert",
+        why: "there is none, and nodes speak only mutual TLS: set certificate, key and CA with `Config::tls`, or \
+              their files with `Config::tls_files` (for a client, `ClientConfig` has the same methods)"
+            .into(),
+    }
+}
+
+#[cfg(test)]
+mod link_local {
+    use super::*;
+
+    #[test]
+    fn a_link_local_address_without_interface_is_refused_for_listening_and_dialling() {
+        let config = Config::new("n1").expect("a name").listen("fe80::1", 0);
+        let refused = bind(&config).expect_err("it has no interface");
+        assert!(matches!(&refused, StartError::Config(ConfigError::BadAddress { .. })), "{refused:?}");
+        assert!(refused.to_string().contains("[fe80::1%eth0]"), "{refused}");
+        // The addresses of members that others have added were not checked here.
+        let invalid = io::Error::from(io::ErrorKind::InvalidInput);
+        let why = dial_error(&"[fe80::1]:8051".parse().expect("an address"), &invalid).to_string();
+        assert!(why.contains("[fe80::1%eth0]:8051"), "{why}");
+        let other = dial_error(&"[fe80::1%2]:8051".parse().expect("an address"), &invalid);
+        assert_eq!(other, DialError::Other(invalid.to_string()));
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::fs;
+    use std::net::TcpStream;
+
+    use super::*;
+
+    /// Opens so many connections that nobody accepts, if the system allows as many.
+    fn crowd(at: SocketAddr, most: usize) -> Vec<TcpStream> {
+        let allowed = fs::read_to_string("/proc/sys/net/core/somaxconn").expect("Linux says so");
+        let crowd = allowed.trim().parse().map_or(128, |allowed: usize| allowed.min(most));
+        let connect = |nth| {
+            let stream = TcpStream::connect_timeout(&at, Duration::from_secs(5));
+            stream.unwrap_or_else(|error| panic!("{nth}: {error}"))
+        };
+        (0..crowd).map(connect).collect()
+    }
+
+    #[test]
+    fn hundreds_of_programs_can_connect_at_once_and_are_asked_whether_they_are_there() {
+        use rustix::net::sockopt;
+        let listener = listen(&["127.0.0.1:0".parse().expect("an address")]).expect("a free port");
+        let _waiting = crowd(listener.local_addr().expect("an address"), 511);
+        let (accepted, _) = listener.accept().expect("they wait");
+        assert!(sockopt::socket_keepalive(&accepted).expect("a socket"));
+        assert_eq!(sockopt::tcp_keepidle(&accepted).expect("a socket"), KEEPALIVE);
+    }
+
+    #[test]
+    fn the_queue_of_the_listener_is_extended() {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let at = listener.local_addr().expect("an address");
+        // This fails because there is no certificate, which does not matter here.
+        assert!(
+            prepare(&listener, &mut Config::new("n1").expect("a name").listen("127.0.0.1", at.port()))
+                .is_err()
+        );
+        assert!(!crowd(at, 512).is_empty());
+    }
+}

@@ -1,0 +1,476 @@
+//! The loop body of every adapter: one turn of the engine, and its effects. A thread, a task or a loop of the program
+//! runs it.
+//!
+//! ```text
+//! adapter: wait, collect what has arrived ──▶ read the clock ──▶ one turn of the engine ──▶ adapter: perform its effects
+//! ```
+
+use std::collections::HashMap;
+use std::mem;
+use std::time::Duration;
+
+use diskeyval_proto::internal::{Begun, BuildIdHasher, Latencies, Measured, RequestExt, StatusExt};
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{
+    Address, Answer, Certificates, ClientEngine, CloseReason, ConnId, DialId, DiskOp, Effect, Engine, Error,
+    Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Ticket, Turn,
+};
+use tracing::{debug, error, warn};
+
+use crate::driver::clock::since_1970;
+use crate::{
+    Ask, Clock, End, Expiries, Flight, Inbox, Journal, Loopback, News, Recorders, Requester, TimeSource,
+    Unwritten, log,
+};
+
+/// How often to check whether a certificate expires soon.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// The pause before postponed requests are sent.
+const POSTPONED_FOR: Duration = Duration::from_millis(100);
+
+/// What an adapter does for its engine, besides waiting: sockets, disk, and answers to the program.
+pub trait Adapter {
+    /// Receives the answer to a request of the program.
+    type Reply: Requester;
+
+    /// The requests of the program.
+    fn inbox(&self) -> &Inbox<Self::Reply>;
+
+    /// The inputs for the next turn, in the order of their arrival.
+    fn inputs(&mut self) -> &mut Vec<Input>;
+
+    /// Closes what has timed out at this reading of the clock. It must not receive anything: that would be younger than
+    /// the reading.
+    fn expire(&mut self, now: Instant) {
+        let _ = now;
+    }
+
+    /// Performs an [`Effect::Dial`].
+    fn dial(&mut self, dial: DialId, peer: NodeId, address: Address, within: Duration, now: Instant);
+
+    /// Performs an [`Effect::Send`].
+    fn send(&mut self, to: ConnId, bytes: bytes::Bytes);
+
+    /// Performs an [`Effect::Close`].
+    fn close(&mut self, which: ConnId, why: &CloseReason);
+
+    /// Performs an [`Effect::Disk`].
+    fn disk(&mut self, op: OpId, what: DiskOp);
+
+    /// Ends the effects of a turn: buffered disk operations and messages leave now, the disk first, since it takes longest.
+    fn flush(&mut self);
+
+    /// Uses other certificates from now on. Connections that close for this reason are reported as more
+    /// [`inputs`](Adapter::inputs).
+    fn renew(&mut self, policy: &Policy);
+
+    /// Returns the expiry dates of the certificates in use.
+    fn certificates(&self) -> Certificates;
+
+    /// Whether the node can connect to its own advertised address, if the adapter checks that.
+    fn loopback(&self) -> Option<&Loopback>;
+
+    /// Adds the adapter's own counters.
+    fn add_to(&self, metrics: &mut Metrics);
+
+    /// Changes the published state, and wakes waiting threads or tasks if `change` returns true.
+    fn publish(&self, change: impl FnOnce(&mut News) -> bool);
+
+    /// Delivers events, then answers, to the program: after an answer, its events are always there.
+    fn deliver(&mut self, events: &[Event], answers: &mut Vec<Answered<Self::Reply>>);
+}
+
+/// An answer and its receiver.
+pub type Answered<R> = (R, Result<Answer, Error>);
+
+/// The engine that a driver runs.
+#[derive(Debug)]
+pub enum Driven {
+    /// That of a node.
+    Node(Box<Engine>),
+    /// That of a client.
+    Client(Box<ClientEngine>),
+}
+
+impl Driven {
+    fn turn(&mut self, now: Instant) -> Turn<'_> {
+        match self {
+            Driven::Node(engine) => engine.turn(now),
+            Driven::Client(engine) => engine.turn(now),
+        }
+    }
+
+    fn of_node(&self) -> Option<&Engine> {
+        if let Driven::Node(engine) = self { Some(engine) } else { None }
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        let deadline = match self {
+            Driven::Node(engine) => engine.deadline(),
+            Driven::Client(engine) => engine.deadline(),
+        };
+        deadline.map(|deadline| deadline.at)
+    }
+
+    fn metrics(&self) -> Metrics {
+        match self {
+            Driven::Node(engine) => engine.metrics(),
+            Driven::Client(engine) => engine.metrics(),
+        }
+    }
+
+    fn update(&self, news: &mut News, metrics: Metrics) -> bool {
+        match self {
+            Driven::Node(engine) => {
+                news.update(engine.leader(), engine.is_leader(), engine.is_ready(), metrics)
+            }
+            Driven::Client(engine) => news.update(None, false, engine.is_connected(), metrics),
+        }
+    }
+}
+
+impl From<Engine> for Driven {
+    fn from(engine: Engine) -> Driven {
+        Driven::Node(Box::new(engine))
+    }
+}
+
+impl From<ClientEngine> for Driven {
+    fn from(engine: ClientEngine) -> Driven {
+        Driven::Client(Box::new(engine))
+    }
+}
+
+/// An engine, with the requests that it has not answered yet.
+#[derive(Debug)]
+pub struct Turns<R> {
+    node: NodeId,
+    engine: Driven,
+    opening: Opening,
+    clock: Clock,
+    asks: Vec<Ask<R>>,
+    /// Receivers of outstanding answers, and whether the request can change anything.
+    tickets: Tickets<(R, bool, Option<Begun>)>,
+    /// The fsyncs that are under way.
+    syncs: Vec<(OpId, Begun)>,
+    latencies: Latencies,
+    /// How long the engine may take to stop.
+    stop_timeout: Duration,
+    stop_by: Option<Instant>,
+    /// When to send the postponed requests of the inbox.
+    resume_at: Option<Instant>,
+    /// Results of the last turn for the program.
+    events: Vec<Event>,
+    answers: Vec<Answered<R>>,
+    journal: Journal,
+    expiries: Expiries,
+    /// When to check next whether a certificate expires soon.
+    check_expiry_at: Instant,
+    recorders: Recorders,
+}
+
+/// Whether the engine is still reading its directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Opening {
+    /// It is, as far as is known.
+    Reading,
+    /// It just got a result of the disk, and may have finished.
+    MayBeDone,
+    Done,
+}
+
+impl<R: Requester> Turns<R> {
+    /// The ticket of the driver's own status request.
+    const OWN: Ticket = Tickets::<(R, bool)>::OWN;
+
+    /// Wraps an engine. `has_disk` says whether it reads a directory first.
+    pub fn new(
+        node: NodeId,
+        engine: impl Into<Driven>,
+        has_disk: bool,
+        election_timeout: Duration,
+    ) -> Turns<R> {
+        Turns {
+            journal: Journal::new(node.clone()),
+            recorders: Recorders::none(node.clone()),
+            node,
+            engine: engine.into(),
+            opening: if has_disk { Opening::MayBeDone } else { Opening::Done },
+            clock: Clock::new(),
+            asks: Vec::new(),
+            tickets: Tickets::default(),
+            syncs: Vec::new(),
+            latencies: Latencies::default(),
+            // The engine stops within an election timeout, which is at most twice the configured one.
+            stop_timeout: election_timeout * 2 + Duration::from_secs(1),
+            stop_by: None,
+            resume_at: None,
+            events: Vec::new(),
+            answers: Vec::new(),
+            expiries: Expiries::default(),
+            check_expiry_at: Instant::ZERO,
+        }
+    }
+
+    /// Shows every turn to the recorders of a node. Call this before the first turn.
+    #[must_use]
+    pub fn recorded_by(self, recorders: Recorders) -> Turns<R> {
+        Turns { clock: recorders.clock(), recorders, ..self }
+    }
+
+    /// Returns the flight recorder, for [`Link::with_flight`](crate::Link::with_flight).
+    pub fn flight(&self) -> Option<Flight> {
+        self.recorders.flight()
+    }
+
+    /// Returns the clock of the engine.
+    pub fn clock(&self) -> &Clock {
+        &self.clock
+    }
+
+    /// Returns how long the adapter may wait for something to arrive. `own` is its own next deadline.
+    pub fn max_wait(&self, own: Option<Instant>) -> Duration {
+        if self.opening == Opening::MayBeDone {
+            return Duration::ZERO;
+        }
+        let engine = self.engine.deadline();
+        let others = engine.into_iter().chain(own).chain(self.stop_by).chain(self.recorders.deadline());
+        self.clock.until(others.chain(self.resume_at).fold(self.check_expiry_at, Instant::min))
+    }
+
+    /// Runs one turn of the engine and performs its effects. The adapter has collected everything that arrived.
+    /// Returns why the node has ended, once it has.
+    pub fn turn(&mut self, adapter: &mut impl Adapter<Reply = R>) -> Option<End> {
+        let asked = adapter.inbox().take(&mut self.asks);
+        // Everything of this turn has been received by now. This is the one place where the engine's
+        // time is taken: a reading from before the reception could make an old lease look young.
+        let now = self.clock.now();
+        adapter.expire(now);
+        let mut recording = self.recorders.begin(now, asked);
+        let mut turn = self.engine.turn(now);
+        let mut give = |input: Input| {
+            recording.input(&input);
+            turn.input(input);
+        };
+        let mut disk_answered = false;
+        for input in adapter.inputs().drain(..) {
+            if let Input::Disk { op, .. } = &input {
+                disk_answered = true;
+                self.syncs
+                    .extract_if(.., |(other, _)| other == op)
+                    .for_each(|(_, begun)| self.latencies.end(&begun, now));
+            }
+            give(input);
+        }
+        for ask in self.asks.drain(..) {
+            let input = match ask {
+                Ask::Certificates { policy } => {
+                    adapter.renew(&policy);
+                    self.check_expiry_at = now;
+                    adapter.inputs().drain(..).for_each(&mut give);
+                    continue;
+                }
+                Ask::Tell { event } => {
+                    self.events.push(event);
+                    continue;
+                }
+                Ask::Listen { changes } => Input::Listen { changes },
+                Ask::Request { request, budget, mut reply } => {
+                    if matches!(request, Request::Stop) {
+                        self.stop_by.get_or_insert(now + self.stop_timeout);
+                    }
+                    let acts = request.has_effect();
+                    if acts {
+                        reply.doubtful();
+                    }
+                    Input::Ask {
+                        ticket: self.tickets.issue((reply, acts, request.begin(now))),
+                        request,
+                        budget,
+                    }
+                }
+            };
+            give(input);
+        }
+        if self.opening != Opening::Done {
+            self.opening = if disk_answered { Opening::MayBeDone } else { Opening::Reading };
+            give(Input::Ask { ticket: Self::OWN, request: Request::Status, budget: Duration::ZERO });
+        }
+        let mut end = None;
+        let mut has_watches = false;
+        for effect in turn.end() {
+            recording.effect(&effect);
+            #[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
+            match effect {
+                Effect::Send { conn, bytes } => adapter.send(conn, bytes),
+                Effect::Dial { dial, peer, address, within } => {
+                    adapter.dial(dial, peer, address, within, now)
+                }
+                Effect::Close { conn, why } => adapter.close(conn, &why),
+                Effect::Disk { op, what } => {
+                    if matches!(what, DiskOp::Sync { .. }) {
+                        self.syncs.push((op, Measured::Fsync.begin(b"", now)));
+                    }
+                    adapter.disk(op, what);
+                }
+                Effect::Answer { ticket, answer } if ticket == Self::OWN => {
+                    // A node that has halted reports its end instead.
+                    let is_open =
+                        |standing: &Standing| !matches!(standing, Standing::Opening | Standing::Halted(_));
+                    if matches!(&answer, Answer::Status(status) if is_open(&status.standing)) {
+                        self.opening = Opening::Done;
+                        adapter.publish(News::open);
+                    }
+                }
+                Effect::Answer { ticket, mut answer } => {
+                    if let Answer::Status(status) = &mut answer {
+                        status.certificates = Some(adapter.certificates());
+                        status.latencies_mut().add(&mut self.latencies, now);
+                    }
+                    if let Answer::Backup(Ok(backup)) = &mut answer {
+                        backup.set_date(since_1970().saturating_sub(self.clock.now().since(now)));
+                    }
+                    if let Some(loopback) = adapter.loopback() {
+                        loopback.add_to(&mut answer);
+                    }
+                    if matches!(answer, Answer::Stopped) {
+                        end.get_or_insert(End::Stopped);
+                    }
+                    if let Some((reply, _, begun)) = self.tickets.redeem(ticket) {
+                        begun.iter().for_each(|begun| self.latencies.end(begun, now));
+                        has_watches |= matches!(answer, Answer::Watched(_));
+                        self.answers.push((reply, Ok(answer)));
+                    }
+                }
+                Effect::Event(event) => self.events.push(event),
+                Effect::Lease { handle, valid_until } => {
+                    let clock = TimeSource::System(self.clock.clone());
+                    adapter.publish(|news| news.lease(handle, valid_until, &clock));
+                }
+                Effect::Halt { fault } => {
+                    if self.opening == Opening::Done {
+                        error!(target: log::TURNS, node = %self.node, %fault, "the node halts");
+                    } else {
+                        // The start fails with this fault.
+                        debug!(target: log::TURNS, node = %self.node, %fault, "the node cannot be opened");
+                    }
+                    end = Some(End::Halted(fault));
+                }
+                _ => unreachable!("the engine has exactly the version of this crate"),
+            }
+        }
+        recording.end(self.engine.of_node());
+        // Messages first: peers, and so the program, wait for them.
+        adapter.flush();
+        if self.check_expiry_at <= now {
+            self.check_expiry_at = now + EXPIRY_INTERVAL;
+            self.events.append(&mut self.expiries.due(&adapter.certificates()));
+        }
+        if has_watches {
+            // When the deletion of a lock's key returns, a holder in the same process knows of the loss already.
+            let is_watch = |(_, answer): &mut Answered<R>| matches!(answer, Ok(Answer::Watched(_)));
+            let watches: Vec<_> = self.answers.extract_if(.., is_watch).collect();
+            self.answers.splice(..0, watches);
+        }
+        self.report(adapter);
+        if self.resume_at.take_if(|at| *at <= now).is_some() {
+            adapter.inbox().resume();
+        } else if self.resume_at.is_none() && adapter.inbox().has_postponed() {
+            self.resume_at = Some(now + POSTPONED_FOR);
+        }
+        self.recorders.after_turn(self.opening == Opening::Done);
+        if end.is_none() && self.stop_by.is_some_and(|at| at <= now) {
+            warn!(target: log::TURNS, node = %self.node, "the engine did not stop in time: closing all the same");
+            end = Some(End::Stopped);
+        }
+        end
+    }
+
+    /// Reports to the program: first the published state, then events, then answers, so that a program that has an answer
+    /// also sees the rest.
+    fn report(&mut self, adapter: &mut impl Adapter<Reply = R>) {
+        let engine = &self.engine;
+        let mut metrics = engine.metrics();
+        adapter.add_to(&mut metrics);
+        adapter.inbox().add_to(&mut metrics);
+        adapter.publish(|news| engine.update(news, metrics));
+        for event in &self.events {
+            self.journal.note(event);
+        }
+        adapter.deliver(&self.events, &mut self.answers);
+        self.events.clear();
+    }
+
+    /// Answers every outstanding request with an error, and refuses later ones.
+    pub fn finish(&mut self, adapter: &mut impl Adapter<Reply = R>, end: &End) {
+        // Answers of the last turn go first, if a panic has cut it short.
+        let mut answers = mem::take(&mut self.answers);
+        for ask in adapter.inbox().close(end.clone()).into_iter().chain(self.asks.drain(..)) {
+            if let Ask::Request { reply, .. } = ask {
+                answers.push((reply, Err(Error::Refused(end.refusal()))));
+            }
+        }
+        for (reply, acts, _) in self.tickets.all() {
+            let error = if acts { Error::Unknown(end.doubt()) } else { Error::Refused(end.refusal()) };
+            answers.push((reply, Err(error)));
+        }
+        adapter.deliver(&self.events, &mut answers);
+    }
+
+    /// Ends the recordings of a node that has ended.
+    pub fn finish_recordings(&mut self, end: &End) -> Unwritten {
+        self.recorders.finish(end, self.opening == Opening::Done)
+    }
+}
+
+/// The receivers of outstanding answers, by ticket.
+#[derive(Debug)]
+pub struct Tickets<R> {
+    last: u64,
+    waiting: HashMap<u64, R, BuildIdHasher>,
+}
+
+impl<R> Tickets<R> {
+    /// The ticket for requests of the driver itself. It is never issued.
+    pub const OWN: Ticket = Ticket(0);
+
+    /// Issues a new ticket for a receiver.
+    pub fn issue(&mut self, who: R) -> Ticket {
+        self.last += 1;
+        self.waiting.insert(self.last, who);
+        Ticket(self.last)
+    }
+
+    /// Removes and returns the receiver of an answer.
+    pub fn redeem(&mut self, ticket: Ticket) -> Option<R> {
+        self.waiting.remove(&ticket.0)
+    }
+
+    /// Removes and returns all receivers, in no order.
+    pub fn all(&mut self) -> impl Iterator<Item = R> + use<R> {
+        mem::take(&mut self.waiting).into_values()
+    }
+}
+
+impl<R> Default for Tickets<R> {
+    fn default() -> Tickets<R> {
+        Tickets { last: 0, waiting: HashMap::default() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ticket_is_redeemed_once() {
+        let mut tickets = Tickets::default();
+        let (a, b) = (tickets.issue("a"), tickets.issue("b"));
+        assert_ne!(a, b);
+        assert_ne!(a, Tickets::<&str>::OWN);
+        assert_eq!((tickets.redeem(b), tickets.redeem(b)), (Some("b"), None));
+        assert!(tickets.all().eq(["a"]));
+        assert_eq!(tickets.redeem(a), None);
+    }
+}

@@ -1,0 +1,344 @@
+//! Renewal of certificates while a node runs: what is in use, what its files contain, and what expires soon.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use diskeyval_proto::identity::Identity;
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{Certificates, ClientConfig, Config, ConfigError, Error, Event, Tls, TlsFiles};
+use xxhash_rust::xxh3::Xxh3;
+
+use crate::disk::text_files::{read_pem, shown};
+use crate::driver::start::{no_tls, policy};
+
+/// A warning is given when fewer days than these are left.
+const DAYS: [i64; 4] = [0, 1, 7, 30];
+
+/// The number of warnings that are remembered. There are more only if someone issues many certificates on
+/// purpose.
+const MAX_TOLD: usize = 1024;
+
+/// The certificates that a node uses, and the files that it checks for new ones.
+#[derive(Debug)]
+pub struct Renewal {
+    own: Identity,
+    files: Option<TlsFiles>,
+    /// A hash of the certificates in use.
+    in_force: u128,
+    /// A hash of the content of the files that was used last.
+    found: u128,
+    /// The error of the last check of the files, and how many checks in a row had it.
+    trouble: Option<(String, u32)>,
+}
+
+impl Renewal {
+    /// Loads the configured certificates and checks them as peers will do. May block.
+    ///
+    /// # Errors
+    /// [`ConfigError::BadTls`], which names the invalid part and the remedy.
+    pub fn begin(config: &Config) -> Result<(Renewal, Policy), ConfigError> {
+        let own = Identity::Node(config.node_id.clone());
+        Renewal::begin_as(own, config.tls.as_ref(), config.tls_files.as_ref())
+    }
+
+    /// The same for a client.
+    pub(crate) fn begin_as_client(config: &ClientConfig) -> Result<(Renewal, Policy), ConfigError> {
+        let own = Identity::Client(config.name.clone());
+        Renewal::begin_as(own, config.tls.as_ref(), config.tls_files.as_ref())
+    }
+
+    fn begin_as(
+        own: Identity,
+        tls: Option<&Tls>,
+        files: Option<&TlsFiles>,
+    ) -> Result<(Renewal, Policy), ConfigError> {
+        let tls = match (tls, files) {
+            (_, Some(files)) => read(files)?,
+            (Some(tls), None) => tls.clone(),
+            (None, None) => return Err(no_tls()),
+        };
+        let policy = policy(&tls, &own).map_err(|error| in_file(error, files))?;
+        let files = files.cloned();
+        Ok((Renewal { own, files, in_force: hash(&tls), found: hash(&tls), trouble: None }, policy))
+    }
+
+    /// Returns how often to call [`look`](Renewal::look), or `None` if the node has no certificate files.
+    #[doc(alias = "poll_interval")]
+    pub fn look_every(&self) -> Option<Duration> {
+        self.files.as_ref().map(|files| files.look_every)
+    }
+
+    /// Uses other certificates from now on, and returns the TLS settings for new connections. If the certificates are
+    /// invalid, nothing changes.
+    ///
+    /// # Errors
+    /// [`ConfigError::BadTls`], which names the invalid part and the remedy.
+    pub fn take(&mut self, tls: &Tls) -> Result<Policy, ConfigError> {
+        let policy = policy(tls, &self.own)?;
+        self.in_force = hash(tls);
+        self.trouble = None;
+        Ok(policy)
+    }
+
+    /// Reads the certificate files. If their content is not in use yet, uses it and returns the TLS settings for new
+    /// connections; otherwise returns `None`. May block.
+    ///
+    /// # Errors
+    /// - [`RenewalError::NoFiles`]: the node has no certificate files.
+    /// - [`RenewalError::Bad`]: the files are invalid, perhaps because only some of them have been replaced yet. The
+    ///   old certificates stay in use.
+    pub fn reload(&mut self) -> Result<Option<Policy>, RenewalError> {
+        let in_force = self.in_force;
+        self.take_files(in_force)
+    }
+
+    /// Checks the certificate files, as [`reload`](Renewal::reload) does, but for periodic calls: uses their content
+    /// only if it has changed since the last time. May block.
+    ///
+    /// # Errors
+    /// As [`reload`](Renewal::reload), but only if two checks in a row have the same error, because files are replaced
+    /// one after the other. The same error is returned once.
+    pub fn look(&mut self) -> Result<Option<Policy>, RenewalError> {
+        let found = self.take_files(self.found);
+        let Err(error) = &found else { return found };
+        let text = error.to_string();
+        match &mut self.trouble {
+            Some((last, times)) if *last == text => *times = times.saturating_add(1),
+            _ => self.trouble = Some((text, 1)),
+        }
+        if matches!(self.trouble, Some((_, 2))) { found } else { Ok(None) }
+    }
+
+    fn take_files(&mut self, known: u128) -> Result<Option<Policy>, RenewalError> {
+        let tls = read(self.files.as_ref().ok_or(RenewalError::NoFiles)?)?;
+        let is_known = hash(&tls) == known;
+        let taken = if is_known { Ok(None) } else { self.take(&tls).map(Some) };
+        let policy = taken.map_err(|error| in_file(error, self.files.as_ref()))?;
+        self.found = hash(&tls);
+        self.trouble = None;
+        Ok(policy)
+    }
+}
+
+fn read(files: &TlsFiles) -> Result<Tls, ConfigError> {
+    let part = |part, path: &str| {
+        read_pem(Path::new(path)).map_err(|error| {
+            let remedy = match error.kind() {
+                // The error itself contains the remedy.
+                io::ErrorKind::InvalidData => "",
+                _ => ": put it there, and let this user read it",
+            };
+            ConfigError::BadTls {
+                part,
+                why: format!("cannot read {}: {error}{remedy}", shown(Path::new(path))),
+            }
+        })
+    };
+    Ok(Tls { cert: part("cert", &files.cert)?, key: part("key", &files.key)?, ca: part("ca", &files.ca)? })
+}
+
+/// Adds the name of the invalid file, if there are files.
+fn in_file(error: ConfigError, files: Option<&TlsFiles>) -> ConfigError {
+    match (error, files) {
+        (ConfigError::BadTls { part, why }, Some(files)) => {
+            let path = match part {
+                "ca" => &files.ca,
+                "key" => &files.key,
+                _ => &files.cert,
+            };
+            ConfigError::BadTls { part, why: format!("{path}: {why}") }
+        }
+        (error, _) => error,
+    }
+}
+
+fn hash(tls: &Tls) -> u128 {
+    let mut hash = Xxh3::new();
+    for part in [&tls.cert, &tls.key, &tls.ca] {
+        hash.update(&part.len().to_le_bytes());
+        hash.update(part.as_bytes());
+    }
+    hash.digest128()
+}
+
+/// Remembers which warnings about expiring certificates were given.
+#[derive(Debug, Default)]
+pub struct Expiries {
+    /// By name and expiry of a certificate: the last threshold in days at which a warning was given.
+    told: BTreeMap<(String, u64), i64>,
+}
+
+impl Expiries {
+    /// Returns the warnings that are due ([`Event::CertExpires`]): for each certificate one when less than 30 days, 7
+    /// days and 1 day are left, and one when it has expired.
+    pub fn due(&mut self, certificates: &Certificates) -> Vec<Event> {
+        let mut due = Vec::new();
+        let nodes = [&certificates.own].into_iter().chain(&certificates.peers);
+        let nodes = nodes.map(|one| (one.name.clone(), one));
+        let cas = certificates.ca.iter().map(|one| (format!("CA {}", one.name), one));
+        for (whose, one) in nodes.chain(cas) {
+            let days_left = one.days_left;
+            let Some(within) = DAYS.into_iter().find(|days| days_left < *days) else { continue };
+            if self.told.len() > MAX_TOLD {
+                self.told.clear();
+            }
+            let told = self.told.insert((whose.clone(), one.not_after), within);
+            if told.is_none_or(|told| within < told) {
+                due.push(Event::CertExpires { whose, days_left });
+            }
+        }
+        due
+    }
+}
+
+/// Why certificates were not renewed. The old ones stay in use.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RenewalError {
+    /// The new certificates are invalid.
+    Bad(ConfigError),
+    /// The node got its certificates as text, and has no files to read.
+    NoFiles,
+    /// The node has stopped.
+    Ended(Error),
+}
+
+impl From<ConfigError> for RenewalError {
+    fn from(error: ConfigError) -> RenewalError {
+        RenewalError::Bad(error)
+    }
+}
+
+impl From<Error> for RenewalError {
+    fn from(error: Error) -> RenewalError {
+        RenewalError::Ended(error)
+    }
+}
+
+impl fmt::Display for RenewalError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+RenewalError::Bad(error @ ConfigError::BadRedisFile { .. }) => write!(f, "{error}; their former passwords and certificates stay in force"),
+            RenewalError::Bad(error) => write!(f, "{error}; the former certificates stay in force"),
+            RenewalError::NoFiles => f.write_str(
+                "this node was given its certificates as text, and has no files to look at: give it others by \
+                 `reload_tls`, or start it with `tlsFiles`",
+            ),
+            RenewalError::Ended(error) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for RenewalError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            RenewalError::Bad(error) => Some(error),
+            RenewalError::Ended(error) => Some(error),
+            RenewalError::NoFiles => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use super::*;
+    use diskeyval_proto::CertificateStatus;
+
+    fn one(name: &str, days_left: i64) -> CertificateStatus {
+        CertificateStatus { name: name.into(), not_after: 1_000_000, days_left }
+    }
+
+    fn certificates(own: i64, ca: i64, peer: i64) -> Certificates {
+        Certificates { own: one("n1", own), ca: vec![one("CN=ca", ca)], peers: vec![one("n2", peer)] }
+    }
+
+    #[test]
+    fn expiry_is_reported_30_7_and_1_days_before_and_at_the_end() {
+        let mut expiries = Expiries::default();
+        let told: Vec<i64> = (-3..40)
+            .rev()
+            .flat_map(|days| expiries.due(&certificates(days, 400, 400)))
+            .map(|event| match event {
+                Event::CertExpires { whose, days_left } if whose == "n1" => days_left,
+                other => panic!("{other:?}"),
+            })
+            .collect();
+        assert_eq!(told, [29, 6, 0, -1]);
+        // A certificate that is first seen late gets only the warning that applies now.
+        let mut late = Expiries::default();
+        assert_eq!(late.due(&certificates(400, 400, 3)).len(), 1);
+        assert_eq!(late.due(&certificates(400, 400, 3)), []);
+    }
+
+    #[test]
+    fn each_certificate_is_reported_once_even_if_it_disappears_meanwhile() {
+        let mut expiries = Expiries::default();
+        let soon = certificates(400, 5, 5);
+        let told = |whose: &str| Event::CertExpires { whose: whose.into(), days_left: 5 };
+        assert_eq!(expiries.due(&soon), [told("n2"), told("CA CN=ca")]);
+        let gone = Certificates { peers: Vec::new(), ..soon.clone() };
+        assert_eq!(expiries.due(&gone), []);
+        assert_eq!(expiries.due(&soon), []);
+        let mut other = soon;
+        other.peers[0].not_after += 1;
+        assert_eq!(expiries.due(&other), [told("n2")]);
+    }
+
+    #[cfg(all(feature = "dev-certs", any(feature = "ring", feature = "aws-lc-rs")))]
+    #[test]
+    fn certificate_files_are_used_once_complete_and_a_lasting_error_is_reported_once() {
+        use std::fs;
+
+        use crate::dev::certs::Authority;
+        use diskeyval_proto::testkit::id;
+
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = |name: &str| dir.path().join(name).to_str().expect("text").to_string();
+        let put = |name: &str, text: &str| fs::write(path(name), text).expect("a file");
+        let id = id("n1");
+        let authority = Authority::new("ours").expect("a CA");
+        let issue = || authority.issue_node(&id).expect("a certificate");
+        let (first, second) = (issue(), issue());
+        put("ca", authority.cert_pem());
+        put("cert", &first.cert_pem);
+        put("key", &first.key_pem);
+        let config = Config::new("n1").expect("a good name");
+        let config = config.tls_files(&path("cert"), &path("key"), &path("ca"));
+        let (mut renewal, _) = Renewal::begin(&config).expect("they are good");
+        let looks = |renewal: &mut Renewal| renewal.look().map(|found| found.is_some());
+
+        assert_eq!(looks(&mut renewal), Ok(false));
+        put("cert", &second.cert_pem);
+        assert_eq!(looks(&mut renewal), Ok(false), "the other half may be on its way");
+        let refused = looks(&mut renewal).expect_err("it is not");
+        assert!(refused.to_string().contains("does not belong"), "{refused}");
+        assert_eq!(looks(&mut renewal), Ok(false), "it was told");
+        assert!(renewal.reload().is_err(), "whoever asks is told");
+        put("key", &second.key_pem);
+        assert_eq!(looks(&mut renewal), Ok(true));
+        assert_eq!(looks(&mut renewal), Ok(false), "it is in force");
+
+        fs::remove_file(path("ca")).expect("it is there");
+        assert_eq!(looks(&mut renewal), Ok(false));
+        let refused = looks(&mut renewal).expect_err("it is missing");
+        assert!(refused.to_string().contains("cannot read"), "{refused}");
+        put("ca", authority.cert_pem());
+        assert_eq!(looks(&mut renewal), Ok(false), "it is as it was");
+        // Certificates that were set in another way stay in use until the files change, or a reload is
+        // requested.
+        let third = issue();
+        let text = |issued: &crate::dev::certs::Issued| Tls {
+            cert: issued.cert_pem.clone(),
+            key: issued.key_pem.clone(),
+            ca: authority.cert_pem().to_string(),
+        };
+        assert!(renewal.take(&text(&third)).is_ok());
+        assert_eq!(looks(&mut renewal), Ok(false));
+        assert!(renewal.reload().is_ok_and(|found| found.is_some()));
+        assert!(renewal.reload().is_ok_and(|found| found.is_none()));
+    }
+}

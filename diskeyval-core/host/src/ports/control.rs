@@ -1,0 +1,148 @@
+//! The control socket: a Unix socket through which commands reach a node that has no terminal, such as a service.
+
+mod caller;
+mod socket;
+
+use std::io::Write;
+use std::net::Shutdown;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use diskeyval_proto::{Config, NodeId};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+use crate::command::{self, Operate};
+use crate::ports::connections::{Connected, Connections};
+use crate::{Jammed, StartError};
+use caller::Caller;
+use socket::Socket;
+pub use socket::connect;
+
+/// The control socket of a node. Dropping it removes the socket, and finishes the commands that are being
+/// answered.
+#[derive(Debug)]
+pub struct Control {
+    socket: Socket,
+    listener: UnixListener,
+    connections: Arc<Connections<UnixStream>>,
+    /// Shutting this down ends the thread that accepts connections, which has the other end.
+    stop: UnixStream,
+    stopped: UnixStream,
+    node: NodeId,
+    /// The name of its threads.
+    name: String,
+    /// The longest command, in bytes.
+    longest: usize,
+}
+
+impl Control {
+    /// Listens at the configured path, if there is one. Only the user of this process can connect. Open the
+    /// directory of the node before: a socket without a listener is replaced.
+    ///
+    /// # Errors
+    /// [`StartError::Control`].
+    pub fn bind(config: &Config) -> Result<Option<Control>, StartError> {
+        let Some(path) = &config.control else { return Ok(None) };
+        let failed = |source| StartError::Control { path: path.into(), source };
+        let (socket, listener) = socket::bind(path.as_ref()).map_err(failed)?;
+        let (stop, stopped) = UnixStream::pair().map_err(failed)?;
+        Ok(Some(Control {
+            socket,
+            listener,
+            connections: Connections::new(MOST),
+            stop,
+            stopped,
+            node: config.node_id.clone(),
+            name: format!("dkv-{}-control", config.node_id),
+            longest: command::longest(&config.limits),
+        }))
+    }
+
+    /// Starts to answer commands, on its own threads. `node` returns `None` once the node has ended.
+    ///
+    /// # Errors
+    /// [`StartError::Io`]: the operating system cannot create a thread or a file descriptor.
+    pub fn serve<N: Operate>(
+        &self,
+        node: impl Fn() -> Option<N> + Send + Sync + 'static,
+    ) -> Result<(), StartError> {
+        let failed = |source| StartError::io("serve the control socket", source);
+        let listener = self.listener.try_clone().map_err(failed)?;
+        let stopped = self.stopped.try_clone().map_err(failed)?;
+        let (connections, name, longest) = (self.connections.clone(), self.name.clone(), self.longest);
+        let mut jammed = Jammed::of("`diskeyval ctl`", self.node.clone());
+        let node = Arc::new(node);
+        let accept = move || {
+            while wait(&[&listener, &stopped], None) == Some(0) {
+                let node = node.clone();
+                let answer = move |connected: &Connected<_>| answer(connected, &*node, longest);
+                let accepted = listener.accept();
+                let accepted =
+                    accepted.and_then(|(stream, _)| connections.serve(stream, &name, refuse, answer));
+                if let Err(error) = accepted {
+                    jammed.tell(&error);
+                    // A new attempt would fail at once.
+                    wait(&[&stopped], Some(Duration::from_millis(100)));
+                }
+            }
+        };
+        thread::Builder::new().name(self.name.clone()).spawn(accept).map(drop).map_err(failed)
+    }
+
+    /// Closes the socket, and waits for a short time until the commands in progress are answered. Call this
+    /// when the node has ended.
+    pub fn close(&self) {
+        self.stop();
+        self.connections.wait_idle(LAST_ANSWERS);
+    }
+
+    fn stop(&self) {
+        self.socket.remove();
+        // This fails if it was done before.
+        let _ = self.stop.shutdown(Shutdown::Both);
+        self.connections.close();
+    }
+}
+
+impl Drop for Control {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
+
+/// How long to wait until clients have read their last answers.
+const LAST_ANSWERS: Duration = Duration::from_secs(1);
+
+/// The largest number of connections. Each may have a command of the largest size in memory.
+const MOST: usize = 16;
+
+fn answer<N: Operate>(connected: &Connected<UnixStream>, node: &impl Fn() -> Option<N>, longest: usize) {
+    // The client may have closed the connection.
+    let _ = Caller::new(connected, longest).serve(node);
+}
+
+fn refuse(mut stream: &UnixStream, why: &str) {
+    // The client may have left.
+    let _ = writeln!(stream, "{}", command::mistake(&format!("{why}: try again later")));
+}
+
+/// Waits until one of these can be read or is shut down, and returns its index. Returns `None` after the
+/// timeout, or if the system call fails.
+fn wait(streams: &[&dyn std::os::fd::AsFd], span: Option<Duration>) -> Option<usize> {
+    let span = span.map(|span| Timespec { tv_sec: 0, tv_nsec: span.subsec_nanos().into() });
+    let mut polled: Vec<_> =
+        streams.iter().map(|stream| PollFd::from_borrowed_fd(stream.as_fd(), PollFlags::IN)).collect();
+    loop {
+        match poll(&mut polled, span.as_ref()) {
+            Err(rustix::io::Errno::INTR) => {}
+            Err(_) => return None,
+            // The last one has priority: it signals the end.
+            Ok(_) => return polled.iter().rposition(|fd| !fd.revents().is_empty()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

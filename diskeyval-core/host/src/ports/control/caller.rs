@@ -1,0 +1,183 @@
+//! One connection of the control socket: its commands, and what belongs to it.
+//!
+//! `diskeyval ctl` sends these commands with the word `attached` before them, which need the connection:
+//!
+//! - `attached lock K SECONDS` answers `ok TOKEN`. The caller holds the lock until its next line, which is answered as
+//!   `unlock`, or until it leaves. If the lock cannot be kept, a line says so in time.
+//! - `attached timed lock K SECONDS` is the same for a caller that counts the time itself, and so notices a node that hangs. The
+//!   node sends no line unasked. It answers each line `remaining` with `ok MILLISECONDS`, for which the lock is held at least, or
+//!   with `ok` if it only knows that the lock is not ending.
+//! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
+//!   followed by that many bytes, then the answer to `backup`.
+//! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
+
+use std::io::{self, BufReader, Write};
+use std::os::unix::net::UnixStream;
+use std::time::Duration;
+
+use diskeyval_proto::{BackupStream, Error, Refusal};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+use super::wait;
+use crate::command::line::{Line, read_line};
+use crate::command::request::Request;
+use crate::command::{
+    Awaited, COMMAND_LOCK_TTL, Held, Operate, answer_line, lost, mistake, not_free, text, wait_for_start,
+};
+use crate::ports::connections::Connected;
+use crate::{BackupError, Visitor, leaves_enough};
+
+/// How often to look whether a lock can be kept.
+const LOOK: Duration = Duration::from_millis(200);
+
+/// The other end of a connection.
+pub(super) struct Caller<'s> {
+    stream: &'s UnixStream,
+    input: BufReader<&'s Connected<UnixStream>>,
+    /// The longest command, in bytes.
+    longest: usize,
+    connected: &'s Connected<UnixStream>,
+}
+
+impl<'s> Caller<'s> {
+    pub(super) fn new(connected: &'s Connected<UnixStream>, longest: usize) -> Caller<'s> {
+        Caller { stream: connected.stream(), input: BufReader::new(connected), longest, connected }
+    }
+
+    /// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns `None`.
+    pub(super) fn serve<N: Operate>(mut self, node: &impl Fn() -> Option<N>) -> io::Result<()> {
+        let mut stream = self.stream;
+        let is_there = || !has_left(stream);
+        loop {
+            let line = read_line(&mut self.input, self.longest)?;
+            let Some(node) = node() else { return Ok(()) };
+            if let Line::Whole(line) = &line
+                && let Some(command) = line.strip_prefix(b"attached ")
+            {
+                self.attached(node, command, &is_there)?;
+            } else if answer_line(&node, &line, self.longest, &mut stream, &is_there)?.is_break() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Carries out a command that needs this connection. The node may end meanwhile.
+    fn attached(&mut self, node: impl Operate, command: &[u8], is_there: Awaited<'_>) -> io::Result<()> {
+        if command.trim_ascii() == b"record" {
+            let recording = node.record();
+            drop(node);
+            return match recording.map(|recording| recording.to_bytes()) {
+                Some(bytes) => {
+                    self.send_chunk(&bytes).and_then(|()| self.say(&format!("ok {}", bytes.len())))
+                }
+                None => self.say("refused: this node has no flight recorder: `limits.flightBytes` is 0"),
+            };
+        }
+        let timed = command.strip_prefix(b"timed ");
+        let request = match Request::parse(timed.unwrap_or(command)) {
+            Ok(Some(request @ (Request::Lock { .. } | Request::Backup { .. }))) => request,
+            Ok(_) => return self.say(&mistake("only `lock`, `backup` and `record` can be attached")),
+            Err(why) => return self.say(&mistake(&why)),
+        };
+        if !wait_for_start(&node, &request, is_there) {
+            return Ok(());
+        }
+        let failed = |error: Error| text::one_line(&format!("{error}"));
+        match request {
+            Request::Lock { name, ttl: wait } => {
+                if leaves_enough(self.stream, Visitor::Program).is_ok() {
+                    self.connected.has_lock();
+                }
+                match node.hold(&name, COMMAND_LOCK_TTL, wait, is_there) {
+                    Ok(Some(lock)) => {
+                        drop(node);
+                        self.hold(&name, lock, timed.is_some())
+                    }
+                    Ok(None) => self.say(&not_free(&name)),
+                    Err(error) => self.say(&failed(error)),
+                }
+            }
+            _ => match node.backup() {
+                Ok(backup) => {
+                    drop(node);
+                    self.send(backup)
+                }
+                Err(error) => self.say(&failed(error)),
+            },
+        }
+    }
+
+    /// Holds a lock until the caller releases it, or leaves.
+    fn hold(&mut self, name: &[u8], lock: Box<dyn Held>, is_timed: bool) -> io::Result<()> {
+        let token = lock.token();
+        self.say(&format!("ok {token}"))?;
+        let line = if is_timed { self.report_remaining(&*lock)? } else { self.report_loss(name, &*lock)? };
+        if line == Line::End {
+            return Ok(());
+        }
+        match lock.unlock() {
+            Ok(()) => self.say(&format!("ok {token}")),
+            Err(Error::Refused(Refusal::LeaseEnded)) => self.say(&lost(name)),
+            Err(error) => self.say(&text::one_line(&format!("{error}"))),
+        }
+    }
+
+    /// Answers each `remaining`, and returns the first other line.
+    fn report_remaining(&mut self, lock: &dyn Held) -> io::Result<Line> {
+        loop {
+            // While it reads, a connection counts as idle, and may be closed for another one.
+            if self.input.buffer().is_empty() {
+                wait(&[self.stream], None);
+            }
+            match read_line(&mut self.input, self.longest)? {
+                Line::Whole(line) if line == b"remaining" => match lock.remaining() {
+                    Some(remaining) => self.say(&format!("ok {}", remaining.as_millis()))?,
+                    None => self.say(if lock.is_ending() { "ok 0" } else { "ok" })?,
+                },
+                line => return Ok(line),
+            }
+        }
+    }
+
+    /// Returns the next line. Until then, says so if the lock cannot be kept.
+    fn report_loss(&mut self, name: &[u8], lock: &dyn Held) -> io::Result<Line> {
+        let mut is_told = false;
+        while self.input.buffer().is_empty() && wait(&[self.stream], Some(LOOK)).is_none() {
+            if !is_told && lock.is_ending() {
+                is_told = true;
+                self.say(&lost(name))?;
+            }
+        }
+        read_line(&mut self.input, self.longest)
+    }
+
+    fn send(&mut self, backup: BackupStream) -> io::Result<()> {
+        let revision = backup.revision();
+        for piece in backup {
+            match piece {
+                Ok(bytes) => self.send_chunk(&bytes)?,
+                Err(fault) => {
+                    let why = format!("refused: {}", BackupError::Memory(fault));
+                    return self.say(&text::one_line(&why));
+                }
+            }
+        }
+        self.say(&format!("ok {revision}"))
+    }
+
+    fn send_chunk(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.say(&format!("{}", bytes.len()))?;
+        self.stream.write_all(bytes)
+    }
+
+    fn say(&mut self, line: &str) -> io::Result<()> {
+        writeln!(self.stream, "{line}")
+    }
+}
+
+/// Whether the caller has closed the connection. One that has only ended its input still reads the answers.
+fn has_left(stream: &UnixStream) -> bool {
+    let mut polled = [PollFd::new(stream, PollFlags::empty())];
+    let now = Timespec { tv_sec: 0, tv_nsec: 0 };
+    poll(&mut polled, Some(&now)).is_ok() && polled[0].revents().contains(PollFlags::HUP)
+}

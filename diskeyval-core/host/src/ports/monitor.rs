@@ -1,0 +1,282 @@
+//! The monitor of a node: metrics, health checks and a page for people over HTTP.
+//!
+//! It only shows the state of the node, and everybody who can connect can read it. It runs on threads of its own, one
+//! for each connection, so that a slow client delays nobody.
+
+mod http;
+mod openmetrics;
+mod page;
+
+use std::io::{self, ErrorKind, Read, Write};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use diskeyval_proto::{Config, Error, Instant, Metrics, NodeId, Refusal, Status};
+
+use crate::driver::start::listen;
+use crate::ports::connections::{Connected, Connections};
+use crate::{Clock, Jammed, StartError, resolve};
+use http::{Answer, Request, Target};
+pub use openmetrics::openmetrics;
+
+/// A node that can be monitored. The methods correspond to those of an adapter's `Node`.
+pub trait Observe {
+    /// Returns whether the node is an admitted member, and no membership change is in progress.
+    fn ready(&self) -> bool;
+    /// Waits until a linearizable read is answered, and returns why there was no answer in time. An adapter that does not have
+    /// this serves as long as it is [`ready`](Observe::ready).
+    ///
+    /// # Errors
+    /// Those of a read.
+    fn wait_serving(&self, _timeout: Duration) -> Result<(), Error> {
+        let why = || "the node is not admitted, or a membership change is in progress".into();
+        if self.ready() { Ok(()) } else { Err(Refusal::NotAdmitted { why: why() }.into()) }
+    }
+    /// Returns the counters.
+    fn metrics(&self) -> Metrics;
+    /// Returns the status, or `None` if the node does not answer in this time.
+    fn status_within(&self, timeout: Duration) -> Option<Result<Status, Error>>;
+}
+
+/// The monitor of a node. Dropping it closes its port.
+#[derive(Debug)]
+pub struct Monitor {
+    local_addr: SocketAddr,
+    state: Mutex<State>,
+    is_closed: Arc<AtomicBool>,
+    node: NodeId,
+    /// The name of its threads.
+    name: String,
+    /// The time for a request, and again for its answer.
+    patience: Duration,
+}
+
+#[derive(Debug)]
+enum State {
+    Bound(TcpListener),
+    /// The thread that accepts connections has the listener.
+    Serving(JoinHandle<()>),
+    Closed,
+}
+
+/// The largest number of connections.
+const MOST: usize = 8;
+
+/// The time for a request, and again for its answer.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The time in which a working node returns its status.
+const NODE_ANSWERS: Duration = Duration::from_secs(10);
+
+/// The time in which a node that serves answers a read.
+const READ_WITHIN: Duration = Duration::from_secs(1);
+
+/// The time for a client to read its answer and close the connection.
+const LINGER: Duration = Duration::from_secs(1);
+
+impl Monitor {
+    /// Listens at the configured address, if there is one. May block while a host name is resolved.
+    ///
+    /// # Errors
+    /// [`StartError::Bind`].
+    pub fn bind(config: &Config) -> Result<Option<Monitor>, StartError> {
+        let Some(address) = &config.monitor else { return Ok(None) };
+        let failed = |source| StartError::Bind { address: address.clone(), source };
+        let bound = resolve(address).and_then(|addresses| listen(&addresses));
+        let listener = bound.map_err(failed)?;
+        Ok(Some(Monitor {
+            local_addr: listener.local_addr().map_err(failed)?,
+            state: Mutex::new(State::Bound(listener)),
+            is_closed: Arc::default(),
+            node: config.node_id.clone(),
+            name: format!("dkv-{}-monitor", config.node_id),
+            patience: PATIENCE,
+        }))
+    }
+
+    /// Returns the address on which it listens, with the real port.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.local_addr
+    }
+
+    /// Starts to answer requests. `node` returns `None` once the node has ended.
+    ///
+    /// # Errors
+    /// [`StartError::Io`]: the operating system cannot create a thread.
+    pub fn serve<N: Observe>(
+        &self,
+        node: impl Fn() -> Option<N> + Send + Sync + 'static,
+    ) -> Result<(), StartError> {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        if let State::Bound(listener) = std::mem::replace(&mut *state, State::Closed) {
+            let (name, patience, is_closed) = (self.name.clone(), self.patience, self.is_closed.clone());
+            let jammed = Jammed::of("monitoring", self.node.clone());
+            let accept = move || accept(&listener, &name, patience, &is_closed, jammed, &Arc::new(node));
+            let thread = thread::Builder::new().name(self.name.clone()).spawn(accept);
+            *state = State::Serving(thread.map_err(|source| StartError::io("serve the monitor", source))?);
+        }
+        Ok(())
+    }
+
+    /// Closes the port, and returns when it is free. Connections end on their own, at the latest with their time
+    /// limits.
+    pub fn close(&self) {
+        if let Some(thread) = self.stop() {
+            // It does not panic, and there would be nothing to do about it.
+            let _ = thread.join();
+        }
+    }
+
+    /// Returns the thread that accepts connections, if it is about to end.
+    fn stop(&self) -> Option<JoinHandle<()>> {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let State::Serving(thread) = std::mem::replace(&mut *state, State::Closed) else { return None };
+        self.is_closed.store(true, Ordering::Release);
+        // The thread waits for a connection, and the standard library has no other way to wake it.
+        let woken = TcpStream::connect_timeout(&reachable(self.local_addr), LINGER);
+        woken.is_ok().then_some(thread)
+    }
+}
+
+impl Drop for Monitor {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
+
+/// Returns an address at which this machine reaches a listener of its own.
+fn reachable(mut address: SocketAddr) -> SocketAddr {
+    match address.ip() {
+        IpAddr::V4(ip) if ip.is_unspecified() => address.set_ip(Ipv4Addr::LOCALHOST.into()),
+        IpAddr::V6(ip) if ip.is_unspecified() => address.set_ip(Ipv6Addr::LOCALHOST.into()),
+        _ => {}
+    }
+    address
+}
+
+fn accept<N: Observe>(
+    listener: &TcpListener,
+    name: &str,
+    patience: Duration,
+    is_closed: &AtomicBool,
+    mut jammed: Jammed,
+    node: &Arc<impl Fn() -> Option<N> + Send + Sync + 'static>,
+) {
+    let connections = Connections::new(MOST);
+    loop {
+        let accepted = listener.accept();
+        if is_closed.load(Ordering::Acquire) {
+            return;
+        }
+        let node = node.clone();
+        let answer = move |connected: &Connected<_>| answer(connected, patience, &*node);
+        let served = accepted.and_then(|(stream, _)| connections.serve(stream, name, refuse, answer));
+        if let Err(error) = served {
+            jammed.tell(&error);
+            // A new attempt would fail at once.
+            thread::sleep(Duration::from_millis(100));
+        }
+    }
+}
+
+/// Answers one more client than there may be, without waiting for it.
+fn refuse(mut stream: &TcpStream, why: &str) {
+    if stream.set_nonblocking(true).is_ok() {
+        // Closing a connection with unread data would discard the answer. The request may not be here yet.
+        let _ = stream.read(&mut [0; http::MOST_BYTES]);
+        // The client may have left.
+        let _ = Answer::unavailable(&format!("{why}: try again later")).send(&mut stream, false);
+        let _ = stream.shutdown(Shutdown::Write);
+    }
+}
+
+fn answer<N: Observe>(connected: &Connected<TcpStream>, patience: Duration, node: &impl Fn() -> Option<N>) {
+    let stream = connected.stream();
+    let (answer, is_head) = match http::read(&mut Timed::new(stream, patience)) {
+        Ok(Some(Request { target: Some(target), is_head })) => {
+            connected.set_busy(true);
+            let answer = respond(target, node());
+            connected.set_busy(false);
+            (answer, is_head)
+        }
+        Ok(Some(Request { target: None, is_head })) => (Answer::not_found(), is_head),
+        Ok(None) => return,
+        Err(refusal) => (refusal, false),
+    };
+    let sent = answer.send(&mut Timed::new(stream, patience), is_head);
+    if sent.and_then(|()| stream.shutdown(Shutdown::Write)).is_ok() {
+        // Closing a connection with unread data would discard the answer on its way. The client may still send a
+        // request that was refused.
+        let _ = io::copy(&mut Timed::new(stream, LINGER).take(64 << 10), &mut io::sink());
+    }
+}
+
+fn respond(target: Target, node: Option<impl Observe>) -> Answer {
+    let known = match &node {
+        None => Err("the node has ended".into()),
+        Some(node) => match node.status_within(NODE_ANSWERS) {
+            Some(Ok(status)) => Ok((node, status)),
+            Some(Err(error)) => Err(error.to_string()),
+            None => Err(format!("the node did not answer within {} s", NODE_ANSWERS.as_secs())),
+        },
+    };
+    match (target, known) {
+        (Target::Home, Ok((node, status))) => Answer::page(http::OK, page::page(&status, &node.metrics())),
+        (Target::Home, Err(why)) => Answer::page(http::UNAVAILABLE, page::failure(&why)),
+        (Target::Metrics(format), Ok((node, status))) => {
+            Answer::metrics(format, openmetrics::text(&status, &node.metrics(), format))
+        }
+        (Target::Ready, Ok((node, _))) => match node.wait_serving(READ_WITHIN) {
+            Ok(()) => Answer::fine("ready"),
+            Err(error) => Answer::unavailable(&error.to_string()),
+        },
+        (Target::Live, Ok(_)) => Answer::fine("live"),
+        (_, Err(why)) => Answer::unavailable(&why),
+    }
+}
+
+/// A connection that is used until a deadline, however slowly the client sends or reads.
+struct Timed<'s> {
+    stream: &'s TcpStream,
+    clock: Clock,
+    end: Instant,
+}
+
+impl Timed<'_> {
+    fn new(stream: &TcpStream, span: Duration) -> Timed<'_> {
+        let clock = Clock::new();
+        let end = clock.now() + span;
+        Timed { stream, clock, end }
+    }
+
+    fn left(&self) -> io::Result<Option<Duration>> {
+        match self.clock.until(self.end) {
+            Duration::ZERO => Err(ErrorKind::TimedOut.into()),
+            left => Ok(Some(left)),
+        }
+    }
+}
+
+impl Read for Timed<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.stream.set_read_timeout(self.left()?)?;
+        self.stream.read(buffer)
+    }
+}
+
+impl Write for Timed<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.stream.set_write_timeout(self.left()?)?;
+        self.stream.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

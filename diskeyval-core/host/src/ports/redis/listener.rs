@@ -1,0 +1,467 @@
+//! The sockets of the clients, and the thread that serves them.
+
+use std::collections::HashMap;
+use std::future::Future;
+use std::io::{self, ErrorKind, Read as _, Write as _};
+use std::net::Shutdown;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex};
+use std::task::Wake;
+use std::task::{Context, Poll, Waker};
+use std::thread;
+use std::time::Duration;
+
+use diskeyval_proto::Instant;
+use diskeyval_proto::internal::BuildIdHasher;
+use diskeyval_redis::{Answer, Ask, Done, Job, SCRIPT_STACK, Server};
+use mio::net::{TcpListener, TcpStream};
+use mio::{Events, Interest, Token};
+use rustls::{ServerConfig, ServerConnection};
+use tracing::warn;
+
+use super::ServeRedis;
+use super::credentials::Credentials;
+use super::stream::Stream;
+use crate::api::handle::lock;
+use crate::{Clock, Jammed, Visitor, in_words, leaves_enough, log};
+
+const LISTENER: Token = Token(0);
+const WAKER: Token = Token(1);
+
+/// The token of the first client. Each has its own.
+const FIRST: u64 = 2;
+
+/// The most clients at once, as in Redis.
+const MOST_CLIENTS: usize = 10_000;
+
+/// How many bytes are read at once.
+const PIECE: usize = 64 << 10;
+
+/// After an error, the next connection is accepted with this delay.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// The bytes that a client whose connection ends may still have sent. They are read: otherwise it would not get its last answer.
+const MOST_LEFT: usize = 1 << 20;
+
+/// Wakes the thread when the node has answered, when there are other credentials, or when it is to end.
+pub(super) struct Alarm {
+    waker: mio::Waker,
+    /// Whether the thread is still to look for answers. It says nothing about the rest, which the thread has looked at before.
+    has_rung: AtomicBool,
+    is_closed: AtomicBool,
+    /// What the thread uses before it reads anything else.
+    credentials: Mutex<Option<Credentials>>,
+}
+
+impl Alarm {
+    /// Reports an answer. One wake-up serves all that arrive until the thread looks for them.
+    fn ring(&self) {
+        if !self.has_rung.swap(true, Ordering::AcqRel) {
+            self.wake_thread();
+        }
+    }
+
+    pub(super) fn close(&self) {
+        self.is_closed.store(true, Ordering::Release);
+        self.wake_thread();
+    }
+
+    pub(super) fn renew(&self, credentials: Credentials) {
+        *lock(&self.credentials) = Some(credentials);
+        self.wake_thread();
+    }
+
+    fn wake_thread(&self) {
+        if let Err(error) = self.waker.wake() {
+            warn!(target: log::REDIS, "a Redis client waits longer than necessary: {}", in_words(&error));
+        }
+    }
+}
+
+impl Wake for Alarm {
+    fn wake(self: Arc<Self>) {
+        self.ring();
+    }
+}
+
+pub(super) type Pending = Pin<Box<dyn Future<Output = Answer> + Send>>;
+
+struct Client {
+    stream: Stream,
+    /// Whether it is in the list of clients to read.
+    is_readable: bool,
+    /// Whether it sends nothing more. There is no event for that later.
+    is_finished: bool,
+}
+
+/// Everything that the thread owns.
+pub(super) struct Listener<F> {
+    pub(super) poll: mio::Poll,
+    pub(super) listener: TcpListener,
+    pub(super) server: Server,
+    pub(super) alarm: Arc<Alarm>,
+    /// Returns the node while it runs.
+    pub(super) node: F,
+    clients: HashMap<u64, Client, BuildIdHasher>,
+    /// The clients that may have sent something.
+    readable: Vec<u64>,
+    next: u64,
+    pending: Vec<(u64, Pending)>,
+    tls: Option<Arc<ServerConfig>>,
+    /// The thread of the long script that runs, which sends its result before it rings.
+    job: Option<(u64, Receiver<Option<Box<Done>>>)>,
+    clock: Clock,
+    jammed: Jammed,
+    /// When to accept again after an error.
+    accepts_at: Option<Instant>,
+}
+
+/// A listener with what its thread waits for.
+pub(super) type Socket = (mio::Poll, TcpListener, Arc<Alarm>);
+
+/// Registers a listener.
+pub(super) fn register(listener: std::net::TcpListener) -> io::Result<Socket> {
+    listener.set_nonblocking(true)?;
+    let mut listener = TcpListener::from_std(listener);
+    let poll = mio::Poll::new()?;
+    poll.registry().register(&mut listener, LISTENER, Interest::READABLE)?;
+    let waker = mio::Waker::new(poll.registry(), WAKER)?;
+    let alarm = Alarm {
+        waker,
+        has_rung: AtomicBool::new(false),
+        is_closed: AtomicBool::new(false),
+        credentials: Mutex::default(),
+    };
+    Ok((poll, listener, Arc::new(alarm)))
+}
+
+/// Returns the milliseconds since 1970.
+pub(super) fn since_1970() -> u64 {
+    diskeyval_proto::internal::millis(crate::driver::clock::since_1970())
+}
+
+impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
+    pub(super) fn new(
+        (poll, listener, alarm): Socket,
+        server: Server,
+        jammed: Jammed,
+        node: F,
+    ) -> Listener<F> {
+        Listener {
+            poll,
+            listener,
+            server,
+            alarm,
+            node,
+            clients: HashMap::default(),
+            readable: Vec::new(),
+            next: FIRST,
+            pending: Vec::new(),
+            tls: None,
+            job: None,
+            clock: Clock::new(),
+            jammed,
+            accepts_at: None,
+        }
+    }
+
+    /// Serves clients until the node ends.
+    pub(super) fn run(mut self) {
+        let mut events = Events::with_capacity(1024);
+        let mut buffer = vec![0; PIECE];
+        loop {
+            let timeout = if self.has_input() || self.server.has_work() {
+                Some(Duration::ZERO)
+            } else {
+                let server_wakes = self.server.wakes_at().map(|at| Instant::ZERO + Duration::from_millis(at));
+                let next = self.accepts_at.into_iter().chain(server_wakes).min();
+                next.map(|at| self.clock.until(at))
+            };
+            match self.poll.poll(&mut events, timeout) {
+                Err(error) if error.kind() != ErrorKind::Interrupted => {
+                    warn!(target: log::REDIS, "Redis clients are not served any more: {}", in_words(&error));
+                    return;
+                }
+                _ => {}
+            }
+            if self.alarm.is_closed.load(Ordering::Acquire) {
+                return;
+            }
+            if let Some(Credentials { users, tls }) = lock(&self.alarm.credentials).take() {
+                self.server.set_users(users);
+                self.tls = tls;
+            }
+            let now = self.clock.now();
+            self.server.set_time(
+                u64::try_from(now.since(Instant::ZERO).as_millis()).unwrap_or(u64::MAX),
+                since_1970(),
+            );
+            let mut writable = Vec::new();
+            for event in &events {
+                match event.token() {
+                    LISTENER => self.accepts_at = Some(now),
+                    WAKER => {}
+                    Token(id) => {
+                        let id = id as u64;
+                        if let Some(client) = self.clients.get_mut(&id) {
+                            client.is_finished |= event.is_read_closed() || event.is_error();
+                            // A handshake reads on only when it has written its part.
+                            let may_go_on = event.is_readable() || !client.stream.reads_all();
+                            if (may_go_on || client.is_finished) && !client.is_readable {
+                                client.is_readable = true;
+                                self.readable.push(id);
+                            }
+                        }
+                        if event.is_writable() {
+                            writable.push(id);
+                        }
+                    }
+                }
+            }
+            if self.accepts_at.is_some_and(|at| at <= now) {
+                self.accept();
+            }
+            self.read(&mut buffer);
+            self.hear_node();
+            self.ask_node();
+            writable.extend(self.server.take_answered());
+            writable.sort_unstable();
+            writable.dedup();
+            // This may make room for the next requests. They have their turn once others were read.
+            writable.into_iter().for_each(|id| self.write(id, &mut buffer));
+        }
+    }
+
+    /// Returns whether a client has sent something that can be read now.
+    fn has_input(&self) -> bool {
+        self.readable.iter().any(|id| self.server.wants_input(*id))
+    }
+
+    fn accept(&mut self) {
+        self.accepts_at = None;
+        loop {
+            let (mut stream, address) = match self.listener.accept() {
+                Ok(accepted) => accepted,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return,
+                Err(error)
+                    if matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::ConnectionAborted) =>
+                {
+                    continue;
+                }
+                Err(error) => {
+                    self.jammed.tell(&error);
+                    self.accepts_at = Some(self.clock.now() + PAUSE);
+                    return;
+                }
+            };
+            let has_room = match leaves_enough(&stream, Visitor::Program) {
+                Ok(()) if self.clients.len() >= MOST_CLIENTS => {
+                    Err(io::Error::other(format!("there are {MOST_CLIENTS} of them")))
+                }
+                has_room => has_room,
+            };
+            if let Err(error) = has_room {
+                self.jammed.tell(&error);
+                refuse(stream);
+                continue;
+            }
+            let id = self.next;
+            let token = Token(usize::try_from(id).unwrap_or(usize::MAX));
+            let interest = Interest::READABLE | Interest::WRITABLE;
+            let registered = self.poll.registry().register(&mut stream, token, interest);
+            if registered.and_then(|()| stream.set_nodelay(true)).is_err() {
+                // It has left.
+                continue;
+            }
+            let Ok(tls) = self.tls.clone().map(ServerConnection::new).transpose() else { continue };
+            let Ok(mut local) = stream.local_addr() else { continue };
+            local.set_ip(local.ip().to_canonical());
+            let stream = Stream::new(stream, tls);
+            self.next += 1;
+            self.server.connect(id, address.to_string(), local.to_string());
+            self.clients.insert(id, Client { stream, is_readable: true, is_finished: false });
+            self.readable.push(id);
+        }
+    }
+
+    /// Reads one piece from each client that has sent something.
+    fn read(&mut self, buffer: &mut [u8]) {
+        let Self { readable, clients, server, jammed, .. } = self;
+        readable.retain(|id| {
+            let Some(client) = clients.get_mut(id) else { return false };
+            if !server.wants_input(*id) {
+                return true;
+            }
+            match client.stream.read(buffer) {
+                Ok(len @ 1..) => {
+                    server.receive(*id, &buffer[..len]);
+                    client.is_readable =
+                        len == buffer.len() || client.is_finished || !client.stream.reads_all();
+                }
+                Err(error) if error.kind() == ErrorKind::WouldBlock => client.is_readable = false,
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                ended => {
+                    ended
+                        .err()
+                        .filter(|error| error.kind() == ErrorKind::InvalidData)
+                        .inspect(|error| jammed.tell_of_tls(error));
+                    server.disconnect(*id);
+                    clients.remove(id);
+                    return false;
+                }
+            }
+            client.is_readable
+        });
+    }
+
+    /// Writes what a client is to read, as much as it takes now.
+    fn write(&mut self, id: u64, buffer: &mut [u8]) {
+        let Some(client) = self.clients.get_mut(&id) else { return };
+        loop {
+            let unread = self.server.unread(id);
+            let written = if unread.is_empty() {
+                client.stream.flush().map(|()| 0)
+            } else {
+                client.stream.write(unread)
+            };
+            match written {
+                Ok(0) => break,
+                // What a client that was given up has not taken is dropped.
+                Err(_) if self.server.was_given_up(id) => break,
+                Ok(len) => self.server.sent(id, len),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return,
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(_) => {
+                    self.server.disconnect(id);
+                    break;
+                }
+            }
+        }
+        if self.server.has_ended(id) {
+            client.stream.close();
+            let mut left = MOST_LEFT;
+            while let Ok(len @ 1..) = client.stream.socket.read(buffer)
+                && left > len
+            {
+                left -= len;
+            }
+            self.server.disconnect(id);
+            self.clients.remove(&id);
+        }
+    }
+
+    /// Takes the answers of the node that have arrived.
+    fn hear_node(&mut self) {
+        // Cleared first: an answer that arrives from now on rings again.
+        if !self.alarm.has_rung.swap(false, Ordering::AcqRel) {
+            return;
+        }
+        let waker = Waker::from(self.alarm.clone());
+        let mut context = Context::from_waker(&waker);
+        let server = &mut self.server;
+        self.job.take_if(|(number, done)| {
+            done.try_recv().map(|done| server.answered(*number, Answer::Done(done))).is_ok()
+        });
+        self.pending.retain_mut(|(number, pending)| match pending.as_mut().poll(&mut context) {
+            Poll::Ready(answer) => {
+                server.answered(*number, answer);
+                false
+            }
+            Poll::Pending => true,
+        });
+    }
+
+    /// Runs a long script on a thread of its own. That ends within the time of a script, and holds nothing of the node.
+    fn run_job(&mut self, number: u64, job: Job) {
+        let ((sender, done), alarm) = (channel(), self.alarm.clone());
+        let run = move || {
+            // The port may be closed by now.
+            let _ = sender.send(catch_unwind(AssertUnwindSafe(|| Box::new(job.run()))).ok());
+            alarm.ring();
+        };
+        match thread::Builder::new().name("dkv-script".into()).stack_size(SCRIPT_STACK).spawn(run) {
+            Ok(_) => self.job = Some((number, done)),
+            Err(_) => self.server.answered(number, Answer::Done(None)),
+        }
+    }
+
+    /// Sends the next requests to the node.
+    fn ask_node(&mut self) {
+        let waker = Waker::from(self.alarm.clone());
+        let mut context = Context::from_waker(&waker);
+        let asks = self.server.work();
+        if asks.is_empty() {
+            return;
+        }
+        let Some(node) = (self.node)() else {
+            // The node has ended, and closes this as well.
+            self.alarm.close();
+            return;
+        };
+        for (number, ask) in asks {
+            if let Ask::Run(job) = ask {
+                self.run_job(number, *job);
+                continue;
+            }
+            let mut pending = send(&node, ask);
+            match pending.as_mut().poll(&mut context) {
+                Poll::Ready(answer) => self.server.answered(number, answer),
+                Poll::Pending => self.pending.push((number, pending)),
+            }
+        }
+    }
+}
+
+/// Answers one client more than there may be, without waiting for it.
+fn refuse(mut stream: TcpStream) {
+    // Closing a connection with unread data would discard the answer. The request may not be here yet.
+    let _ = stream.read(&mut [0; 4096]);
+    // The client may have left.
+    let _ = stream.write(b"-ERR max number of clients reached\r\n");
+    let _ = stream.shutdown(Shutdown::Write);
+}
+
+/// Sends a request to the node.
+pub(super) fn send(node: &impl ServeRedis, ask: Ask) -> Pending {
+    match ask {
+        Ask::View(read) => {
+            let view = node.submit_view(read);
+            Box::pin(async { Answer::Viewed(view.await) })
+        }
+        Ask::Batch(batch) => {
+            let result = node.submit_batch(batch);
+            Box::pin(async { Answer::Batched(result.await) })
+        }
+        Ask::Run(job) => Box::pin(async { Answer::Done(Some(Box::new(job.run()))) }),
+        Ask::Watch(after) => {
+            let watched = node.submit_watch(after);
+            Box::pin(async { Answer::Watched(watched.await) })
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The thread has woken for an answer, has found the port open, and has not looked for the answer yet.
+    #[test]
+    fn closing_wakes_a_thread_that_has_just_woken_for_an_answer() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let (mut poll, _listener, alarm) = register(listener).expect("descriptors");
+        let mut wakes = || {
+            let mut events = Events::with_capacity(4);
+            poll.poll(&mut events, Some(Duration::ZERO)).expect("it does not wait");
+            !events.is_empty()
+        };
+        alarm.ring();
+        assert!(wakes());
+        alarm.ring();
+        assert!(!wakes());
+        alarm.close();
+        assert!(wakes());
+    }
+}
