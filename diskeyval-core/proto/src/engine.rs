@@ -152,7 +152,7 @@ impl Engine {
         self.requests.wake(self.now);
         self.admin.wake(self.now);
         self.snapshots.wake(self.now);
-        self.state.clock.look(self.now, self.settings.election_timeout, self.state.kv.expiries());
+        self.state.clock.advance(self.now, self.settings.election_timeout, self.state.kv.expiries());
         if let Some(opener) = &mut self.disk.opening {
             self.has_begun = true;
             opener.opening.wake(self.now);

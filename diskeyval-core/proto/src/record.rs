@@ -11,19 +11,19 @@
 mod digest;
 mod file;
 mod flight;
+mod frames;
 mod full;
 mod inputs;
 mod notes;
 mod recording;
 mod replay;
-mod requests;
 mod ring;
 pub(crate) mod rules;
 pub(crate) mod script;
 mod status;
-mod streams;
 #[cfg(test)]
 mod tests;
+mod timing;
 
 pub use file::{BadRecording, FLIGHT_VERSION, FULL_VERSION, pack};
 pub use flight::{Alarm, FlightRecorder};
@@ -80,6 +80,9 @@ impl<R: Recorder> Recorder for Option<R> {
     }
 }
 
+/// A time or a duration in microseconds, as recordings store it.
+type Micros = u64;
+
 /// Appends a value in postcard format.
 fn put(out: &mut alloc::vec::Vec<u8>, value: &impl serde::Serialize) {
     /// Copies slices at once, which postcard's flavour for `Extend` does not.
@@ -111,6 +114,6 @@ fn put(out: &mut alloc::vec::Vec<u8>, value: &impl serde::Serialize) {
     postcard::serialize_with_flavor(value, Append(out)).expect("memory is the only limit");
 }
 
-fn micros(span: core::time::Duration) -> u64 {
+fn micros(span: core::time::Duration) -> Micros {
     span.as_secs().saturating_mul(1_000_000).saturating_add(span.subsec_micros().into())
 }

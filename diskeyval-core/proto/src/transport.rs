@@ -5,6 +5,8 @@
 //! member, and the certificate of that link names the sender. After a link is replaced, nothing from the
 //! old one is delivered.
 
+#[cfg(any(test, feature = "record"))]
+mod client_tag;
 pub(crate) mod client_wire;
 mod clients;
 mod damaged;
@@ -40,6 +42,8 @@ use crate::types::{
     Instant, Limits, MAX_KNOWN, Membership, Metrics, NodeId, Settings,
 };
 
+#[cfg(any(test, feature = "record"))]
+pub(crate) use client_tag::ClientTag;
 pub(crate) use client_wire::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan};
 use clients::ClientLinks;
 use dials::Dials;

@@ -38,7 +38,7 @@ const OPERATIONS_FOR_TICK: usize = MOST_AT_ONCE / 4 * 3;
 pub(super) struct ExpiryClock {
     reading: Duration,
     /// The time of the last turn.
-    looked: Option<Instant>,
+    last_turn: Option<Instant>,
     /// The last round of ticks that this node has appended, and the earliest time for the next.
     round: Round,
     not_before: Instant,
@@ -61,8 +61,8 @@ struct Round {
 
 impl ExpiryClock {
     /// Counts the time since the last turn.
-    pub(super) fn look(&mut self, now: Instant, longest: Duration, expiries: &Expiries) {
-        let since = self.looked.replace(now).map_or(Duration::ZERO, |looked| now.since(looked));
+    pub(super) fn advance(&mut self, now: Instant, longest: Duration, expiries: &Expiries) {
+        let since = self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
         self.reading += if since > longest && !is(Mutant::SleepAges) { longest } else { since };
         let most = Duration::from_millis(expiries.time().saturating_add(expiries.most_ahead()));
         if self.reading > most && !is(Mutant::OutageAges) {
@@ -70,7 +70,7 @@ impl ExpiryClock {
         }
     }
 
-    /// Follows the time in the state after an entry was applied, or a snapshot. What this leader has stamped itself is no news.
+    /// Follows the time in the state after an entry was applied, or a snapshot. Ignore this leader's own timestamps.
     pub(super) fn follow(&mut self, raft: &Raft, kv: &Machine) {
         let is_news = !raft.is_of_own_term(kv.applied());
         mutate!(is_news, CountsFromStampToStamp => true, NewLeaderBeginsAtZero => false);

@@ -29,7 +29,7 @@ pub(super) const MOST_LEASES: usize = 1 << 16;
 pub(crate) struct Expiries {
     /// The present time, in milliseconds since the beginning of the cluster's first leader.
     time: u64,
-    keys: Map<End>,
+    keys: Map<KeyExpiry>,
     /// By their ids, as [`lease_key`] has them.
     leases: Map<Lease>,
     /// Everything that has a time, by that: see [`Due`].
@@ -44,13 +44,13 @@ pub(crate) struct Expiries {
 
 /// When a key expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum End {
+pub(crate) enum KeyExpiry {
     /// At this time.
     At(u64),
     With(LeaseId),
 }
 
-impl Touch for End {}
+impl Touch for KeyExpiry {}
 
 /// A lease, with times in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -145,22 +145,22 @@ impl Expiries {
     }
 
     /// Returns when a key expires.
-    pub(super) fn get(&self, key: &[u8]) -> Option<End> {
+    pub(super) fn get(&self, key: &[u8]) -> Option<KeyExpiry> {
         self.keys.get(key).copied()
     }
 
     /// Returns how long a key still lives at a time, if it expires.
     pub(super) fn left(&self, key: &[u8], time: u64) -> Option<u64> {
         let ends_at = match self.get(key)? {
-            End::At(time) => time,
-            End::With(lease) => self.leases.get(&lease_key(lease))?.ends_at,
+            KeyExpiry::At(time) => time,
+            KeyExpiry::With(lease) => self.leases.get(&lease_key(lease))?.ends_at,
         };
         Some(ends_at.saturating_sub(time))
     }
 
     /// Returns the end of a key that expires after this time.
-    pub(super) fn after(&self, ttl: u64) -> End {
-        End::At(self.end_of(ttl))
+    pub(super) fn after(&self, ttl: u64) -> KeyExpiry {
+        KeyExpiry::At(self.end_of(ttl))
     }
 
     /// Loads the memory that the next changes of these keys need ([`Map::touch`]).
@@ -171,15 +171,15 @@ impl Expiries {
     }
 
     /// Sets when a key expires; `None` means never. Returns when it expired before.
-    pub(super) fn set(&mut self, key: &[u8], end: Option<End>) -> Option<End> {
+    pub(super) fn set(&mut self, key: &[u8], end: Option<KeyExpiry>) -> Option<KeyExpiry> {
         let former = match end {
             None => self.keys.remove(key),
             Some(end) => {
                 self.hash = self.hash.wrapping_add(key_hash(key, end));
                 self.bytes += state_bytes::of_expiry(key.len());
                 let (index, entry) = match end {
-                    End::At(time) => (&mut self.due, due_key(time, key)),
-                    End::With(lease) => (&mut self.held, held_key(lease, key)),
+                    KeyExpiry::At(time) => (&mut self.due, due_key(time, key)),
+                    KeyExpiry::With(lease) => (&mut self.held, held_key(lease, key)),
                 };
                 // Both entries are removed together, so they can share memory.
                 let key = entry.slice(entry.len() - key.len()..);
@@ -192,14 +192,14 @@ impl Expiries {
         }
         if former != end {
             match former {
-                Some(End::At(time)) => _ = self.due.remove(&due_key(time, key)),
-                Some(End::With(lease)) => {
+                Some(KeyExpiry::At(time)) => _ = self.due.remove(&due_key(time, key)),
+                Some(KeyExpiry::With(lease)) => {
                     self.held.remove(&held_key(lease, key));
                     self.change_lease(lease, |lease| lease.keys -= 1);
                 }
                 None => {}
             }
-            if let Some(End::With(lease)) = end {
+            if let Some(KeyExpiry::With(lease)) = end {
                 self.change_lease(lease, |lease| lease.keys += 1);
             }
         }
@@ -207,7 +207,7 @@ impl Expiries {
     }
 
     /// Takes the former end of a key out of the sums.
-    fn subtract(&mut self, key: &[u8], end: End) {
+    fn subtract(&mut self, key: &[u8], end: KeyExpiry) {
         self.hash = self.hash.wrapping_sub(key_hash(key, end));
         self.bytes -= state_bytes::of_expiry(key.len());
     }
@@ -357,10 +357,10 @@ impl Expiries {
 
     /// Restores when a key expires. Returns `false` if its lease does not exist or has too many keys.
     #[must_use]
-    pub(super) fn restore(&mut self, key: &[u8], end: End) -> bool {
+    pub(super) fn restore(&mut self, key: &[u8], end: KeyExpiry) -> bool {
         let is_possible = match end {
-            End::At(_) => true,
-            End::With(lease) => self.has_room(lease) == Some(true),
+            KeyExpiry::At(_) => true,
+            KeyExpiry::With(lease) => self.has_room(lease) == Some(true),
         };
         if is_possible {
             self.set(key, Some(end));
@@ -369,10 +369,10 @@ impl Expiries {
     }
 }
 
-fn key_hash(key: &[u8], end: End) -> u128 {
+fn key_hash(key: &[u8], end: KeyExpiry) -> u128 {
     let (kind, number) = match end {
-        End::At(time) => (0, time),
-        End::With(lease) => (1, lease.0),
+        KeyExpiry::At(time) => (0, time),
+        KeyExpiry::With(lease) => (1, lease.0),
     };
     xxh3_128_with_seed(key, number.rotate_left(1) ^ kind)
 }
@@ -428,7 +428,7 @@ mod tests {
         let mut expiries = Expiries::default();
         assert!(expiries.grant(LeaseId(1), SECOND, 0) && expiries.grant(LeaseId(2), SECOND, 0));
         for (key, lease) in [("a", 1), ("b", 2), ("c", 1)] {
-            expiries.set(key.as_bytes(), Some(End::With(LeaseId(lease))));
+            expiries.set(key.as_bytes(), Some(KeyExpiry::With(LeaseId(lease))));
         }
         expiries.advance(600);
         assert!(expiries.renew(LeaseId(2)) && !expiries.renew(LeaseId(3)));

@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128, xxh3_128_with_seed};
 
 use crate::kv::answers::Verdict;
 use crate::kv::clients::Clients;
-use crate::kv::expiries::End;
+use crate::kv::expiries::KeyExpiry;
 use crate::kv::map::Map;
 use crate::kv::sessions::Sessions;
 use crate::kv::{Expiries, Growth, Usage, View};
@@ -323,7 +323,7 @@ impl Machine {
     }
 
     /// A key that was set or deleted does not expire any more. Returns when it did.
-    fn never_expires(&mut self, key: &[u8]) -> Option<End> {
+    fn never_expires(&mut self, key: &[u8]) -> Option<KeyExpiry> {
         if self.expiries.is_empty() { None } else { self.expiries_mut().set(key, None) }
     }
 

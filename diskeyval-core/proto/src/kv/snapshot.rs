@@ -28,7 +28,7 @@ use xxhash_rust::xxh3::Xxh3;
 use crate::bounded::bounded;
 use crate::kv::answers::Answers;
 use crate::kv::clients::Clients;
-use crate::kv::expiries::{End, Expiries, Lease, MOST_LEASES};
+use crate::kv::expiries::{Expiries, KeyExpiry, Lease, MOST_LEASES};
 use crate::kv::machine::{Machine, pair_hash};
 use crate::kv::map::{Ascending, Emptied};
 use crate::kv::sessions::{Session, Sessions};
@@ -186,11 +186,11 @@ impl Encoder {
     }
 }
 
-fn write_end(made: &mut BytesMut, end: Option<End>) {
+fn write_end(made: &mut BytesMut, end: Option<KeyExpiry>) {
     let (kind, number) = match end {
         None => return made.put_u8(NEVER),
-        Some(End::At(time)) => (AT, time),
-        Some(End::With(lease)) => (WITH, lease.0),
+        Some(KeyExpiry::At(time)) => (AT, time),
+        Some(KeyExpiry::With(lease)) => (WITH, lease.0),
     };
     made.put_u8(kind);
     made.put_u64_le(number);
@@ -403,13 +403,13 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
 }
 
 /// Decodes when a key expires, if that is complete. Returns its length with it.
-fn read_end(bytes: &[u8]) -> Result<Option<(usize, Option<End>)>, NotASnapshot> {
+fn read_end(bytes: &[u8]) -> Result<Option<(usize, Option<KeyExpiry>)>, NotASnapshot> {
     let Some((kind, rest)) = bytes.split_first() else { return Ok(None) };
     let number = rest.first_chunk().map(|number| u64::from_le_bytes(*number));
     let end = match *kind {
         NEVER => return Ok(Some((1, None))),
-        AT => number.map(End::At),
-        WITH => number.map(|lease| End::With(LeaseId(lease))),
+        AT => number.map(KeyExpiry::At),
+        WITH => number.map(|lease| KeyExpiry::With(LeaseId(lease))),
         _ => return Err(NotASnapshot::Malformed),
     };
     Ok(end.map(|end| (END, Some(end))))

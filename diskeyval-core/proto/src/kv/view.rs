@@ -87,7 +87,7 @@ impl View {
 
     /// Returns `true` if a key ends with a lease.
     pub(crate) fn has_lease(&self, key: &[u8]) -> bool {
-        matches!(self.expiries.get(key), Some(super::expiries::End::With(_)))
+        matches!(self.expiries.get(key), Some(super::expiries::KeyExpiry::With(_)))
     }
 
     /// Returns `true` if an operation adds a key, or makes a value longer.

@@ -29,7 +29,7 @@ impl Hash {
         Hash(xxh3_64_with_seed(bytes, self.0))
     }
 
-    /// For what is rare and small.
+    /// Hashes the debug text of a value. For rare and small effects.
     #[cold]
     fn text(self, value: &dyn Debug) -> Hash {
         self.bytes(format!("{value:?}").as_bytes())

@@ -1,4 +1,4 @@
-//! What the files of both recordings have in common: a version, and compressed blocks with checksums.
+//! The file format of both kinds of recording: a version, and compressed blocks with checksums.
 //!
 //! ```text
 //! file  = magic (8 bytes)  version (u16)  block*
@@ -72,7 +72,7 @@ impl Format {
     }
 }
 
-/// Why bytes are no recording that can be used, and what to do.
+/// Why a recording cannot be read, and what to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadRecording {
     why: String,
@@ -112,7 +112,7 @@ pub fn pack(plain: &[u8], file: &mut Vec<u8>) {
     }
 }
 
-/// Takes the bytes of a file in pieces of any size, and returns its blocks.
+/// Takes the bytes of a file in chunks of any size, and returns its blocks.
 #[derive(Debug)]
 pub(super) struct Unpacker {
     format: Format,
@@ -127,10 +127,10 @@ impl Unpacker {
         Unpacker { format, unread: Vec::new(), used: 0, before: 0 }
     }
 
-    pub(super) fn push(&mut self, piece: &[u8]) {
+    pub(super) fn push(&mut self, chunk: &[u8]) {
         self.before += self.used as u64;
         self.unread.drain(..core::mem::take(&mut self.used));
-        self.unread.extend_from_slice(piece);
+        self.unread.extend_from_slice(chunk);
     }
 
     /// Returns the next block, or `None` if it needs more bytes.
@@ -159,7 +159,7 @@ impl Unpacker {
         Ok(Some(block))
     }
 
-    /// Returns why a file that has ended is of no use, if its first part is missing.
+    /// Returns the error for a file that ends too early.
     pub(super) fn too_short(&self) -> BadRecording {
         match self.position() {
             0 => BadRecording::none(),

@@ -1,7 +1,7 @@
 //! The flight recorder: what a node did lately, without keys and values.
 //!
-//! It has two rings. One gets every message, request and disk operation, and covers seconds under full load. The other gets what
-//! is rare: roles, votes, links, statuses, and whatever was slow. It covers about an hour.
+//! It has two rings. The detail ring gets every message, request and disk operation, and covers seconds under full load. The
+//! history ring gets rare events: roles, votes, links, statuses, and slow operations. It covers about an hour.
 //!
 //! No note has a hash of keys or values either, not even a salted one: a reader could test guesses against it. XXH3 hides no salt
 //! from a reader who knows one key, and equal hashes would show which requests have that key.
@@ -16,38 +16,34 @@ use core::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::frames::{Direction, FrameHead, Streams};
 use super::recording::{FlightRecording, Run};
-use super::requests::{Begun, DiskClock, Open, verdict};
 use super::ring::Ring;
-use super::streams::{Seen, Streams, Way};
-use super::{Message, Note, Recorder, RequestKind, StatusNote, Verdict, micros};
+use super::timing::{DiskTimer, PendingRequests, RequestStart, verdict};
+use super::{Message, Micros, Note, Recorder, RequestKind, StatusNote, Verdict, micros};
 use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{Answer, Effect, Event, Input};
 use crate::prng::Seed;
 use crate::raft::{Directive, Pledge, Received};
-use crate::transport::{ClientMessage, Failure, Frame};
+use crate::transport::{ClientMessage, ClientTag, Failure, Frame};
 use crate::types::{Instant, NodeId, RoleName, Settings, Status, Term};
 
-/// Microseconds between two statuses, and at least between two after a change.
-const STATUS_EVERY: u64 = 1_000_000;
-const STATUS_PAUSE: u64 = 20_000;
+/// The time between two statuses, and the minimum after a change.
+const STATUS_INTERVAL: Micros = 1_000_000;
+const MIN_STATUS_INTERVAL: Micros = 20_000;
 
-/// From so many microseconds on, a request or disk operation is slow.
-const SLOW: u64 = 50_000;
+/// A request or disk operation that takes this long is slow.
+const SLOW: Micros = 50_000;
 
 /// A write that takes longer raises an alarm.
-const SLOW_WRITE: u64 = 1_000_000;
+const SLOW_WRITE: Micros = 1_000_000;
 
 /// So many election timeouts without a leader raise an alarm.
-const LEADERLESS: u64 = 5;
+const LEADERLESS_TIMEOUTS: u64 = 5;
 
-/// How many pending writes of one client are followed.
-const MOST_OF_CLIENT: usize = 4096;
-
-/// The first bytes of a client's write, and of the answers to it.
-pub(super) const CLIENT_WRITE: [u8; 2] = [9, 3];
-pub(super) const CLIENT_ANSWERS: [[u8; 2]; 2] = [[9, 7], [9, 10]];
+/// The largest number of pending writes of one client that are measured.
+const MAX_CLIENT_WRITES: usize = 4096;
 
 /// Why a recording should be kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +51,7 @@ pub(super) const CLIENT_ANSWERS: [[u8; 2]; 2] = [[9, 7], [9, 10]];
 pub enum Alarm {
     /// The node has halted, or its driver has crashed.
     Halted,
-    /// It had a leader, and has had none for five election timeouts.
+    /// The node had a leader, and has had none for five election timeouts.
     NoLeader,
     /// A write has taken more than a second.
     SlowWrite,
@@ -75,43 +71,51 @@ impl fmt::Display for Alarm {
 pub struct FlightRecorder {
     run: Run,
     peers: Vec<NodeId>,
-    streams: Streams<Party>,
-    log: Log,
-    open: Open,
+    streams: Streams<Remote>,
+    rings: Rings,
+    pending: PendingRequests,
     /// How long the first request of this turn has waited for it.
-    queued: u64,
+    queued: Micros,
     /// Role, term and leader as they were last noted.
     role: Option<(RoleName, Term, Option<NodeId>)>,
     commit: u64,
     /// When the node lost its leader, until that raises an alarm.
-    leaderless_since: Option<u64>,
+    leaderless_since: Option<Micros>,
     /// When the status was noted, and when it is due again.
-    status_at: u64,
-    status_due: u64,
-    /// The time in turns since then.
-    busy: u64,
+    status_at: Micros,
+    status_due: Micros,
+    /// The time spent in turns since the last status.
+    busy: Micros,
     has_ended: bool,
 }
 
 /// The other end of a connection.
 #[derive(Clone, Debug)]
-enum Party {
+enum Remote {
+    /// A node, by its index in `peers`.
     Node(u8),
-    /// With its pending writes. They are answered in their order, unless one is refused.
-    Client(VecDeque<Begun>),
+    /// A client with its pending writes. They are answered in order, unless one is refused.
+    Client(VecDeque<RequestStart>),
 }
 
-/// The rings, and what decides which of them gets a note.
+/// What is measured, as an index of `Rings::slowest`.
+#[derive(Clone, Copy)]
+enum Timed {
+    Requests,
+    Disk,
+}
+
+/// The two rings, and the state that decides which ring gets a note.
 #[derive(Clone, Debug)]
-struct Log {
-    now: u64,
+struct Rings {
+    now: Micros,
     detail: Ring,
     history: Ring,
-    disk: DiskClock,
+    disk: DiskTimer,
     /// Answers of this turn that are not noted yet.
-    answered: Option<(Begun, Verdict, u32)>,
-    /// For requests and for the disk: when a slow one was last put into the history, and how long it took.
-    slowest: [(u64, u64); 2],
+    answered: Option<(RequestStart, Verdict, u32)>,
+    /// For each [`Timed`]: when a slow operation was last put into the history, and how long it took.
+    slowest: [(Micros, Micros); 2],
     alarm: Option<Alarm>,
 }
 
@@ -134,16 +138,16 @@ impl FlightRecorder {
             run,
             peers: Vec::new(),
             streams: Streams::new(),
-            log: Log {
+            rings: Rings {
                 now,
                 detail,
                 history,
-                disk: DiskClock::default(),
+                disk: DiskTimer::default(),
                 answered: None,
                 slowest: [(0, 0); 2],
                 alarm: None,
             },
-            open: Open::default(),
+            pending: PendingRequests::default(),
             queued: 0,
             role: None,
             commit: 0,
@@ -158,7 +162,7 @@ impl FlightRecorder {
     /// Returns when the next turn is due: after two heartbeat intervals, which a healthy node never waits. A turn that comes much
     /// later shows that the process could not run.
     pub fn deadline(&self) -> Instant {
-        Instant::from_nanos((self.log.now + 2 * self.run.heartbeat).saturating_mul(1000))
+        Instant::from_nanos((self.rings.now + 2 * self.run.heartbeat).saturating_mul(1000))
     }
 
     /// Notes for how long the first request of this turn has waited for it.
@@ -174,20 +178,21 @@ impl FlightRecorder {
     /// Notes that the node has ended: with a fault, or because it was stopped. Only the first end counts.
     pub fn ended(&mut self, fault: Option<String>) {
         if !core::mem::replace(&mut self.has_ended, true) {
-            self.log.alarm = fault.as_ref().map(|_| Alarm::Halted).or(self.log.alarm);
-            self.log.rare(&Note::Ended(fault));
+            self.rings.alarm = fault.as_ref().map(|_| Alarm::Halted).or(self.rings.alarm);
+            self.rings.push_history(&Note::Ended(fault));
         }
     }
 
     /// Returns why a recording should be kept now, if there is a new reason.
     pub fn take_alarm(&mut self) -> Option<Alarm> {
-        self.log.alarm.take()
+        self.rings.alarm.take()
     }
 
-    /// Returns what it has. This copies little. `since_1970` is the time of day at `now`.
+    /// Returns a cheap snapshot of both rings. `since_1970` is the time of day at `now`.
     pub fn recording(&self, why: &str, now: Instant, since_1970: Duration) -> FlightRecording {
-        let (Log { detail, history, disk, .. }, at) = (&self.log, self.log.now.max(now.as_nanos() / 1000));
-        let requests = self.open.waiting(disk, at).map(Note::Requests);
+        let (Rings { detail, history, disk, .. }, at) =
+            (&self.rings, self.rings.now.max(now.as_nanos() / 1000));
+        let requests = self.pending.waiting(disk, at).map(Note::Requests);
         let waiting = requests.into_iter().chain(disk.waiting(at).map(Note::Disk));
         FlightRecording {
             run: self.run.clone(),
@@ -201,14 +206,14 @@ impl FlightRecorder {
         }
     }
 
-    fn opened(&mut self, who: &Identity) -> Option<Party> {
-        let Identity::Node(node) = who else { return Some(Party::Client(VecDeque::new())) };
+    fn opened(&mut self, who: &Identity) -> Option<Remote> {
+        let Identity::Node(node) = who else { return Some(Remote::Client(VecDeque::new())) };
         let known = self.peers.iter().position(|peer| peer == node);
-        let place = u8::try_from(known.unwrap_or(self.peers.len())).ok()?;
+        let index = u8::try_from(known.unwrap_or(self.peers.len())).ok()?;
         if known.is_none() {
             self.peers.push(node.clone());
         }
-        Some(Party::Node(place))
+        Some(Remote::Node(index))
     }
 
     fn event(&mut self, event: &Event) {
@@ -219,7 +224,10 @@ impl FlightRecorder {
             }
             // Any number of clients can cause these.
             Event::LinkDown { peer, why } => {
-                return self.log.detail.push(self.log.now, &Note::Event(format!("has lost {peer}: {why}")));
+                return self
+                    .rings
+                    .detail
+                    .push(self.rings.now, &Note::Event(format!("has lost {peer}: {why}")));
             }
             Event::Unreachable { peer, why } => Note::Event(format!("cannot reach {peer}: {why}")),
             Event::Rotten(damage) => Note::Event(format!("repairs a file: {damage}")),
@@ -243,13 +251,13 @@ impl FlightRecorder {
             | Event::CertsRefused { .. }
             | Event::CertExpires { .. } => return,
         };
-        self.changed(&note);
+        self.push_change(&note);
     }
 
-    /// Notes something that changes the status.
-    fn changed(&mut self, note: &Note) {
-        self.log.rare(note);
-        self.status_due = self.status_due.min(self.status_at + STATUS_PAUSE);
+    /// Notes an event that changes the status.
+    fn push_change(&mut self, note: &Note) {
+        self.rings.push_history(note);
+        self.status_due = self.status_due.min(self.status_at + MIN_STATUS_INTERVAL);
     }
 
     #[cold]
@@ -258,89 +266,93 @@ impl FlightRecorder {
         if leader.is_some() {
             self.leaderless_since = None;
         } else if former.is_some_and(|(.., leader)| leader.is_some()) {
-            self.leaderless_since = Some(self.log.now);
+            self.leaderless_since = Some(self.rings.now);
         }
-        self.changed(&Note::Role { role, term, leader });
+        self.push_change(&Note::Role { role, term, leader });
     }
 
     #[cold]
     fn note_status(&mut self, engine: &Engine) {
-        let now = self.log.now;
+        let now = self.rings.now;
         let (period, busy) = (now - self.status_at, core::mem::take(&mut self.busy));
         // The difference of two hashes of the state is the hash of what has changed.
         let status = Status { state_hash: 0, ..engine.status() };
-        self.log.rare(&Note::Status(Box::new(StatusNote { status, period, busy })));
-        (self.status_at, self.status_due) = (now, now + STATUS_EVERY);
+        self.rings.push_history(&Note::Status(Box::new(StatusNote { status, period, busy })));
+        (self.status_at, self.status_due) = (now, now + STATUS_INTERVAL);
     }
 }
 
 impl Recorder for FlightRecorder {
     fn begin(&mut self, now: Instant) {
-        let passed = (now.as_nanos() / 1000).saturating_sub(self.log.now);
-        self.log.now += passed;
+        let passed = (now.as_nanos() / 1000).saturating_sub(self.rings.now);
+        self.rings.now += passed;
         self.queued = 0;
         if passed > (2 * self.run.heartbeat + SLOW).max(3 * self.run.heartbeat) && !self.has_ended {
-            self.log.rare(&Note::Stalled(passed));
+            self.rings.push_history(&Note::Stalled(passed));
         }
     }
 
     #[inline]
     fn input(&mut self, input: &Input) {
-        let log = &mut self.log;
+        let rings = &mut self.rings;
         match input {
             Input::Ask { ticket, request, .. } => {
-                self.open.ask(ticket.0, request, self.queued, &log.disk, log.now)
+                self.pending.ask(*ticket, request, self.queued, &rings.disk, rings.now)
             }
             Input::Disk { op, result } => {
-                if let Some(done) = log.disk.end(*op, result.is_ok(), log.now) {
-                    log.timed(1, done.took, &Note::Disk(done));
+                if let Some(done) = rings.disk.end(*op, result.is_ok(), rings.now) {
+                    rings.push_timed(Timed::Disk, done.took, &Note::Disk(done));
                 }
             }
             Input::Opened { conn, who, .. } => {
-                if let Some(party) = self.opened(who) {
-                    self.streams.open(*conn, party);
+                if let Some(remote) = self.opened(who) {
+                    self.streams.open(*conn, remote);
                 }
             }
-            _ => self.streams.input(input, |party, seen| log.message(party, Way::In, &seen)),
+            _ => self
+                .streams
+                .input(input, |remote, frame_head| rings.message(remote, Direction::In, &frame_head)),
         }
     }
 
     #[inline]
     fn effect(&mut self, effect: &Effect) {
-        let log = &mut self.log;
+        let rings = &mut self.rings;
         match effect {
             Effect::Answer { answer: Answer::Stopped, .. } => self.ended(None),
             Effect::Answer { ticket, answer } => {
-                if let Some(begun) = self.open.answered(ticket.0) {
-                    log.answer(begun, verdict(answer));
+                if let Some(start) = self.pending.answered(*ticket) {
+                    rings.answer(start, verdict(answer));
                 }
             }
-            Effect::Disk { op, what } => log.disk.begin(*op, what, log.now),
+            Effect::Disk { op, what } => rings.disk.begin(*op, what, rings.now),
             Effect::Event(Event::Change(_)) => {}
             Effect::Event(event) => self.event(event),
             Effect::Halt { fault } => self.ended(Some(fault.to_string())),
-            _ => self.streams.effect(effect, |party, seen| log.message(party, Way::Out, &seen)),
+            _ => self
+                .streams
+                .effect(effect, |remote, frame_head| rings.message(remote, Direction::Out, &frame_head)),
         }
     }
 
     fn end(&mut self, engine: &Engine) {
-        self.log.note_answers();
-        let now = self.log.now;
+        self.rings.note_answers();
+        let now = self.rings.now;
         if let Some((raft, _)) = engine.consensus() {
             let noted = self.role.as_ref().map(|(role, term, leader)| (*role, *term, leader.as_ref()));
             if noted != Some((raft.role(), raft.term(), raft.leader())) {
                 self.role_changed(raft.role(), raft.term(), raft.leader().cloned());
             }
             if core::mem::replace(&mut self.commit, raft.commit().0) != self.commit {
-                self.log.detail.push(now, &Note::Commit(self.commit));
+                self.rings.detail.push(now, &Note::Commit(self.commit));
             }
         }
         if self
             .leaderless_since
-            .take_if(|since| now - *since > LEADERLESS * self.run.election_timeout)
+            .take_if(|since| now - *since > LEADERLESS_TIMEOUTS * self.run.election_timeout)
             .is_some()
         {
-            self.log.alarm.get_or_insert(Alarm::NoLeader);
+            self.rings.alarm.get_or_insert(Alarm::NoLeader);
         }
         if self.status_due <= now {
             self.note_status(engine);
@@ -348,76 +360,83 @@ impl Recorder for FlightRecorder {
     }
 }
 
-impl Log {
-    fn rare(&mut self, note: &Note) {
+impl Rings {
+    fn push_history(&mut self, note: &Note) {
         self.history.push(self.now, note);
     }
 
-    /// Notes something that takes time. Of many slow things in a second, the history gets those that are much slower than the
-    /// one before.
-    fn timed(&mut self, kind: usize, took: u64, note: &Note) {
-        let (at, slowest) = self.slowest[kind];
-        if took >= SLOW && (took > slowest + slowest / 4 || self.now - at >= STATUS_EVERY) {
-            self.slowest[kind] = (self.now, took);
-            self.rare(note);
+    /// Notes an operation that took time. Of several slow operations in one second, the history gets only those that are much
+    /// slower than the previous one.
+    fn push_timed(&mut self, kind: Timed, took: Micros, note: &Note) {
+        let (at, slowest) = self.slowest[kind as usize];
+        if took >= SLOW && (took > slowest + slowest / 4 || self.now - at >= STATUS_INTERVAL) {
+            self.slowest[kind as usize] = (self.now, took);
+            self.push_history(note);
         } else {
             self.detail.push(self.now, note);
         }
     }
 
-    fn message(&mut self, party: &mut Party, way: Way, seen: &Seen<'_>) {
-        let peer = match party {
-            Party::Node(peer) => *peer,
-            Party::Client(writes) => return self.client_message(writes, way, seen),
+    fn message(&mut self, remote: &mut Remote, direction: Direction, frame_head: &FrameHead<'_>) {
+        let peer = match remote {
+            Remote::Node(peer) => *peer,
+            Remote::Client(writes) => return self.client_message(writes, direction, frame_head),
         };
-        let Some(frame) = Frame::parse_head(seen.head) else { return };
-        let message = Message::of(peer, &frame, seen);
-        let note = if way == Way::In { Note::Received(message) } else { Note::Sent(message) };
+        let Some(frame) = Frame::parse_head(frame_head.head) else { return };
+        let message = Message::of(peer, &frame, frame_head);
+        let note = if direction == Direction::In { Note::Received(message) } else { Note::Sent(message) };
         match frame {
             Frame::Raft(
                 Received::Pledge(Pledge::VoteRequest(_) | Pledge::VoteReply { .. })
                 | Received::Directive(Directive::TimeoutNow { .. }, _),
-            ) => self.rare(&note),
+            ) => self.push_history(&note),
             _ => self.detail.push(self.now, &note),
         }
     }
 
-    fn client_message(&mut self, writes: &mut VecDeque<Begun>, way: Way, seen: &Seen<'_>) {
-        let Some(tags) = seen.head.first_chunk() else { return };
-        if way == Way::In && *tags == CLIENT_WRITE && writes.len() < MOST_OF_CLIENT {
-            writes.push_back(Begun::of_client(seen.size, &self.disk, self.now));
-        } else if way == Way::Out
-            && CLIENT_ANSWERS.contains(tags)
-            && let Some(begun) = writes.pop_front()
-        {
-            let verdict = match Frame::parse_head(seen.head) {
+    fn client_message(
+        &mut self,
+        writes: &mut VecDeque<RequestStart>,
+        direction: Direction,
+        frame_head: &FrameHead<'_>,
+    ) {
+        let verdict = match (direction, ClientTag::of_head(frame_head.head)) {
+            (Direction::In, Some(ClientTag::Write)) if writes.len() < MAX_CLIENT_WRITES => {
+                return writes.push_back(RequestStart::of_client(frame_head.size, &self.disk, self.now));
+            }
+            (Direction::Out, Some(ClientTag::Written)) => match Frame::parse_head(frame_head.head) {
                 Some(Frame::Client(ClientMessage::Written { result: Err(Failure::Unknown), .. })) => {
                     Verdict::Unknown
                 }
                 Some(Frame::Client(ClientMessage::Written { result: Err(_), .. })) => Verdict::Refused,
                 _ => Verdict::Ok,
-            };
-            self.answer(begun, verdict);
+            },
+            (Direction::Out, Some(ClientTag::ReadBack)) => Verdict::Ok,
+            (Direction::Out, Some(ClientTag::OutOfMemory)) => Verdict::Refused,
+            _ => return,
+        };
+        if let Some(start) = writes.pop_front() {
+            self.answer(start, verdict);
         }
     }
 
     #[inline]
-    fn answer(&mut self, begun: Begun, verdict: Verdict) {
+    fn answer(&mut self, start: RequestStart, verdict: Verdict) {
         match &mut self.answered {
-            Some((other, same, count)) if other.is_like(&begun) && *same == verdict => *count += 1,
+            Some((other, same, count)) if other.is_same_group(&start) && *same == verdict => *count += 1,
             _ => {
                 self.note_answers();
-                self.answered = Some((begun, verdict, 1));
+                self.answered = Some((start, verdict, 1));
             }
         }
     }
 
     fn note_answers(&mut self) {
-        let Some((begun, verdict, count)) = self.answered.take() else { return };
-        let requests = begun.end(count, verdict, &self.disk, self.now);
+        let Some((start, verdict, count)) = self.answered.take() else { return };
+        let requests = start.end(count, verdict, &self.disk, self.now);
         if requests.took() > SLOW_WRITE && requests.kind != RequestKind::Read {
             self.alarm.get_or_insert(Alarm::SlowWrite);
         }
-        self.timed(0, requests.took(), &Note::Requests(requests));
+        self.push_timed(Timed::Requests, requests.took(), &Note::Requests(requests));
     }
 }

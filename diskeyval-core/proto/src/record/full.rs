@@ -20,7 +20,7 @@ pub struct FullRecorder {
 }
 
 impl FullRecorder {
-    /// Creates the recorder of an engine that is opened with these, and returns it with the beginning of its file.
+    /// Creates the recorder for an engine with these settings and this seed. Also returns the first bytes of its file.
     pub fn new(settings: &Settings, seed: &Seed) -> (FullRecorder, Vec<u8>) {
         let start =
             Start { program: env!("CARGO_PKG_VERSION").into(), seed: seed.0, settings: settings.clone() };
@@ -30,7 +30,7 @@ impl FullRecorder {
         (FullRecorder { plain: Vec::new(), last: Instant::ZERO, digest: Digest::default() }, file)
     }
 
-    /// Returns how many bytes there are to take.
+    /// Returns how many bytes [`take`](FullRecorder::take) would return.
     pub fn size(&self) -> usize {
         self.plain.len()
     }

@@ -23,14 +23,14 @@ use crate::types::{
     KeyRange, Limits, MemberChange, NodeId, OpId, Position, Settings, StorageKind, Ticket,
 };
 
-/// It borrows what it is written from.
+/// One record. For writing, it borrows from the input.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Record<'i> {
     /// A [`Start`] as JSON.
     Start(String),
     /// A turn begins, so many nanoseconds after the one before.
     Turn(u64),
-    /// It has ended with these effects.
+    /// The turn has ended with these effects.
     Effects(Digest),
     /// The node has ended.
     End,
@@ -39,13 +39,13 @@ pub(super) enum Record<'i> {
     Received(ConnId, Cow<'i, Bytes>),
     Drained(ConnId, usize),
     Closed(ConnId, Cow<'i, CloseReason>),
-    Ask(Ticket, Duration, Asked<'i>),
+    Ask(Ticket, Duration, RecordedRequest<'i>),
     Disk(OpId, Cow<'i, Result<DiskDone, DiskError>>),
     Listen(bool),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Asked<'i> {
+pub(super) enum RecordedRequest<'i> {
     Write(Cow<'i, Command>),
     Batch(#[serde(serialize_with = "write_batch", deserialize_with = "read_batch")] Cow<'i, Batch>),
     Lease(u64, Duration),
@@ -54,7 +54,7 @@ pub(super) enum Asked<'i> {
     View,
     ViewWith(Read),
     ViewOf(Cow<'i, KeyRange>, Read),
-    /// With its limit, and whether it is reversed, for keys only, and for the count only.
+    /// The range, the limit, and the flags `reversed`, `keys_only` and `count_only`.
     Scan(Cow<'i, KeyRange>, usize, [bool; 3], Read),
     Backup(Read),
     Restore(Vec<Bytes>, u64),
@@ -84,13 +84,15 @@ impl<'i> Record<'i> {
             Input::Received { conn, bytes } => Record::Received(*conn, Cow::Borrowed(bytes)),
             Input::Drained { conn, bytes } => Record::Drained(*conn, *bytes),
             Input::Closed { conn, why } => Record::Closed(*conn, Cow::Borrowed(why)),
-            Input::Ask { ticket, request, budget } => Record::Ask(*ticket, *budget, Asked::of(request)),
+            Input::Ask { ticket, request, budget } => {
+                Record::Ask(*ticket, *budget, RecordedRequest::of(request))
+            }
             Input::Disk { op, result } => Record::Disk(*op, Cow::Borrowed(result)),
             Input::Listen { changes } => Record::Listen(*changes),
         }
     }
 
-    /// Returns `None` if it is no valid input.
+    /// Returns the input, or `None` if this record is not a valid input.
     pub(super) fn into_input(self) -> Option<Input> {
         Some(match self {
             Record::Opened(conn, who, origin) => Input::Opened { conn, who: who.into_owned(), origin },
@@ -108,78 +110,79 @@ impl<'i> Record<'i> {
     }
 }
 
-impl<'i> Asked<'i> {
-    fn of(request: &'i Request) -> Asked<'i> {
+impl<'i> RecordedRequest<'i> {
+    fn of(request: &'i Request) -> RecordedRequest<'i> {
         match request {
-            Request::Write(command) => Asked::Write(Cow::Borrowed(command)),
-            Request::Batch(batch) => Asked::Batch(Cow::Borrowed(batch)),
-            Request::Lease { handle, ttl } => Asked::Lease(*handle, *ttl),
-            Request::EndLease { handle } => Asked::EndLease(*handle),
-            Request::Get { key, read } => Asked::Get(Cow::Borrowed(key), *read),
-            Request::View => Asked::View,
-            Request::ViewWith { read } => Asked::ViewWith(*read),
-            Request::ViewOf { range, read } => Asked::ViewOf(Cow::Borrowed(range), *read),
+            Request::Write(command) => RecordedRequest::Write(Cow::Borrowed(command)),
+            Request::Batch(batch) => RecordedRequest::Batch(Cow::Borrowed(batch)),
+            Request::Lease { handle, ttl } => RecordedRequest::Lease(*handle, *ttl),
+            Request::EndLease { handle } => RecordedRequest::EndLease(*handle),
+            Request::Get { key, read } => RecordedRequest::Get(Cow::Borrowed(key), *read),
+            Request::View => RecordedRequest::View,
+            Request::ViewWith { read } => RecordedRequest::ViewWith(*read),
+            Request::ViewOf { range, read } => RecordedRequest::ViewOf(Cow::Borrowed(range), *read),
             // A later page brings its own state along, and is answered at once, as a view is. Drivers do not ask for one.
-            Request::Scan { scan, .. } if scan.view().is_some() => Asked::View,
+            Request::Scan { scan, .. } if scan.view().is_some() => RecordedRequest::View,
             Request::Scan { scan, read } => {
                 let flags = [scan.reversed, scan.keys_only, scan.count_only];
-                Asked::Scan(Cow::Borrowed(&scan.range), scan.limit, flags, *read)
+                RecordedRequest::Scan(Cow::Borrowed(&scan.range), scan.limit, flags, *read)
             }
-            Request::Backup { read } => Asked::Backup(*read),
-            Request::Restore { backup, above } => {
-                Asked::Restore(BackupStream::new(backup.clone().into_snapshot()).flatten().collect(), *above)
-            }
+            Request::Backup { read } => RecordedRequest::Backup(*read),
+            Request::Restore { backup, above } => RecordedRequest::Restore(
+                BackupStream::new(backup.clone().into_snapshot()).flatten().collect(),
+                *above,
+            ),
             Request::Watch { range, after, with_keys } => {
-                Asked::Watch(Cow::Borrowed(range), after.parts(), *with_keys)
+                RecordedRequest::Watch(Cow::Borrowed(range), after.parts(), *with_keys)
             }
-            Request::Status => Asked::Status,
-            Request::Snapshot => Asked::Snapshot,
-            Request::TransferLeadership { to } => Asked::TransferLeadership(to.clone()),
-            Request::ChangeMembers { change } => Asked::ChangeMembers(Cow::Borrowed(change)),
-            Request::Recover => Asked::Recover,
-            Request::RenewLinks => Asked::RenewLinks,
-            Request::Stop => Asked::Stop,
+            Request::Status => RecordedRequest::Status,
+            Request::Snapshot => RecordedRequest::Snapshot,
+            Request::TransferLeadership { to } => RecordedRequest::TransferLeadership(to.clone()),
+            Request::ChangeMembers { change } => RecordedRequest::ChangeMembers(Cow::Borrowed(change)),
+            Request::Recover => RecordedRequest::Recover,
+            Request::RenewLinks => RecordedRequest::RenewLinks,
+            Request::Stop => RecordedRequest::Stop,
         }
     }
 
     fn into_request(self) -> Option<Request> {
         Some(match self {
-            Asked::Write(command) => Request::Write(command.into_owned()),
-            Asked::Batch(batch) => Request::Batch(batch.into_owned()),
-            Asked::Lease(handle, ttl) => Request::Lease { handle, ttl },
-            Asked::EndLease(handle) => Request::EndLease { handle },
-            Asked::Get(key, read) => Request::Get { key: key.into_owned(), read },
-            Asked::View => Request::View,
-            Asked::ViewWith(read) => Request::ViewWith { read },
-            Asked::ViewOf(range, read) => Request::ViewOf { range: range.into_owned(), read },
-            Asked::Scan(range, limit, flags, read) => {
+            RecordedRequest::Write(command) => Request::Write(command.into_owned()),
+            RecordedRequest::Batch(batch) => Request::Batch(batch.into_owned()),
+            RecordedRequest::Lease(handle, ttl) => Request::Lease { handle, ttl },
+            RecordedRequest::EndLease(handle) => Request::EndLease { handle },
+            RecordedRequest::Get(key, read) => Request::Get { key: key.into_owned(), read },
+            RecordedRequest::View => Request::View,
+            RecordedRequest::ViewWith(read) => Request::ViewWith { read },
+            RecordedRequest::ViewOf(range, read) => Request::ViewOf { range: range.into_owned(), read },
+            RecordedRequest::Scan(range, limit, flags, read) => {
                 let mut scan = Box::new(Scan::from(range.into_owned()).limit(limit));
                 [scan.reversed, scan.keys_only, scan.count_only] = flags;
                 Request::Scan { scan, read }
             }
-            Asked::Backup(read) => Request::Backup { read },
-            Asked::Restore(chunks, above) => {
+            RecordedRequest::Backup(read) => Request::Backup { read },
+            RecordedRequest::Restore(chunks, above) => {
                 let mut reader = BackupReader::default();
                 chunks.iter().try_for_each(|chunk| reader.push(chunk)).ok()?;
                 Request::Restore { backup: Box::new(reader.finish().ok()?), above }
             }
-            Asked::Watch(range, (cluster, revision), with_keys) => Request::Watch {
+            RecordedRequest::Watch(range, (cluster, revision), with_keys) => Request::Watch {
                 range: range.into_owned(),
                 after: Position::new(cluster, revision),
                 with_keys,
             },
-            Asked::Status => Request::Status,
-            Asked::Snapshot => Request::Snapshot,
-            Asked::TransferLeadership(to) => Request::TransferLeadership { to },
-            Asked::ChangeMembers(change) => Request::ChangeMembers { change: change.into_owned() },
-            Asked::Recover => Request::Recover,
-            Asked::RenewLinks => Request::RenewLinks,
-            Asked::Stop => Request::Stop,
+            RecordedRequest::Status => Request::Status,
+            RecordedRequest::Snapshot => Request::Snapshot,
+            RecordedRequest::TransferLeadership(to) => Request::TransferLeadership { to },
+            RecordedRequest::ChangeMembers(change) => Request::ChangeMembers { change: change.into_owned() },
+            RecordedRequest::Recover => Request::Recover,
+            RecordedRequest::RenewLinks => Request::RenewLinks,
+            RecordedRequest::Stop => Request::Stop,
         })
     }
 }
 
-/// What an engine is opened with. Settings have no certificate, key or password.
+/// The arguments of `Engine::open`. Settings have no certificate, key or password.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Start {
     /// The version of the program.

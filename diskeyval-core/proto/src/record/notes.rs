@@ -1,4 +1,4 @@
-//! What a flight recording consists of. Times are in microseconds.
+//! The notes of a flight recording. Times are in microseconds.
 //!
 //! These types are the format: a change needs a new [`FLIGHT_VERSION`](super::FLIGHT_VERSION).
 
@@ -9,13 +9,13 @@ use core::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::StatusNote;
+use super::frames::FrameHead;
 use super::status::Role;
-use super::streams::Seen;
 use crate::raft::{Directive, Pledge, Received};
 use crate::transport::{Frame, Service};
 use crate::types::{NodeId, RoleName, Term};
 
-/// Something that has happened in a turn.
+/// An event in a turn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Note {
@@ -27,7 +27,7 @@ pub enum Note {
     Commit(u64),
     /// Requests were answered, or still waited when the recording was taken.
     Requests(Requests),
-    /// The same for an operation of the disk.
+    /// A disk operation has ended, or was still in progress when the recording was taken.
     Disk(DiskNote),
     /// The role, the term or the known leader has changed.
     Role {
@@ -45,7 +45,7 @@ pub enum Note {
     LinkDown(NodeId, String),
     /// Any other event, as text.
     Event(String),
-    /// So long has passed since the turn before, although an earlier turn was due.
+    /// This many microseconds have passed since the previous turn, although an earlier turn was due.
     Stalled(u64),
     /// The status, once a second and after a change.
     Status(Box<StatusNote>),
@@ -57,21 +57,21 @@ pub enum Note {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Message {
-    /// The other node: its place in [`FlightRecording::peers`](super::FlightRecording::peers).
+    /// The other node: its index in [`FlightRecording::peers`](super::FlightRecording::peers).
     pub peer: u8,
-    /// The same at sender and receiver, and hardly ever for two messages.
+    /// An id that is equal at sender and receiver, and almost always unique.
     pub id: [u8; 4],
     kind: u8,
     /// Its term; 0 if it has none.
     pub term: u64,
-    /// What they mean depends on the kind.
+    /// Two fields of the message, which depend on its kind.
     numbers: [u64; 2],
     /// Its size in bytes.
     pub size: u32,
 }
 
 impl Message {
-    pub(super) fn of(peer: u8, frame: &Frame, seen: &Seen<'_>) -> Message {
+    pub(super) fn of(peer: u8, frame: &Frame, frame_head: &FrameHead<'_>) -> Message {
         let (term, numbers) = match frame {
             Frame::Raft(message) => (message.term().0, numbers(message)),
             Frame::Service(Service::Write { seq, attempt } | Service::Refused { seq, attempt, .. }, _) => {
@@ -83,9 +83,9 @@ impl Message {
             Frame::Service(Service::ReadAt { question, index }, _) => (0, [*question, index.0]),
             _ => (0, [0, 0]),
         };
-        let [id @ .., _, _, _, _] = seen.id.to_le_bytes();
+        let [id @ .., _, _, _, _] = frame_head.id.to_le_bytes();
         let kind = u8::try_from(frame.kind()).unwrap_or(u8::MAX);
-        Message { peer, id, kind, term, numbers, size: u32::try_from(seen.size).unwrap_or(u32::MAX) }
+        Message { peer, id, kind, term, numbers, size: u32::try_from(frame_head.size).unwrap_or(u32::MAX) }
     }
 
     /// Returns the name of its kind, as in the traces of the simulator.
@@ -93,7 +93,7 @@ impl Message {
         Frame::KINDS.get(usize::from(self.kind)).unwrap_or(&"unknown")
     }
 
-    /// Returns `true` if it only shows that its sender is there.
+    /// Returns `true` if the message only shows that its sender is alive.
     pub fn is_routine(&self) -> bool {
         matches!((self.kind(), self.numbers), ("ping", _) | ("heartbeat", [_, 0]) | ("confirmed", [0, _]))
     }
@@ -144,7 +144,7 @@ impl fmt::Display for Message {
     }
 }
 
-/// Requests of one kind that came in one turn and ended alike in another.
+/// Requests of one kind that arrived in the same turn, and were answered in the same turn with the same verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Requests {
@@ -179,7 +179,7 @@ impl Requests {
 pub enum RequestKind {
     /// A write or batch of the program, of the Redis port or of a command.
     Write,
-    /// A read of theirs.
+    /// A read of the program, of the Redis port or of a command.
     Read,
     /// A write of a remote client.
     ClientWrite,
@@ -195,13 +195,13 @@ impl fmt::Display for RequestKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Verdict {
-    /// It was carried out.
+    /// The operation was carried out.
     Ok,
-    /// It was refused, or has failed.
+    /// The operation was refused, or has failed.
     Refused,
     /// Its outcome is unknown.
     Unknown,
-    /// It had not ended when the recording was taken.
+    /// The operation had not ended when the recording was taken.
     Waiting,
 }
 

@@ -14,8 +14,8 @@ use super::file::{Format, Unpacker};
 use super::{BadRecording, Note, pack, put, ring};
 use crate::types::NodeId;
 
-/// No clock of a machine gets so far: 4,000 years, in microseconds. Readers can add and subtract times.
-const LATEST: u64 = 1 << 57;
+/// The largest valid time: 4,000 years, in microseconds. Below it, readers can add times without an overflow.
+const MAX_TIME: u64 = 1 << 57;
 
 /// One process run of a node. Times are in microseconds, by the clock of its machine, which begins anywhere.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +27,7 @@ pub struct Run {
     pub id: u64,
     /// The version of the program.
     pub program: String,
-    /// When it started.
+    /// When the process started.
     pub started: u64,
     /// Its election timeout.
     pub election_timeout: u64,
@@ -47,7 +47,7 @@ pub struct FlightRecording {
     /// The chunks of both rings, by their numbers.
     pub(super) detail: BTreeMap<u64, Bytes>,
     pub(super) history: BTreeMap<u64, Bytes>,
-    /// What had not ended.
+    /// The requests and disk operations that were in progress.
     pub(super) waiting: Vec<Note>,
 }
 
@@ -63,7 +63,7 @@ impl FlightRecording {
     /// Reads the content of a file.
     ///
     /// # Errors
-    /// It is no flight recording of this version, or it is damaged.
+    /// The bytes are not a flight recording of this version, or they are damaged.
     pub fn from_bytes(file: &[u8]) -> Result<FlightRecording, BadRecording> {
         let (mut unpacker, mut plain) = (Unpacker::new(Format::Flight), Vec::new());
         unpacker.push(file);
@@ -81,10 +81,10 @@ impl FlightRecording {
         let Run { started, election_timeout, heartbeat, .. } = self.run;
         let fits = |note: &Note| match note {
             Note::Received(message) | Note::Sent(message) => usize::from(message.peer) < self.peers.len(),
-            Note::Requests(requests) => requests.took() < LATEST,
-            Note::Disk(done) => done.took < LATEST,
-            Note::Stalled(span) => *span < LATEST,
-            Note::Status(note) => note.period.max(note.busy) < LATEST,
+            Note::Requests(requests) => requests.took() < MAX_TIME,
+            Note::Disk(done) => done.took < MAX_TIME,
+            Note::Stalled(span) => *span < MAX_TIME,
+            Note::Status(note) => note.period.max(note.busy) < MAX_TIME,
             _ => true,
         };
         let is_chunk = |chunk: &Bytes| {
@@ -93,23 +93,23 @@ impl FlightRecording {
                 notes.iter().all(|(at, note)| (started..=self.at).contains(at) && fits(note))
             })
         };
-        [self.at, self.since_1970, election_timeout, heartbeat].iter().all(|time| *time < LATEST)
+        [self.at, self.since_1970, election_timeout, heartbeat].iter().all(|time| *time < MAX_TIME)
             && started <= self.at
             && self.waiting.iter().all(fits)
             && self.detail.values().chain(self.history.values()).all(is_chunk)
     }
 
-    /// Returns the process run that it is of.
+    /// Returns the process run that was recorded.
     pub fn run(&self) -> &Run {
         &self.run
     }
 
-    /// Returns why it was taken.
+    /// Returns why the recording was taken.
     pub fn why(&self) -> &str {
         &self.why
     }
 
-    /// Returns when it was taken, in microseconds: by the clock of its notes, and since 1970.
+    /// Returns when the recording was taken, in microseconds: by the clock of its notes, and since 1970.
     pub fn taken(&self) -> (u64, u64) {
         (self.at, self.since_1970)
     }
@@ -122,7 +122,7 @@ impl FlightRecording {
     /// Adds another recording of the same process run.
     ///
     /// # Errors
-    /// Returns it if it is of another run.
+    /// Returns `other` if it belongs to another process run.
     #[expect(clippy::result_large_err, reason = "the caller keeps it")]
     pub fn merge(&mut self, mut other: FlightRecording) -> Result<(), FlightRecording> {
         let is_prefix = self.peers.iter().zip(&other.peers).all(|(ours, theirs)| ours == theirs);
@@ -160,7 +160,8 @@ impl FlightRecording {
         notes
     }
 
-    /// Returns the periods of which it has all messages, requests and disk operations. Of other times it has what is rare.
+    /// Returns the periods for which the recording has all messages, requests and disk operations. For other times it has only
+    /// rare events.
     pub fn detailed(&self) -> Vec<(u64, u64)> {
         let mut periods: Vec<(u64, u64)> = Vec::new();
         let mut before = None;

@@ -15,7 +15,7 @@ use crate::io::Input;
 use crate::prng::Seed;
 use crate::types::{Instant, Settings};
 
-/// What a replay has come to.
+/// The result of one replayed turn.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Step {
@@ -48,7 +48,7 @@ pub struct Replay<'f> {
 
 /// The records of a file.
 struct Records<'f> {
-    pieces: Box<dyn Iterator<Item = Vec<u8>> + 'f>,
+    chunks: Box<dyn Iterator<Item = Vec<u8>> + 'f>,
     unpacker: Unpacker,
     plain: Vec<u8>,
     used: usize,
@@ -69,8 +69,8 @@ impl Records<'_> {
             if let Some(block) = self.unpacker.next()? {
                 self.plain.drain(..core::mem::take(&mut self.used));
                 self.plain.extend(block);
-            } else if let Some(piece) = self.pieces.next() {
-                self.unpacker.push(&piece);
+            } else if let Some(chunk) = self.chunks.next() {
+                self.unpacker.push(&chunk);
             } else {
                 return Ok(None);
             }
@@ -79,13 +79,13 @@ impl Records<'_> {
 }
 
 impl<'f> Replay<'f> {
-    /// Opens the engine of a recording. `pieces` are the bytes of its file, split anywhere.
+    /// Opens the engine of a recording. `chunks` are the bytes of its file, split anywhere.
     ///
     /// # Errors
-    /// It is no full recording of this version, or it is damaged.
-    pub fn open(pieces: impl Iterator<Item = Vec<u8>> + 'f) -> Result<Replay<'f>, BadRecording> {
+    /// The file is not a full recording of this version, or it is damaged.
+    pub fn open(chunks: impl Iterator<Item = Vec<u8>> + 'f) -> Result<Replay<'f>, BadRecording> {
         let mut records = Records {
-            pieces: Box::new(pieces),
+            chunks: Box::new(chunks),
             unpacker: Unpacker::new(Format::Full),
             plain: Vec::new(),
             used: 0,
@@ -117,7 +117,7 @@ impl<'f> Replay<'f> {
     /// The file is damaged here.
     ///
     /// # Panics
-    /// If the engine does. Then it did so when it was recorded, too, unless the file was made by hand.
+    /// If the engine panics. The recorded node has then panicked as well, unless the file was made by hand.
     pub fn step(&mut self) -> Result<Step, BadRecording> {
         self.step_with(&mut None::<Rules>)
     }

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{Note, put};
+use super::{Micros, Note, put};
 
 /// The largest chunk. The oldest one is dropped as a whole.
 const CHUNK: usize = 32 << 10;
@@ -27,7 +27,7 @@ pub(super) struct Ring {
     dropped: u64,
     open: Vec<u8>,
     /// The time of the last note in `open`.
-    last: u64,
+    last: Micros,
 }
 
 impl Ring {
@@ -36,7 +36,7 @@ impl Ring {
     }
 
     /// Adds a note. Times never decrease.
-    pub(super) fn push(&mut self, at: u64, note: &Note) {
+    pub(super) fn push(&mut self, at: Micros, note: &Note) {
         if self.open.len() + SLACK > self.open.capacity() {
             self.next_chunk();
         }
@@ -68,7 +68,7 @@ impl Ring {
     }
 }
 
-/// Returns the notes of a chunk with their times, or `None` if it is none.
+/// Returns the notes of a chunk with their times, or `None` if the chunk is invalid.
 pub(super) fn read(mut chunk: &[u8]) -> Option<Vec<(u64, Note)>> {
     let (mut notes, mut at) = (Vec::new(), 0_u64);
     while !chunk.is_empty() {

@@ -1,7 +1,7 @@
-//! The rules that one node alone can be seen to break. They have the names of the simulator's rules, of which they are a part.
+//! The invariants that can be checked on one node alone. They are a subset of the simulator's rules, and have the same names.
 //!
-//! What is durable is taken from the operations of the disk, not from the node: everything that the node had when it asked for an
-//! fsync counts once that has ended. So the rules may miss a fault, but accuse no correct node.
+//! Durability is derived from the disk operations, not from what the node claims: the state at the beginning of an fsync counts as
+//! durable once that fsync has ended. So the rules may miss a fault, but never accuse a correct node.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use super::Recorder;
-use super::streams::Streams;
+use super::frames::Streams;
 use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{DiskOp, Effect, Input};
@@ -68,25 +68,25 @@ struct State {
     members: EntryId,
 }
 
-/// What is known of a node since it has opened its storage in its present cluster.
+/// What has been observed of a node since it has opened its storage in its present cluster.
 #[derive(Clone, Debug)]
-struct Known {
+struct Observed {
     state: State,
     /// The voters: two sets during a change.
     voters: Vec<Vec<NodeId>>,
     /// The latest durable term and vote, and the highest index that ever was durable.
     durable: (Term, Option<NodeId>, Index),
-    /// The fsyncs under way, with the state at their beginning.
+    /// The fsyncs in progress, with the state at their beginning.
     syncs: VecDeque<(OpId, State)>,
     /// Its latest vote that was sent.
     voted: Option<(Term, NodeId)>,
     /// For each peer: the latest term of its vote for this node, and its latest acknowledgement.
     votes: BTreeMap<NodeId, Term>,
     acknowledged: BTreeMap<NodeId, (Term, Index)>,
-    /// The highest commit index that a leader has told.
-    told: Index,
+    /// The highest commit index that a leader has sent.
+    leader_commit: Index,
     /// For each peer: the term of a request for a vote that must be refused, and why.
-    unworthy: BTreeMap<NodeId, (Term, EntryId, EntryId)>,
+    outdated_candidates: BTreeMap<NodeId, (Term, EntryId, EntryId)>,
 }
 
 #[derive(Clone, Debug)]
@@ -95,8 +95,8 @@ pub(crate) struct Rules {
     has_disk: bool,
     streams: Streams<NodeId>,
     asked: BTreeSet<Ticket>,
-    known: Option<Known>,
-    /// Of this turn: consensus messages that came, promises that went, and fsyncs that began.
+    observed: Option<Observed>,
+    /// In this turn: the consensus messages received, the votes and acknowledgements sent, and the fsyncs begun.
     received: Vec<(NodeId, Received)>,
     sent: Vec<(NodeId, Pledge)>,
     syncs: Vec<OpId>,
@@ -120,7 +120,7 @@ impl Rules {
             has_disk: settings.storage == StorageKind::Disk,
             streams: Streams::new(),
             asked: BTreeSet::new(),
-            known: None,
+            observed: None,
             received: Vec::new(),
             sent: Vec::new(),
             syncs: Vec::new(),
@@ -134,45 +134,45 @@ impl Rules {
     }
 
     fn check(&mut self, raft: &Raft, now: State) -> Result<(), Broken> {
-        let known = match &mut self.known {
-            Some(known) if known.state.cluster == now.cluster => known,
-            // What it has done in the turn of its start, or of a new cluster, is taken for granted.
+        let observed = match &mut self.observed {
+            Some(observed) if observed.state.cluster == now.cluster => observed,
+            // The first turn after a start, or in a new cluster, is not checked.
             former => {
                 let (votes, acknowledged) =
-                    former.take().map(|known| (known.votes, known.acknowledged)).unwrap_or_default();
-                let known = former.insert(Known { votes, acknowledged, ..Known::new(raft, now) });
-                self.received.iter().for_each(|(peer, message)| known.hear(peer, message));
+                    former.take().map(|observed| (observed.votes, observed.acknowledged)).unwrap_or_default();
+                let observed = former.insert(Observed { votes, acknowledged, ..Observed::new(raft, now) });
+                self.received.iter().for_each(|(peer, message)| observed.receive(peer, message));
                 return Ok(());
             }
         };
-        let before = core::mem::replace(&mut known.state, now.clone());
-        known.syncs.extend(self.syncs.iter().map(|op| (*op, now.clone())));
+        let before = core::mem::replace(&mut observed.state, now.clone());
+        observed.syncs.extend(self.syncs.iter().map(|op| (*op, now.clone())));
         if !self.has_disk {
-            known.make_durable(&now);
+            observed.make_durable(&now);
         }
-        known.durable.2 = known.durable.2.max(raft.log().base().index);
+        observed.durable.2 = observed.durable.2.max(raft.log().base().index);
         for (peer, message) in &self.received {
-            known.hear(peer, message);
-            known.weigh(peer, message, &before);
+            observed.receive(peer, message);
+            observed.note_vote_request(peer, message, &before);
         }
         let former_voters =
-            (before.members != now.members).then(|| core::mem::replace(&mut known.voters, voters(raft)));
+            (before.members != now.members).then(|| core::mem::replace(&mut observed.voters, voters(raft)));
         check_steps(raft, &before, &now)?;
-        self.sent.iter().try_for_each(|(peer, pledge)| known.check_promise(&self.own, peer, pledge))?;
+        self.sent.iter().try_for_each(|(peer, pledge)| observed.check_promise(&self.own, peer, pledge))?;
 
         let has_majority = |is_among: &dyn Fn(&NodeId) -> bool| {
             let is_enough =
                 |half: &Vec<NodeId>| half.iter().filter(|id| is_among(id)).count() > half.len() / 2;
-            // Members can change more than once in a turn. Then any of the sets will do.
+            // Members can change more than once in a turn. Then a majority of any of the sets counts.
             match &former_voters {
-                None => known.voters.iter().all(is_enough),
-                Some(former) => former.iter().chain(&known.voters).any(is_enough),
+                None => observed.voters.iter().all(is_enough),
+                Some(former) => former.iter().chain(&observed.voters).any(is_enough),
             }
         };
         let (term, commit) = (now.term, now.commit);
         let led = before.role == RoleName::Leader;
         if now.role == RoleName::Leader && !(led && before.term == term) {
-            let has_voted = |id: &NodeId| *id == self.own || known.votes.get(id) == Some(&term);
+            let has_voted = |id: &NodeId| *id == self.own || observed.votes.get(id) == Some(&term);
             require!(
                 has_majority(&has_voted),
                 "S1",
@@ -185,17 +185,22 @@ impl Rules {
                 "S9",
                 "it commits {commit} in term {term}, which is an entry of an earlier term"
             );
-            let has_it = |id: &NodeId| match *id == self.own {
-                true => known.durable.2 >= commit,
-                false => known.acknowledged.get(id).is_some_and(|latest| *latest >= (term, commit)),
+            let has_entry = |id: &NodeId| match *id == self.own {
+                true => observed.durable.2 >= commit,
+                false => observed.acknowledged.get(id).is_some_and(|latest| *latest >= (term, commit)),
             };
             require!(
-                has_majority(&has_it),
+                has_majority(&has_entry),
                 "S9",
                 "it commits {commit} in term {term}, which no majority has durably"
             );
         } else if !led && now.role != RoleName::Leader && commit > before.commit {
-            require!(commit <= known.told, "S7", "it commits {commit}, and leaders have told {}", known.told);
+            require!(
+                commit <= observed.leader_commit,
+                "S7",
+                "it commits {commit}, and leaders have told {}",
+                observed.leader_commit
+            );
         }
         Ok(())
     }
@@ -244,17 +249,17 @@ pub(super) fn voters(raft: &Raft) -> Vec<Vec<NodeId>> {
     }
 }
 
-impl Known {
-    fn new(raft: &Raft, state: State) -> Known {
-        Known {
+impl Observed {
+    fn new(raft: &Raft, state: State) -> Observed {
+        Observed {
             voters: voters(raft),
             durable: (state.term, state.vote.clone(), state.last.index),
             syncs: VecDeque::new(),
             voted: None,
             votes: BTreeMap::new(),
             acknowledged: BTreeMap::new(),
-            told: state.commit,
-            unworthy: BTreeMap::new(),
+            leader_commit: state.commit,
+            outdated_candidates: BTreeMap::new(),
             state,
         }
     }
@@ -263,10 +268,10 @@ impl Known {
         self.durable = (state.term, state.vote.clone(), self.durable.2.max(state.last.index));
     }
 
-    fn hear(&mut self, peer: &NodeId, message: &Received) {
+    fn receive(&mut self, peer: &NodeId, message: &Received) {
         match message {
             Received::Directive(directive, _) => {
-                self.told = self.told.max(match directive {
+                self.leader_commit = self.leader_commit.max(match directive {
                     Directive::Append(append) => append.commit,
                     Directive::Commit { commit, .. } => *commit,
                     Directive::Heartbeat(heartbeat) => heartbeat.commit,
@@ -289,18 +294,18 @@ impl Known {
     }
 
     /// Notes whether a candidate has an older log than this node, both before and after the turn of its first request.
-    fn weigh(&mut self, peer: &NodeId, message: &Received, before: &State) {
+    fn note_vote_request(&mut self, peer: &NodeId, message: &Received, before: &State) {
         let Received::Pledge(Pledge::VoteRequest(request)) = message else { return };
         let rank = |entry: EntryId| (entry.term, entry.index);
-        let is_behind = rank(request.last) < rank(before.last).min(rank(self.state.last));
+        let is_outdated = rank(request.last) < rank(before.last).min(rank(self.state.last));
         let has_vote = before.term == request.term && before.vote.is_some();
         if request.pre || has_vote || request.term != self.state.term {
             return;
         }
-        if is_behind {
-            self.unworthy.entry(peer.clone()).or_insert((request.term, request.last, before.last));
+        if is_outdated {
+            self.outdated_candidates.entry(peer.clone()).or_insert((request.term, request.last, before.last));
         } else {
-            self.unworthy.remove(peer);
+            self.outdated_candidates.remove(peer);
         }
     }
 
@@ -328,7 +333,9 @@ impl Known {
         let is_durable =
             term < *durable_term || (term, Some(candidate)) == (*durable_term, durable_vote.as_ref());
         require!(is_durable, "S4", "it votes for {candidate} in term {term} before its disk has that vote");
-        if let Some((_, theirs, ours)) = self.unworthy.get(candidate).filter(|(asked, ..)| *asked == term) {
+        if let Some((_, theirs, ours)) =
+            self.outdated_candidates.get(candidate).filter(|(asked, ..)| *asked == term)
+        {
             let what = format!(
                 "it votes for {candidate} in term {term}, whose log ends at {theirs}, and its own at {ours}"
             );
@@ -350,15 +357,15 @@ impl Recorder for Rules {
             Input::Opened { conn, who: Identity::Node(peer), .. } => self.streams.open(*conn, peer.clone()),
             Input::Ask { ticket, .. } => _ = self.asked.insert(*ticket),
             Input::Disk { op, result } => {
-                if let Some(known) = &mut self.known
-                    && let Some((_, state)) = known.syncs.pop_front_if(|(sync, _)| sync == op)
+                if let Some(observed) = &mut self.observed
+                    && let Some((_, state)) = observed.syncs.pop_front_if(|(sync, _)| sync == op)
                     && result.is_ok()
                 {
-                    known.make_durable(&state);
+                    observed.make_durable(&state);
                 }
             }
-            _ => self.streams.input(input, |peer, seen| {
-                if let Some(Frame::Raft(message)) = Frame::parse_head(seen.head) {
+            _ => self.streams.input(input, |peer, frame_head| {
+                if let Some(Frame::Raft(message)) = Frame::parse_head(frame_head.head) {
                     self.received.push((peer.clone(), message));
                 }
             }),
@@ -372,8 +379,8 @@ impl Recorder for Rules {
                 let what = format!("it answers {ticket}, which does not wait for an answer");
                 self.broken.get_or_insert(Broken { rule: "V2", what });
             }
-            _ => self.streams.effect(effect, |peer, seen| {
-                if let Some(Frame::Raft(Received::Pledge(pledge))) = Frame::parse_head(seen.head) {
+            _ => self.streams.effect(effect, |peer, frame_head| {
+                if let Some(Frame::Raft(Received::Pledge(pledge))) = Frame::parse_head(frame_head.head) {
                     self.sent.push((peer.clone(), pledge));
                 }
             }),
@@ -382,7 +389,7 @@ impl Recorder for Rules {
 
     fn end(&mut self, engine: &Engine) {
         let Some((raft, applied)) = engine.consensus() else {
-            self.known = None;
+            self.observed = None;
             return;
         };
         let state = State {
@@ -399,8 +406,8 @@ impl Recorder for Rules {
         if let Err(broken) = self.check(raft, state) {
             self.broken.get_or_insert(broken);
         }
-        if let Some(known) = &mut self.known {
-            known.unworthy.retain(|_, (term, ..)| *term == known.state.term);
+        if let Some(observed) = &mut self.observed {
+            observed.outdated_candidates.retain(|_, (term, ..)| *term == observed.state.term);
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The script has the consensus of one node and nothing else. The node is `n1` and the other voters are `n2` and so on; terms and
 //! indexes are renumbered; entries are empty, and writes set `k` to `v`. First, messages bring a fresh node to the state before those
-//! turns. Then it gets what the recorded node got.
+//! turns. Then it gets the inputs of the recorded node.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -22,10 +22,10 @@ use crate::types::{ConnId, EntryId, Index, Instant, MAX_FRAME, NodeId, OpId, Rol
 /// The command `alone` leaves a node with a log up to this index, in term 1.
 pub(crate) const ALONE_UP_TO: u64 = 100;
 
-/// The term in the script of the first entry that it has of the recorded log. The term before it is needed for an election.
+/// The term that the script gives to the first entry of the recorded log. The term before it is needed for an election.
 const FIRST_TERM: u64 = 3;
 
-/// How many committed entries the script has of that log.
+/// How many committed entries of the recorded log the script has.
 const COMMITTED: u64 = 8;
 
 /// Returns the commands of a script with `turns` turns, up to the turn `last`. `replay` has not begun.
@@ -37,7 +37,7 @@ pub fn to_script(mut replay: Replay<'_>, last: u64, turns: u64) -> Result<String
     let mut broken = None;
     while replay.turns() < last {
         if writer.script.is_none() && replay.turns() >= last.saturating_sub(turns) {
-            let silence = writer.now.since(writer.heard_at[usize::from(replay.engine().is_leader())]);
+            let silence = writer.now.since(writer.last_message_at[usize::from(replay.engine().is_leader())]);
             writer.script = Script::begin(&replay, silence);
         }
         match replay.step_with(&mut writer)? {
@@ -64,7 +64,7 @@ struct Writer {
     syncs: BTreeSet<OpId>,
     now: Instant,
     /// When a leader last sent something, and when a follower did.
-    heard_at: [Instant; 2],
+    last_message_at: [Instant; 2],
     script: Option<Script>,
 }
 
@@ -111,23 +111,23 @@ impl Script {
         };
         let has_disk = settings.storage == StorageKind::Disk;
         script.lines.extend(has_disk.then(|| "disk".into()));
-        script.say("alone n1".into());
-        script.reach(raft, &settings.node_id);
+        script.push_line("alone n1".into());
+        script.set_up(raft, &settings.node_id);
         match raft.role() {
             RoleName::Follower | RoleName::Leader => script.passed = silence.min(settings.election_timeout),
             RoleName::PreCandidate => {
                 script.passed = settings.election_timeout;
-                script.say("time-out n1".into());
+                script.push_line("time-out n1".into());
             }
             RoleName::Candidate => {}
         }
         script.pass_time();
-        script.say("---\n".into());
+        script.push_line("---\n".into());
         Some(script)
     }
 
     /// Brings the node to the log, term, vote and role of the recorded one.
-    fn reach(&mut self, raft: &Raft, own: &NodeId) {
+    fn set_up(&mut self, raft: &Raft, own: &NodeId) {
         let (term, commit, log) = (self.term(raft.term()), self.index(raft.commit()), raft.log());
         let terms = (self.base.index.0..=log.last().index.0).filter_map(|index| log.term(Index(index)));
         let (earlier, current): (Vec<u64>, Vec<u64>) =
@@ -136,39 +136,41 @@ impl Script {
         let prev = format!("{end}@{}", earlier.last().unwrap_or(&1));
         if let Some(last) = earlier.last() {
             let (commit, entries) = (commit.min(end), entries(&earlier));
-            self.say(format!(
+            self.push_line(format!(
                 "tell n2 append t{last} prev={ALONE_UP_TO}@1 commit={commit} entries={entries}"
             ));
         }
         let leader = raft.leader().and_then(|leader| self.name(leader));
         match raft.vote().map(|vote| (vote == own, self.name(vote))) {
             Some((true, _)) => {
-                self.say(format!("tell n2 heartbeat t{} commit={} round=0", term - 1, commit.min(end)));
-                self.say(format!("tell n2 timeout-now t{}", term - 1));
+                self.push_line(format!("tell n2 heartbeat t{} commit={} round=0", term - 1, commit.min(end)));
+                self.push_line(format!("tell n2 timeout-now t{}", term - 1));
             }
             Some((_, Some(candidate))) => {
-                self.say(format!("tell {candidate} vote-request t{term} last={prev} handed over"))
+                self.push_line(format!("tell {candidate} vote-request t{term} last={prev} handed over"))
             }
-            _ => self.say(format!("tell n2 vote t{term} refused")),
+            _ => self.push_line(format!("tell n2 vote t{term} refused")),
         }
         if raft.is_leader() {
             (0..self.peers.len().div_ceil(2))
-                .for_each(|place| self.say(format!("tell n{} vote t{term} granted", place + 2)));
+                .for_each(|index| self.push_line(format!("tell n{} vote t{term} granted", index + 2)));
             self.write(current.len().saturating_sub(1) as u64);
-            for (place, peer) in self.peers.clone().iter().enumerate() {
+            for (index, peer) in self.peers.clone().iter().enumerate() {
                 let matched = raft.progress(peer).map_or(0, |progress| self.index(progress.matched));
                 if matched > ALONE_UP_TO {
-                    self.say(format!("tell n{} appended t{term} matched={matched}", place + 2));
+                    self.push_line(format!("tell n{} appended t{term} matched={matched}", index + 2));
                 }
             }
         } else if leader.is_some() || !current.is_empty() {
             let (leader, entries) = (leader.as_deref().unwrap_or("n2"), entries(&current));
-            self.say(format!("tell {leader} append t{term} prev={prev} commit={commit} entries={entries}"));
+            self.push_line(format!(
+                "tell {leader} append t{term} prev={prev} commit={commit} entries={entries}"
+            ));
         }
     }
 
     fn name(&self, peer: &NodeId) -> Option<String> {
-        self.peers.iter().position(|other| other == peer).map(|place| format!("n{}", place + 2))
+        self.peers.iter().position(|other| other == peer).map(|index| format!("n{}", index + 2))
     }
 
     fn term(&self, term: Term) -> u64 {
@@ -189,18 +191,18 @@ impl Script {
         self.lines.extend((passed > 0).then(|| format!("advance {passed}us")));
     }
 
-    fn say(&mut self, line: String) {
+    fn push_line(&mut self, line: String) {
         self.pass_time();
         self.lines.push(line);
     }
 
     fn write(&mut self, count: u64) {
         if count > 0 {
-            self.say(format!("write n1 {count}"));
+            self.push_line(format!("write n1 {count}"));
         }
     }
 
-    fn tell(&mut self, peer: &NodeId, message: &Received) {
+    fn push_message(&mut self, peer: &NodeId, message: &Received) {
         let (Some(name), term) = (self.name(peer), self.term(message.term())) else { return };
         let text = match message {
             Received::Directive(Directive::Append(append), all) => {
@@ -246,10 +248,11 @@ impl Script {
             Received::Pledge(Pledge::Confirmed { .. }) => format!("confirmed t{term} round=0"),
             Received::Directive(Directive::Snapshot(_) | Directive::Offer { .. }, _)
             | Received::Pledge(Pledge::Received { .. }) => {
-                return self.say(format!("# Left out: a message of {name} about a snapshot or a reset."));
+                return self
+                    .push_line(format!("# Left out: a message of {name} about a snapshot or a reset."));
             }
         };
-        self.say(format!("tell {name} {text}"));
+        self.push_line(format!("tell {name} {text}"));
     }
 }
 
@@ -279,15 +282,15 @@ impl Recorder for Writer {
                 decoder.push(bytes.clone());
                 while let Ok(Some(body)) = decoder.next() {
                     let Ok(Frame::Raft(message)) = Frame::parse(&body) else { continue };
-                    self.heard_at[usize::from(matches!(message, Received::Pledge(_)))] = self.now;
-                    self.script.iter_mut().for_each(|script| script.tell(peer, &message));
+                    self.last_message_at[usize::from(matches!(message, Received::Pledge(_)))] = self.now;
+                    self.script.iter_mut().for_each(|script| script.push_message(peer, &message));
                 }
             }
             Input::Disk { op, .. } if self.syncs.remove(op) => {
                 if let Some(script) = self.script.as_mut().filter(|script| script.is_held) {
-                    script.say("release-disk n1".into());
+                    script.push_line("release-disk n1".into());
                     (script.is_held, script.before_turn) = (false, script.lines.len());
-                    script.say("run".into());
+                    script.push_line("run".into());
                 }
             }
             _ => {}
@@ -306,7 +309,7 @@ impl Recorder for Writer {
         let (Some(script), Some((raft, _))) = (&mut self.script, engine.consensus()) else { return };
         let (last, pre_votes) = (raft.log().last(), engine.metrics().pre_votes_started);
         if core::mem::replace(&mut script.pre_votes, pre_votes) < pre_votes {
-            script.say("time-out n1".into());
+            script.push_line("time-out n1".into());
         }
         let before = core::mem::replace(&mut script.last, last);
         if raft.is_leader() {

@@ -241,6 +241,13 @@ fn the_writes_of_a_remote_client_are_recorded() {
         ClientMessage::Written { seq: 1, attempt: 0, result: Ok(result.clone()) },
         ClientMessage::ReadBack { seq: 2, attempt: 0, result, value: Bytes::from(vec![0; 1000]) },
         ClientMessage::Written { seq: 3, attempt: 0, result: Err(Failure::Unknown) },
+        ClientMessage::OutOfMemory {
+            seq: 4,
+            attempt: 0,
+            used: 1,
+            quota: 1,
+            member: crate::testkit::id("n1"),
+        },
     ];
     for _ in &answers {
         let bytes = frame(ClientMessage::Write { attempt: 0, within: 1, entry: Bytes::new() });
@@ -256,7 +263,7 @@ fn the_writes_of_a_remote_client_are_recorded() {
         _ => None,
     };
     let found: Vec<_> = taken(&recorder).notes().into_iter().filter_map(of_client).collect();
-    assert_eq!(found, [(2, Verdict::Ok, 7), (1, Verdict::Unknown, 7)]);
+    assert_eq!(found, [(2, Verdict::Ok, 7), (1, Verdict::Unknown, 7), (1, Verdict::Refused, 7)]);
 }
 
 /// Wherever a script begins and ends, its node gets to the role of the recorded one, and as far ahead of its commit index.

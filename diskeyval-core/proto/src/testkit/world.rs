@@ -31,7 +31,7 @@ pub struct World {
     /// The nodes. More may be added at any time.
     pub nodes: Vec<Node>,
     /// Both ends of all open connections. Their numbers differ in the last bit.
-    ends: BTreeMap<ConnId, End>,
+    ends: BTreeMap<ConnId, Endpoint>,
     next_conn: u64,
     last_ticket: u64,
 }
@@ -48,7 +48,7 @@ pub struct Node {
 }
 
 #[derive(Debug)]
-struct End {
+struct Endpoint {
     /// The node at this end.
     node: usize,
     /// What was sent from this end and has not arrived.
@@ -104,7 +104,7 @@ impl World {
         for (conn, node, peer, origin) in
             [(ours, from, to, Origin::Dialled(dial)), (other_end(ours), to, from, Origin::Accepted)]
         {
-            self.ends.insert(conn, End { node, sent: VecDeque::new() });
+            self.ends.insert(conn, Endpoint { node, sent: VecDeque::new() });
             let who = Identity::Node(self.nodes[peer].id.clone());
             self.nodes[node].inbox.push(Input::Opened { conn, who, origin });
         }

@@ -60,13 +60,13 @@ mod tests {
     use core::time::Duration;
 
     use super::super::dials::Dials;
-    use super::super::tests::{End, carry, connect, end, id};
+    use super::super::tests::{Endpoint, carry, connect, end, id};
     use super::*;
     use crate::io::Effect;
 
     const FORMER: ConnId = ConnId(1);
 
-    fn linked(dialled_by_a: bool) -> (End, End) {
+    fn linked(dialled_by_a: bool) -> (Endpoint, Endpoint) {
         let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["a"], 2));
         if dialled_by_a {
             connect(&mut a, &mut b, FORMER);
@@ -79,11 +79,11 @@ mod tests {
         (a, b)
     }
 
-    fn forget_dials(end: &mut End) {
+    fn forget_dials(end: &mut Endpoint) {
         end.effects.retain(|effect| !matches!(effect, Effect::Dial { .. }));
     }
 
-    fn link(end: &End, peer: &str) -> Option<ConnId> {
+    fn link(end: &Endpoint, peer: &str) -> Option<ConnId> {
         end.transport.peers[&id(peer)].link
     }
 

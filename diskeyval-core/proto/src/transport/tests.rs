@@ -8,7 +8,7 @@ use crate::prng::Seed;
 use crate::types::{Config, Seat};
 
 /// A transport and its effects.
-pub(super) struct End {
+pub(super) struct Endpoint {
     pub(super) transport: Transport,
     pub(super) effects: VecDeque<Effect>,
 }
@@ -27,18 +27,18 @@ fn settings(name: &str, peers: &[&str], cluster: &str) -> Settings {
 }
 
 /// Creates a node with some peers. `run` sets its incarnation, boot id and seed.
-pub(super) fn end(name: &str, peers: &[&str], run: u64) -> End {
+pub(super) fn end(name: &str, peers: &[&str], run: u64) -> Endpoint {
     end_of(&settings(name, peers, "test"), run)
 }
 
-fn end_of(settings: &Settings, run: u64) -> End {
+fn end_of(settings: &Settings, run: u64) -> Endpoint {
     let prng = Prng::new(Seed::from_u64(run));
     let mut transport = Transport::new(settings, Incarnation(run.into()), run.into(), prng);
     transport.wake(Instant::ZERO + Duration::from_secs(10));
-    End { transport, effects: VecDeque::new() }
+    Endpoint { transport, effects: VecDeque::new() }
 }
 
-impl End {
+impl Endpoint {
     fn flush(&mut self) {
         self.transport.flush(&mut self.effects);
     }
@@ -80,7 +80,7 @@ impl End {
 }
 
 /// Connects `dialler` to `listener` with valid certificates. Both use the same connection id.
-pub(super) fn connect(dialler: &mut End, listener: &mut End, conn: ConnId) {
+pub(super) fn connect(dialler: &mut Endpoint, listener: &mut Endpoint, conn: ConnId) {
     let dial = dialler.dial();
     let (from, to) = (dialler.transport.hello.node.clone(), listener.transport.hello.node.clone());
     dialler.transport.opened(conn, Identity::Node(to), Origin::Dialled(dial));
@@ -88,7 +88,7 @@ pub(super) fn connect(dialler: &mut End, listener: &mut End, conn: ConnId) {
 }
 
 /// Delivers everything on a connection in both directions until nothing more is sent.
-pub(super) fn carry(one: &mut End, other: &mut End, conn: ConnId) {
+pub(super) fn carry(one: &mut Endpoint, other: &mut Endpoint, conn: ConnId) {
     loop {
         let (there, back) = (one.sent_on(conn), other.sent_on(conn));
         if there.is_empty() && back.is_empty() {
@@ -514,7 +514,7 @@ fn a_second_process_with_a_node_id_is_refused_until_the_first_is_silent() {
 
 #[test]
 fn invalid_frames_close_only_their_own_connection() {
-    let hello_twice = |b: &mut End| {
+    let hello_twice = |b: &mut Endpoint| {
         let mut out = bytes::BytesMut::new();
         wire::write_hello(&mut out, b.transport.hello.clone());
         out.freeze()
@@ -605,7 +605,7 @@ fn one_message_may_exceed_the_send_buffer() {
 }
 
 /// Returns two linked nodes and a long frame.
-fn pair_with_a_long_frame() -> (End, End, Bytes) {
+fn pair_with_a_long_frame() -> (Endpoint, Endpoint, Bytes) {
     let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["a"], 2));
     connect(&mut a, &mut b, ConnId(1));
     carry(&mut a, &mut b, ConnId(1));

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::{Applied, Decision, Machine, apart, decision};
 use crate::kv::answers::Verdict;
-use crate::kv::expiries::End;
+use crate::kv::expiries::KeyExpiry;
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Content, Expiry, LeaseAction, LeaseId, Op, OpResult, Operations,
@@ -23,7 +23,7 @@ const MOST_READ_BACK: usize = 64 << 10;
 struct Changes {
     updates: Vec<Update>,
     /// When the key of each update expired before it.
-    ends: Vec<Option<End>>,
+    ends: Vec<Option<KeyExpiry>>,
     has_deleted: bool,
     /// Whether a key may have changed more than once.
     has_repeated: bool,
@@ -34,7 +34,7 @@ struct Changes {
 }
 
 impl Changes {
-    fn note(&mut self, update: Update, end: Option<End>) {
+    fn note(&mut self, update: Update, end: Option<KeyExpiry>) {
         let has_changed = |previous: &Versioned| previous.revision == update.revision;
         self.has_repeated |= update.previous.as_ref().map_or(self.has_deleted, has_changed);
         self.has_deleted |= update.value.is_none();
@@ -263,7 +263,12 @@ impl Machine {
     }
 
     /// Sets when a key expires, and returns when it expired before.
-    fn expire(&mut self, key: &[u8], expiry: Expiry, client: Option<u128>) -> Result<Option<End>, OpResult> {
+    fn expire(
+        &mut self,
+        key: &[u8],
+        expiry: Expiry,
+        client: Option<u128>,
+    ) -> Result<Option<KeyExpiry>, OpResult> {
         let end = match expiry {
             Expiry::Keep => return Ok(self.expiries.get(key)),
             Expiry::Never => return Ok(self.never_expires(key)),
@@ -271,10 +276,10 @@ impl Machine {
             Expiry::Lease(lease) if !self.may_use(lease, client) => return Err(OpResult::NoSuchLease),
             Expiry::Lease(lease) => {
                 let has_room = self.expiries.has_room(lease).ok_or(OpResult::NoSuchLease)?;
-                if !has_room && self.expiries.get(key) != Some(End::With(lease)) {
+                if !has_room && self.expiries.get(key) != Some(KeyExpiry::With(lease)) {
                     return Err(OpResult::LeaseFull);
                 }
-                End::With(lease)
+                KeyExpiry::With(lease)
             }
         };
         Ok(self.expiries_mut().set(key, Some(end)))

@@ -125,7 +125,7 @@ fn flight_recordings_of_version_1_are_written_and_read_as_ever() {
     assert_eq!(plain(Format::Flight, &recording.to_bytes()), plain(Format::Flight, &file));
 
     // The first note of each kind, and of each kind of message.
-    let (mut seen, mut text) =
+    let (mut frame_head, mut text) =
         (Vec::new(), format!("{recording:?} {:?} {:?}\n", recording.taken(), recording.peers()));
     for (at, note) in recording.notes() {
         let (kind, line) = match &note {
@@ -133,8 +133,8 @@ fn flight_recordings_of_version_1_are_written_and_read_as_ever() {
             Note::Status(note) if note.status.leader.is_none() => continue,
             _ => ("", format!("{note:?}")),
         };
-        if !seen.contains(&(core::mem::discriminant(&note), kind)) {
-            seen.push((core::mem::discriminant(&note), kind));
+        if !frame_head.contains(&(core::mem::discriminant(&note), kind)) {
+            frame_head.push((core::mem::discriminant(&note), kind));
             text += &format!("{at} {line}\n");
         }
     }

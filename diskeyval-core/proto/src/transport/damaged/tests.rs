@@ -8,7 +8,7 @@ use super::*;
 use crate::identity::Identity;
 use crate::io::Origin;
 use crate::raft::Pledge;
-use crate::transport::tests::End;
+use crate::transport::tests::Endpoint;
 use crate::types::{Index, Term};
 
 fn offer() -> Outgoing {
@@ -19,12 +19,12 @@ fn commit() -> Outgoing {
     Outgoing::Directive(Directive::Commit { term: Term(3), commit: Index(1) }, 0)
 }
 
-fn send(from: &mut End, to: &str, message: Outgoing) {
+fn send(from: &mut Endpoint, to: &str, message: Outgoing) {
     from.transport.send_raft(&id(to), message, core::iter::empty());
 }
 
 /// Returns `a` and `b` with a link between them. `b` is damaged.
-fn linked(cluster: Option<ClusterId>) -> (End, End) {
+fn linked(cluster: Option<ClusterId>) -> (Endpoint, Endpoint) {
     let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["a"], 2));
     b.transport.set_ready_as_damaged(Incarnation(2), cluster);
     connect(&mut a, &mut b, ConnId(1));
@@ -32,7 +32,7 @@ fn linked(cluster: Option<ClusterId>) -> (End, End) {
     (a, b)
 }
 
-fn heard(end: &End) -> (bool, Option<&str>, PeerState) {
+fn heard(end: &Endpoint) -> (bool, Option<&str>, PeerState) {
     let peer = end.transport.peers().next().expect("one peer");
     (peer.linked, peer.trouble, peer.state)
 }

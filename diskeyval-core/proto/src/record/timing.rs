@@ -1,31 +1,40 @@
-//! Where the time of requests and of disk operations goes. Times are in microseconds.
+//! Measures how long requests and disk operations take, and what the requests wait for.
 
 use alloc::collections::VecDeque;
 
-use super::{DiskNote, DiskWork, RequestKind, Requests, Verdict};
+use super::{DiskNote, DiskWork, Micros, RequestKind, Requests, Verdict};
 use crate::io::{Answer, DiskOp, Request};
-use crate::types::{Error, OpId};
+use crate::types::{Error, OpId, Ticket};
 
-/// The disk operations that are under way. They end in their order.
+/// A disk operation that has not ended.
+#[derive(Clone, Copy, Debug)]
+struct DiskStart {
+    op: OpId,
+    work: DiskWork,
+    size: u64,
+    began: Micros,
+}
+
+/// Measures disk operations. They end in the order in which they began.
 #[derive(Clone, Debug, Default)]
-pub(super) struct DiskClock {
-    under_way: VecDeque<(OpId, DiskWork, u64, u64)>,
-    /// For how long there was one, up to `since`.
-    busy: u64,
-    since: u64,
+pub(super) struct DiskTimer {
+    in_flight: VecDeque<DiskStart>,
+    /// The time with an operation in flight, up to `since`.
+    busy: Micros,
+    since: Micros,
     /// When the latest finished fsyncs began, and `busy` at their end.
-    syncs: VecDeque<(u64, u64)>,
+    syncs: VecDeque<(Micros, Micros)>,
 }
 
 /// How many fsyncs are remembered. A request that has seen more has not waited for the disk.
-const SYNCS: usize = 64;
+const MAX_SYNCS: usize = 64;
 
-impl DiskClock {
-    fn busy_at(&self, now: u64) -> u64 {
-        self.busy + if self.under_way.is_empty() { 0 } else { now.saturating_sub(self.since) }
+impl DiskTimer {
+    fn busy_at(&self, now: Micros) -> Micros {
+        self.busy + if self.in_flight.is_empty() { 0 } else { now.saturating_sub(self.since) }
     }
 
-    pub(super) fn begin(&mut self, op: OpId, what: &DiskOp, now: u64) {
+    pub(super) fn begin(&mut self, op: OpId, what: &DiskOp, now: Micros) {
         let (work, size) = match what {
             DiskOp::List => (DiskWork::List, 0),
             DiskOp::Create { size, .. } => (DiskWork::Create, *size),
@@ -38,15 +47,15 @@ impl DiskClock {
             DiskOp::SetAside { .. } => (DiskWork::SetAside, 0),
         };
         (self.busy, self.since) = (self.busy_at(now), now);
-        self.under_way.push_back((op, work, size, now));
+        self.in_flight.push_back(DiskStart { op, work, size, began: now });
     }
 
-    pub(super) fn end(&mut self, op: OpId, is_ok: bool, now: u64) -> Option<DiskNote> {
+    pub(super) fn end(&mut self, op: OpId, is_ok: bool, now: Micros) -> Option<DiskNote> {
         (self.busy, self.since) = (self.busy_at(now), now);
-        let place = self.under_way.iter().position(|(other, ..)| *other == op)?;
-        let (_, work, size, began) = self.under_way.remove(place)?;
+        let index = self.in_flight.iter().position(|start| start.op == op)?;
+        let DiskStart { work, size, began, .. } = self.in_flight.remove(index)?;
         if work == DiskWork::Sync {
-            if self.syncs.len() == SYNCS {
+            if self.syncs.len() == MAX_SYNCS {
                 self.syncs.pop_front();
             }
             self.syncs.push_back((began, self.busy));
@@ -60,56 +69,62 @@ impl DiskClock {
     }
 
     /// Returns the operation that all others wait for.
-    pub(super) fn waiting(&self, now: u64) -> Option<DiskNote> {
-        let &(_, work, size, began) = self.under_way.front()?;
+    pub(super) fn waiting(&self, now: Micros) -> Option<DiskNote> {
+        let &DiskStart { work, size, began, .. } = self.in_flight.front()?;
         Some(DiskNote { work, size, took: now.saturating_sub(began), verdict: Verdict::Waiting })
     }
 
     /// Returns for how long a write has waited for this disk.
-    fn share_of(&self, begun: &Begun, verdict: Verdict, now: u64) -> u64 {
-        let first = self.syncs.partition_point(|(began, _)| *began < begun.at);
+    fn wait_of(&self, start: &RequestStart, verdict: Verdict, now: Micros) -> Micros {
+        let first = self.syncs.partition_point(|(began, _)| *began < start.at);
         match self.syncs.get(first) {
-            Some(_) if first == 0 && self.syncs.len() == SYNCS => 0,
-            Some((_, busy)) => busy.saturating_sub(begun.disk_busy),
-            // The disks of the others were quicker.
+            Some(_) if first == 0 && self.syncs.len() == MAX_SYNCS => 0,
+            Some((_, busy)) => busy.saturating_sub(start.disk_busy),
+            // The disks of other members were faster.
             None if verdict == Verdict::Ok => 0,
-            None => self.busy_at(now).saturating_sub(begun.disk_busy),
+            None => self.busy_at(now).saturating_sub(start.disk_busy),
         }
     }
 }
 
-/// The beginning of requests.
+/// The state at the beginning of one request, or of a group of requests.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Begun {
+pub(super) struct RequestStart {
     kind: RequestKind,
     size: u32,
-    at: u64,
-    queued: u64,
-    disk_busy: u64,
+    at: Micros,
+    queued: Micros,
+    disk_busy: Micros,
 }
 
-impl Begun {
-    pub(super) fn of_client(size: usize, disk: &DiskClock, now: u64) -> Begun {
+impl RequestStart {
+    pub(super) fn of_client(size: usize, disk: &DiskTimer, now: Micros) -> RequestStart {
         let size = u32::try_from(size).unwrap_or(u32::MAX);
-        Begun { kind: RequestKind::ClientWrite, size, at: now, queued: 0, disk_busy: disk.busy_at(now) }
+        RequestStart {
+            kind: RequestKind::ClientWrite,
+            size,
+            at: now,
+            queued: 0,
+            disk_busy: disk.busy_at(now),
+        }
     }
 
     /// Returns `true` if one note can stand for both.
-    pub(super) fn is_like(&self, other: &Begun) -> bool {
+    pub(super) fn is_same_group(&self, other: &RequestStart) -> bool {
         (self.kind, self.at) == (other.kind, other.at)
     }
 
-    pub(super) fn end(&self, count: u32, verdict: Verdict, disk: &DiskClock, now: u64) -> Requests {
-        let Begun { kind, size, at, queued, .. } = *self;
+    pub(super) fn end(&self, count: u32, verdict: Verdict, disk: &DiskTimer, now: Micros) -> Requests {
+        let RequestStart { kind, size, at, queued, .. } = *self;
         let took = now.saturating_sub(at);
-        let disk = if kind == RequestKind::Read { 0 } else { disk.share_of(self, verdict, now).min(took) };
+        let disk = if kind == RequestKind::Read { 0 } else { disk.wait_of(self, verdict, now).min(took) };
         Requests { kind, count, verdict, key: [0; 4], size, queued, disk, majority: took - disk }
     }
 }
 
 /// The reads and writes of the program that have no answer yet. Tickets ascend.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Open {
+pub(super) struct PendingRequests {
     groups: VecDeque<Group>,
 }
 
@@ -119,12 +134,19 @@ struct Group {
     first: u64,
     last: u64,
     open: u32,
-    begun: Begun,
+    start: RequestStart,
 }
 
-impl Open {
+impl PendingRequests {
     #[inline]
-    pub(super) fn ask(&mut self, ticket: u64, request: &Request, queued: u64, disk: &DiskClock, now: u64) {
+    pub(super) fn ask(
+        &mut self,
+        Ticket(ticket): Ticket,
+        request: &Request,
+        queued: Micros,
+        disk: &DiskTimer,
+        now: Micros,
+    ) {
         let kind = match request {
             Request::Write(_) | Request::Batch(_) => RequestKind::Write,
             Request::Get { .. }
@@ -135,7 +157,7 @@ impl Open {
         };
         match self.groups.back_mut() {
             Some(group) if ticket <= group.last => {}
-            Some(group) if (group.last + 1, group.begun.kind, group.begun.at) == (ticket, kind, now) => {
+            Some(group) if (group.last + 1, group.start.kind, group.start.at) == (ticket, kind, now) => {
                 group.last = ticket;
                 group.open += 1;
             }
@@ -146,29 +168,29 @@ impl Open {
                     Request::Get { key, .. } => key.len(),
                     _ => 0,
                 };
-                let begun = Begun { kind, queued, ..Begun::of_client(size, disk, now) };
-                self.groups.push_back(Group { first: ticket, last: ticket, open: 1, begun });
+                let start = RequestStart { kind, queued, ..RequestStart::of_client(size, disk, now) };
+                self.groups.push_back(Group { first: ticket, last: ticket, open: 1, start });
             }
         }
     }
 
     /// Returns the beginning of a request that is answered.
     #[inline]
-    pub(super) fn answered(&mut self, ticket: u64) -> Option<Begun> {
+    pub(super) fn answered(&mut self, Ticket(ticket): Ticket) -> Option<RequestStart> {
         let is_oldest = ticket <= self.groups.front()?.last;
-        let place = if is_oldest { 0 } else { self.groups.partition_point(|group| group.last < ticket) };
-        let group = self.groups.get_mut(place).filter(|group| group.first <= ticket)?;
-        let begun = group.begun;
+        let index = if is_oldest { 0 } else { self.groups.partition_point(|group| group.last < ticket) };
+        let group = self.groups.get_mut(index).filter(|group| group.first <= ticket)?;
+        let start = group.start;
         group.open -= 1;
         if group.open == 0 {
-            self.groups.remove(place);
+            self.groups.remove(index);
         }
-        Some(begun)
+        Some(start)
     }
 
     /// Returns the requests that have waited longest.
-    pub(super) fn waiting(&self, disk: &DiskClock, now: u64) -> Option<Requests> {
-        self.groups.front().map(|group| group.begun.end(group.open, Verdict::Waiting, disk, now))
+    pub(super) fn waiting(&self, disk: &DiskTimer, now: Micros) -> Option<Requests> {
+        self.groups.front().map(|group| group.start.end(group.open, Verdict::Waiting, disk, now))
     }
 }
 

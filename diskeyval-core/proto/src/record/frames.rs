@@ -1,4 +1,4 @@
-//! Finds the messages in the bytes that a node sends and receives. It looks at their headers and skips the rest.
+//! Finds the messages in the bytes that a node sends and receives. Only the headers are read.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -9,28 +9,28 @@ use crate::io::{Effect, Input};
 use crate::transport::FRAME_LENGTH;
 use crate::types::ConnId;
 
-/// How many bytes of a body are looked at. Headers of consensus and of the handshake are shorter.
-const HEAD: usize = 640;
+/// How many bytes of a body are read. Headers of consensus and of the handshake are shorter.
+const HEAD_BYTES: usize = 640;
 
 /// How many bytes of a body count for its id. No key or value begins so early.
-const IDENTIFYING: usize = 6;
+const ID_BYTES: usize = 6;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum Direction {
     In,
     Out,
 }
 
 /// The beginning of a message.
-pub(super) struct Seen<'b> {
+pub(super) struct FrameHead<'b> {
     pub(super) head: &'b [u8],
     /// The size of the whole body.
     pub(super) size: usize,
-    /// The same at both ends of a connection. It depends on the first message, and on the place in the stream.
+    /// An id that is equal at both ends of a connection. It depends on the first message, and on the position in the stream.
     pub(super) id: u64,
 }
 
-/// The open connections, each with what its user knows about it.
+/// The open connections, each with the state that a recorder keeps for it.
 #[derive(Clone, Debug)]
 pub(super) struct Streams<T>(BTreeMap<ConnId, (T, [Stream; 2])>);
 
@@ -45,9 +45,9 @@ impl<T> Streams<T> {
 
     /// Calls `each` for the messages that an input brings.
     #[inline]
-    pub(super) fn input(&mut self, input: &Input, each: impl FnMut(&mut T, Seen<'_>)) {
+    pub(super) fn input(&mut self, input: &Input, each: impl FnMut(&mut T, FrameHead<'_>)) {
         match input {
-            Input::Received { conn, bytes } => self.pass(*conn, Way::In, bytes, each),
+            Input::Received { conn, bytes } => self.pass(*conn, Direction::In, bytes, each),
             Input::Closed { conn, .. } => _ = self.0.remove(conn),
             _ => {}
         }
@@ -55,17 +55,23 @@ impl<T> Streams<T> {
 
     /// Calls `each` for the messages that an effect sends.
     #[inline]
-    pub(super) fn effect(&mut self, effect: &Effect, each: impl FnMut(&mut T, Seen<'_>)) {
+    pub(super) fn effect(&mut self, effect: &Effect, each: impl FnMut(&mut T, FrameHead<'_>)) {
         match effect {
-            Effect::Send { conn, bytes } => self.pass(*conn, Way::Out, bytes, each),
+            Effect::Send { conn, bytes } => self.pass(*conn, Direction::Out, bytes, each),
             Effect::Close { conn, .. } => _ = self.0.remove(conn),
             _ => {}
         }
     }
 
-    fn pass(&mut self, conn: ConnId, way: Way, bytes: &[u8], mut each: impl FnMut(&mut T, Seen<'_>)) {
+    fn pass(
+        &mut self,
+        conn: ConnId,
+        direction: Direction,
+        bytes: &[u8],
+        mut each: impl FnMut(&mut T, FrameHead<'_>),
+    ) {
         if let Some((about, streams)) = self.0.get_mut(&conn) {
-            streams[way as usize].push(bytes, |seen| each(about, seen));
+            streams[direction as usize].push(bytes, |frame_head| each(about, frame_head));
         }
     }
 }
@@ -81,7 +87,7 @@ struct Stream {
 }
 
 impl Stream {
-    fn push(&mut self, mut bytes: &[u8], mut each: impl FnMut(Seen<'_>)) {
+    fn push(&mut self, mut bytes: &[u8], mut each: impl FnMut(FrameHead<'_>)) {
         loop {
             let skipped = self.skip.min(bytes.len());
             (self.skip, bytes) = (self.skip - skipped, &bytes[skipped..]);
@@ -92,7 +98,8 @@ impl Stream {
             let start = if earlier == 0 {
                 bytes
             } else {
-                self.partial.extend_from_slice(&bytes[..bytes.len().min(FRAME_LENGTH + HEAD - earlier)]);
+                self.partial
+                    .extend_from_slice(&bytes[..bytes.len().min(FRAME_LENGTH + HEAD_BYTES - earlier)]);
                 &self.partial
             };
             let Some((head, size)) = head_of(start) else {
@@ -101,9 +108,9 @@ impl Stream {
                 }
                 return;
             };
-            let identifying = if self.id == 0 { head } else { &head[..head.len().min(IDENTIFYING)] };
+            let identifying = if self.id == 0 { head } else { &head[..head.len().min(ID_BYTES)] };
             self.id = xxh3_64_with_seed(identifying, self.id ^ size as u64) | 1 << 63;
-            each(Seen { head, size, id: self.id });
+            each(FrameHead { head, size, id: self.id });
             self.skip = size.saturating_add(FRAME_LENGTH) - earlier;
             self.partial.clear();
         }
@@ -114,7 +121,7 @@ impl Stream {
 fn head_of(start: &[u8]) -> Option<(&[u8], usize)> {
     let (size, body) = start.split_first_chunk()?;
     let size = u32::from_le_bytes(*size) as usize;
-    Some((body.get(..size.min(HEAD))?, size))
+    Some((body.get(..size.min(HEAD_BYTES))?, size))
 }
 
 #[cfg(test)]
@@ -133,16 +140,16 @@ mod tests {
         ) {
             let frame = |size: &u32| [&size.to_le_bytes()[..], &vec![size.to_le_bytes()[0]; *size as usize]].concat();
             let bytes: Vec<u8> = sizes.iter().flat_map(frame).collect();
-            let seen = |piece: usize| {
+            let frame_head = |piece: usize| {
                 let (mut stream, mut all) = (Stream::default(), Vec::new());
                 for piece in bytes.chunks(piece) {
-                    stream.push(piece, |seen| all.push((seen.size, seen.head.to_vec(), seen.id)));
+                    stream.push(piece, |frame_head| all.push((frame_head.size, frame_head.head.to_vec(), frame_head.id)));
                 }
                 all
             };
-            let whole = seen(bytes.len());
+            let whole = frame_head(bytes.len());
             prop_assert!(whole.iter().map(|(size, ..)| *size).eq(sizes.iter().map(|size| *size as usize)));
-            prop_assert_eq!(seen(piece), whole);
+            prop_assert_eq!(frame_head(piece), whole);
         }
     }
 }
