@@ -1,4 +1,26 @@
 #![doc = include_str!("../README.md")]
+//!
+//! # The API at a glance
+//!
+//! | Task | Items |
+//! |---|---|
+//! | Create an engine | [`Config`] → [`Settings`] → [`Engine`], with a [`Seed`]; [`ClientConfig`] → [`ClientSettings`] → [`ClientEngine`] |
+//! | Take a turn | [`Turn`], [`Input`], [`Effect`], [`Instant`], [`Deadline`] |
+//! | Pass requests of the program | [`Request`], [`Ticket`], [`Answer`], [`Event`] |
+//! | Connections | [`ConnId`], [`DialId`], [`Origin`], [`CloseReason`], [`DialError`], [`identity`] |
+//! | Disk | [`DiskOp`], [`OpId`], [`FileName`], [`DiskDone`], [`DiskError`], [`storage`] |
+#![cfg_attr(feature = "tls", doc = " | TLS (feature `tls`) | [`tls`] |")]
+#![cfg_attr(
+    feature = "host",
+    doc = " | Finished parts of an adapter (feature `host`) | [`host`], [`record`] |"
+)]
+#![cfg_attr(
+    feature = "inspect",
+    doc = " | Simulate and test (feature `inspect`) | [`testkit`], [`inspect`] |"
+)]
+//!
+//! The other types are the keys, results and errors that programs see. The front page of each adapter groups them.
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![no_std]
 #![forbid(unsafe_code)]
 
@@ -19,9 +41,11 @@ pub use diskeyval_proto::{
     Explanation, Fault, FileName, Finding, Hindrance, Incarnation, Index, Input, Instant, IntoBytes,
     KeyRange, LeaseId, Limits, MAX_CLUSTER_NAME, MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange,
     MemberStatus, Metrics, NodeId, Obstacle, Op, OpId, OpResult, Origin, Outcome, Page, Part, Peer,
-    Persistence, Position, Read, Record, Recovery, Redis, RedisTls, Refusal, Request, RoleName, Scan, Seed,
-    Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Turn, Update, Versioned,
-    View, Watched, explain, gate, identity, storage, text,
+    Persistence, Position, Read, Recovery, Redis, RedisTls, Refusal, Request, RoleName, Scan, Seed, Settings,
+    Standing, Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Turn, Update, Versioned, View,
+    Watched, explain, identity, storage,
 };
+#[doc(hidden)]
+pub use diskeyval_proto::{Record, gate, text};
 #[cfg(feature = "inspect")]
 pub use diskeyval_proto::{inspect, testkit};

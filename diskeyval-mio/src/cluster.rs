@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use diskeyval_core::host::{ClusterError, dev_cluster, leader_among, wait};
 use diskeyval_core::{Config, Error};
+use diskeyval_host::{ClusterError, dev_cluster, leader_among, wait};
 
 use crate::store::Node;
 

@@ -17,8 +17,8 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use diskeyval_core::host::{DiskReport, Perform, Worker};
 use diskeyval_core::{DiskOp, Input, NodeId, OpId};
+use diskeyval_host::{DiskBackend, DiskReport, DiskWorker};
 use mio::Waker;
 use tracing::error;
 
@@ -61,7 +61,7 @@ struct Reports {
 
 impl Disk {
     /// Starts the thread.
-    pub(crate) fn start(node: &NodeId, performer: impl Perform, waker: Arc<Waker>) -> io::Result<Disk> {
+    pub(crate) fn start(node: &NodeId, performer: impl DiskBackend, waker: Arc<Waker>) -> io::Result<Disk> {
         let shared = Arc::new(Shared {
             orders: Mutex::default(),
             ordered: Condvar::new(),
@@ -69,7 +69,7 @@ impl Disk {
             ended: Condvar::new(),
             waker,
         });
-        let (serving, worker) = (shared.clone(), Worker::new(node.clone(), performer));
+        let (serving, worker) = (shared.clone(), DiskWorker::new(node.clone(), performer));
         let thread = thread::Builder::new().name(format!("dkv-{node}-disk"));
         let thread = thread.spawn(move || serve(&serving, worker))?;
         Ok(Disk { shared, turn: Vec::new(), thread: Some(thread) })
@@ -160,7 +160,7 @@ impl Shared {
 }
 
 /// The main loop of the disk thread.
-fn serve(shared: &Shared, mut worker: Worker<impl Perform>) {
+fn serve(shared: &Shared, mut worker: DiskWorker<impl DiskBackend>) {
     while let Some(batch) = shared.next_batch() {
         worker.work(batch, |done| shared.report(done));
     }

@@ -11,10 +11,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::{Adapter, Answered, End, Inbox, Link, Loopback, News, Promise, Turns, text_of};
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{
     Address, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Input, Instant, Metrics, NodeId, OpId,
+};
+use diskeyval_host::{
+    Adapter, Answered, Inbox, Link, Loopback, NodeState, Promise, StopReason, Turns, panic_message,
 };
 use tracing::{error, info, warn};
 
@@ -69,18 +71,18 @@ impl Driving {
     }
 
     /// Waits until there is something to do, at most for `span`, and does it. Returns why the node has ended, once it has.
-    pub(crate) fn step(&mut self, span: Option<Duration>) -> Option<End> {
+    pub(crate) fn step(&mut self, span: Option<Duration>) -> Option<StopReason> {
         catch_unwind(AssertUnwindSafe(|| self.wait_and_turn(span))).unwrap_or_else(|panic| {
-            error!(node = %self.node, what = text_of(&*panic), "the driver has panicked, which is a bug: the node stops");
-            Some(End::Crashed)
+            error!(node = %self.node, what = panic_message(&*panic), "the driver has panicked, which is a bug: the node stops");
+            Some(StopReason::Crashed)
         })
     }
 
-    fn wait_and_turn(&mut self, span: Option<Duration>) -> Option<End> {
+    fn wait_and_turn(&mut self, span: Option<Duration>) -> Option<StopReason> {
         let Own { net, disk, .. } = &mut self.own;
         if let Err(error) = net.wait(span) {
             error!(node = %self.node, %error, "the operating system no longer reports socket events: the node stops");
-            return Some(End::Crashed);
+            return Some(StopReason::Crashed);
         }
         net.collect();
         if let Some(disk) = disk {
@@ -104,7 +106,7 @@ impl Driving {
     }
 
     /// Answers outstanding requests, closes connections, and publishes the end.
-    pub(crate) fn finish(mut self, end: End) {
+    pub(crate) fn finish(mut self, end: StopReason) {
         let _ending = Ending { shared: self.own.shared.clone(), end: end.clone() };
         self.turns.finish(&mut self.own, &end);
         let recordings = self.turns.finish_recordings(&end);
@@ -176,7 +178,7 @@ impl Adapter for Own {
         self.shared.link.subscribers.add_to(metrics);
     }
 
-    fn publish(&self, change: impl FnOnce(&mut News) -> bool) {
+    fn publish(&self, change: impl FnOnce(&mut NodeState) -> bool) {
         self.shared.link.published.change(change);
     }
 
@@ -194,7 +196,7 @@ impl Adapter for Own {
 /// Publishes the end when it is dropped, even by a panic, so that no thread waits forever.
 struct Ending {
     shared: Arc<Shared>,
-    end: End,
+    end: StopReason,
 }
 
 impl Drop for Ending {

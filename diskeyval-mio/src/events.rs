@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::time::Duration;
 
-use diskeyval_core::host::{Blocking, Notice, Subscription, wait, within};
+use diskeyval_host::{Blocking, Notice, Subscription, wait, within};
 
 /// The events of a node since the subscription, in order ([`Node::events`](crate::Node::events)). This iterator blocks
 /// until the next event, and ends when the node has stopped.

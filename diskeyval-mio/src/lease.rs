@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use diskeyval_core::host::wait;
 use diskeyval_core::{Error, Expiry, LeaseId, host};
+use diskeyval_host::wait;
 
 /// A lease: keys that are set with it ([`Node::set_with`](crate::Node::set_with)) are deleted when it ends.
 ///

@@ -6,12 +6,12 @@ mod recovery;
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-use diskeyval_core::host::command::Operate;
-use diskeyval_core::host::{
-    Backlog, Monitor, News, Notice, RedisPort, StartError, TooManyWatchers, bind, wait,
-};
 use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{BackupStream, Config, Error, Fault, Metrics, NodeId, Peer, Read, Status, StorageFault};
+use diskeyval_host::command::Operate;
+use diskeyval_host::{
+    Backlog, Monitor, NodeState, Notice, RedisPort, StartError, TooManyWatchers, bind, wait,
+};
 
 use crate::events::Events;
 use crate::notifier::SubscriptionId;
@@ -268,7 +268,7 @@ impl Node {
 
     /// Returns why the node halted by itself, or `None` if it did not. Does not wait.
     pub fn fault(&self) -> Option<Fault> {
-        self.handle.link().published.read(News::fault)
+        self.handle.link().published.read(NodeState::fault)
     }
 
     /// Waits until this node knows a leader, and returns its id.

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use diskeyval_core::Event;
-use diskeyval_core::host::{Backlog, Notice, Subscription, text_of};
+use diskeyval_host::{Backlog, Notice, Subscription, panic_message};
 use tracing::error;
 
 use crate::lock;
@@ -137,7 +137,10 @@ impl Hub {
             }
             for job in jobs {
                 if let Err(panic) = catch_unwind(AssertUnwindSafe(job)) {
-                    error!(what = text_of(&*panic), "the function that was to take an answer has panicked");
+                    error!(
+                        what = panic_message(&*panic),
+                        "the function that was to take an answer has panicked"
+                    );
                 }
             }
         }
@@ -178,7 +181,7 @@ impl Hub {
             self.remove_function(function.id);
             error!(
                 subscription = function.id.0,
-                what = text_of(&*panic),
+                what = panic_message(&*panic),
                 "a subscribed function has panicked, and its subscription has ended"
             );
         }
@@ -192,7 +195,7 @@ fn drop_function(function: Arc<Function>) {
     if let Err(panic) = catch_unwind(AssertUnwindSafe(|| drop(function))) {
         error!(
             subscription = id.0,
-            what = text_of(&*panic),
+            what = panic_message(&*panic),
             "what a subscribed function held has panicked at its end"
         );
     }

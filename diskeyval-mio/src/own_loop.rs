@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use diskeyval_core::host::End;
+use diskeyval_host::StopReason;
 
 use crate::driver::Driving;
 
@@ -99,7 +99,7 @@ impl Driver {
         }
     }
 
-    fn finish(&mut self, end: End) {
+    fn finish(&mut self, end: StopReason) {
         if let Some(driving) = self.driving.take() {
             driving.finish(end);
         }
@@ -108,7 +108,7 @@ impl Driver {
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        self.finish(End::Stopped);
+        self.finish(StopReason::Stopped);
     }
 }
 

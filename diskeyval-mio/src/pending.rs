@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
-use diskeyval_core::host::{Blocking, wait, within};
 use diskeyval_core::{Error, host};
+use diskeyval_host::{Blocking, wait, within};
 
 use crate::lock;
 use crate::notifier::Hub;
@@ -117,7 +117,7 @@ mod tests {
     use std::thread;
 
     use diskeyval_core::Answer;
-    use diskeyval_core::host::Promise;
+    use diskeyval_host::Promise;
 
     use super::*;
 

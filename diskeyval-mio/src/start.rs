@@ -9,11 +9,12 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use diskeyval_core::host::{
-    About, Blocking, ClientGround, Control, Directory, Files, Ground, Handle, Link, Loopback, Monitor,
-    Perform, Promise, Recorders, RedisPort, Renewal, StartError, Turns, prepare, prepare_client, wait,
-};
 use diskeyval_core::{ClientConfig, ClientEngine, Config, Engine, Limits};
+use diskeyval_host::{
+    Blocking, Control, Directory, DiskBackend, Files, Handle, Link, Loopback, Monitor, NodeInfo,
+    PreparedClient, PreparedNode, Promise, Recorders, RedisPort, Renewal, StartError, Turns, prepare,
+    prepare_client, wait,
+};
 use tracing::error;
 
 use crate::disk::Disk;
@@ -33,7 +34,7 @@ pub(crate) fn start_on(listener: TcpListener, config: Config) -> Result<Node, St
 }
 
 /// The same, with a chosen implementation of the disk.
-fn start_with<P: Perform>(
+fn start_with<P: DiskBackend>(
     listener: TcpListener,
     config: Config,
     on: impl FnOnce(Directory) -> P,
@@ -48,12 +49,13 @@ fn start_with<P: Perform>(
     Ok(node)
 }
 
-fn make_with<P: Perform>(
+fn make_with<P: DiskBackend>(
     listener: TcpListener,
     mut config: Config,
     on: impl FnOnce(Directory) -> P,
 ) -> Result<(Node, Driving), StartError> {
-    let Ground { settings, policy, renewal, seed, local_addr, directory } = prepare(&listener, &mut config)?;
+    let PreparedNode { settings, policy, renewal, seed, local_addr, directory } =
+        prepare(&listener, &mut config)?;
     let (control, monitor, redis) =
         (Control::bind(&config)?, Monitor::bind(&config)?, RedisPort::bind(&config)?);
     let node = settings.node_id().clone();
@@ -74,7 +76,7 @@ fn make_with<P: Perform>(
     let turns = Turns::new(node, Engine::open(settings, seed), disk.is_some(), config.election_timeout);
     let turns = turns.recorded_by(recorders);
     let budget = config.proposal_timeout;
-    let about = About::node(&config);
+    let about = NodeInfo::node(&config);
     let (shared, threads, driving) = assemble(about, turns, net, disk, &limits, renewal)?;
     let inner = Inner { shared, local_addr, threads: Mutex::new(threads), control, monitor, redis };
     Ok((Node::of(inner, budget)?, driving))
@@ -82,12 +84,12 @@ fn make_with<P: Perform>(
 
 /// Starts a client, with a thread of its own.
 pub(crate) fn connect(config: ClientConfig) -> Result<Client, StartError> {
-    let ClientGround { settings, policy, renewal, seed } = prepare_client(&config)?;
+    let PreparedClient { settings, policy, renewal, seed } = prepare_client(&config)?;
     let (name, limits) = (settings.name().clone(), Limits::default());
     let net =
         Net::new(None, name.clone(), Context::new(&policy), DIAL_WITHIN, &limits).map_err(no_sockets)?;
     let turns = Turns::new(name.clone(), ClientEngine::open(settings, seed), false, Duration::ZERO);
-    let about = About::client(name);
+    let about = NodeInfo::client(name);
     let (shared, threads, driving) = assemble(about, turns, net, None, &limits, renewal)?;
     let inner = Inner {
         shared,
@@ -110,7 +112,7 @@ type Assembled = (Arc<Shared>, Vec<JoinHandle<()>>, Driving);
 
 /// Creates what a handle and a driver share, and starts the threads beside the driver.
 fn assemble(
-    about: About,
+    about: NodeInfo,
     turns: Turns<Promise>,
     net: Net,
     disk: Option<Disk>,

@@ -13,10 +13,10 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::{
+use diskeyval_core::{Command, Error, Expect, IntoBytes, Outcome, Read, Versioned, View};
+use diskeyval_host::{
     Commit, Control, Deleted, Encoding, Handle, Monitor, RedisPort, StartError, Swap, wait,
 };
-use diskeyval_core::{Command, Error, Expect, IntoBytes, Outcome, Read, Versioned, View};
 
 use crate::driver::{Driving, Shared};
 use crate::lock;
@@ -151,7 +151,7 @@ impl<K> Store<K> {
         Store { handle: self.handle.clone(), inner: self.inner.clone(), kind: PhantomData }
     }
 
-    pub(crate) fn pending<T>(&self, answer: diskeyval_core::host::Pending<T>) -> Pending<T> {
+    pub(crate) fn pending<T>(&self, answer: diskeyval_host::Pending<T>) -> Pending<T> {
         Pending::new(answer, self.inner.shared.hub.clone())
     }
 

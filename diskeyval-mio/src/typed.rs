@@ -3,8 +3,8 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use diskeyval_core::host::{Commit, Deleted, Encoding, Swap, TypedPage, TypedUpdate, Watch, wait};
 use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
+use diskeyval_host::{Commit, Deleted, Encoding, Swap, TypedPage, TypedUpdate, Watch, wait};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

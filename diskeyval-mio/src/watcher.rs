@@ -4,8 +4,8 @@ use std::fmt;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use diskeyval_core::host::{self, WatchEvent, wait};
 use diskeyval_core::{Error, Position, Update};
+use diskeyval_host::{self as host, WatchEvent, wait};
 
 /// The updates of a range of keys, each once and in order ([`Node::watch`](crate::Node::watch)). This iterator blocks until the next
 /// event, and ends when the node has stopped, or with another error that stays ([`end`](Watcher::end)).

@@ -1,5 +1,6 @@
 #![cfg_attr(feature = "simulator", doc = include_str!("../README.md"))]
 #![cfg_attr(not(feature = "simulator"), doc = "Recorded histories of a key/value store, and their checker.")]
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

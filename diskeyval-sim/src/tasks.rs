@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::Wake;
 
-use diskeyval_core::host::{About, Handle, Link, Promise, Runtime, Sleep, TimeSource};
+use diskeyval_core::host::{Handle, Link, NodeInfo, Promise, Runtime, Sleep, TimeSource};
 use diskeyval_core::{Answer, Instant, Limits, NodeId, Ticket};
 
 use crate::notes::name;
@@ -70,7 +70,7 @@ impl Process {
         let time = Arc::<AtomicU64>::default();
         let clock = TimeSource::Simulated(time.clone());
         let timers = Timers::default();
-        let about = About {
+        let about = NodeInfo {
             id: NodeId::new(&place.to_string()).expect("a good name"),
             is_client: matches!(place, Place::Client(_)),
             joins: false,

@@ -1,7 +1,7 @@
 //! What only a client can do.
 
 use diskeyval_core::ClientConfig;
-use diskeyval_core::host::StartError;
+use diskeyval_host::StartError;
 
 use crate::start;
 use crate::store::Client;

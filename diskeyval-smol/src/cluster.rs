@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use diskeyval_core::host::{ClusterError, dev_cluster, leader_among};
 use diskeyval_core::{Config, Error};
+use diskeyval_host::{ClusterError, dev_cluster, leader_among};
 
 use crate::store::Node;
 

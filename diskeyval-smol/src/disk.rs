@@ -17,8 +17,8 @@ use std::sync::{Arc, Mutex};
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
-use diskeyval_core::host::{DiskReport, Perform, Worker};
 use diskeyval_core::{DiskOp, Input, NodeId, OpId};
+use diskeyval_host::{DiskBackend, DiskReport, DiskWorker};
 use futures_lite::FutureExt;
 use smol::channel::{Receiver, Sender, bounded};
 use smol::{Executor, Task, Timer, unblock};
@@ -58,13 +58,13 @@ impl Disk {
     /// Starts the task.
     pub(crate) fn start(
         node: NodeId,
-        performer: impl Perform,
+        performer: impl DiskBackend,
         waker: Arc<DriverWaker>,
         executor: &Executor<'static>,
     ) -> Disk {
         let shared = Arc::new(Shared { orders: Mutex::default(), reports: Mutex::default(), waker });
         let (user, in_use) = bounded(1);
-        let task = executor.spawn(shared.clone().serve(Worker::new(node, performer), user));
+        let task = executor.spawn(shared.clone().serve(DiskWorker::new(node, performer), user));
         Disk { shared, turn: Vec::new(), task, in_use }
     }
 
@@ -110,7 +110,7 @@ impl Disk {
 
 impl Shared {
     /// The main loop of the task.
-    async fn serve(self: Arc<Shared>, worker: Worker<impl Perform>, user: Sender<Infallible>) {
+    async fn serve(self: Arc<Shared>, worker: DiskWorker<impl DiskBackend>, user: Sender<Infallible>) {
         // They stay together if the task is cancelled. The worker is dropped first, which releases the directory.
         let mut worker = (worker, user);
         while let Some(batch) = self.next_batch().await {

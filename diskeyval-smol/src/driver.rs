@@ -14,12 +14,12 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::{
-    Adapter, Answered, End, Inbox, Link, Loopback, News, Promise, Turns, text_of, within,
-};
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{
     Address, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Input, Instant, Metrics, NodeId, OpId,
+};
+use diskeyval_host::{
+    Adapter, Answered, Inbox, Link, Loopback, NodeState, Promise, StopReason, Turns, panic_message, within,
 };
 use futures_lite::FutureExt;
 use futures_lite::future::{poll_once, yield_now};
@@ -80,7 +80,7 @@ impl Shared {
     /// Waits until the node has ended. If its driver was dropped, a disk operation under way is finished first.
     pub(crate) async fn ended(&self) {
         let end = self.link.published.wait(|news| news.end.clone()).await;
-        if let (End::Crashed, Some(directory)) = (end, &self.directory) {
+        if let (StopReason::Crashed, Some(directory)) = (end, &self.directory) {
             within(&Timers, LAST_OPERATIONS, directory.recv()).await;
         }
     }
@@ -109,7 +109,7 @@ pub(crate) struct Ending(pub(crate) Arc<Shared>);
 
 impl Drop for Ending {
     fn drop(&mut self) {
-        self.0.link.end(&End::Crashed);
+        self.0.link.end(&StopReason::Crashed);
     }
 }
 
@@ -121,8 +121,8 @@ impl Parts {
             let run = AssertUnwindSafe(driving.run()).catch_unwind().await;
             let end = run.unwrap_or_else(|panic| {
                 let node = &driving.node;
-                error!(%node, what = text_of(&*panic), "the driver has panicked, which is a bug: the node stops");
-                End::Crashed
+                error!(%node, what = panic_message(&*panic), "the driver has panicked, which is a bug: the node stops");
+                StopReason::Crashed
             });
             driving.finish(end).await
         };
@@ -158,7 +158,7 @@ impl<'e> Driving<'e> {
         Driving { node, turns, own, waker, timer: DriverTimer::default() }
     }
 
-    async fn run(&mut self) -> End {
+    async fn run(&mut self) -> StopReason {
         loop {
             let Own { net, disk, inputs, executor, .. } = &mut self.own;
             net.collect(inputs, executor);
@@ -188,7 +188,7 @@ impl<'e> Driving<'e> {
     }
 
     /// Ends what is pending, and closes what is open.
-    async fn finish(mut self, end: End) -> End {
+    async fn finish(mut self, end: StopReason) -> StopReason {
         self.turns.finish(&mut self.own, &end);
         let recordings = self.turns.finish_recordings(&end);
         let Own { mut net, disk, .. } = self.own;
@@ -261,7 +261,7 @@ impl Adapter for Own<'_> {
         self.shared.link.subscribers.add_to(metrics);
     }
 
-    fn publish(&self, change: impl FnOnce(&mut News) -> bool) {
+    fn publish(&self, change: impl FnOnce(&mut NodeState) -> bool) {
         self.shared.link.published.change(change);
     }
 

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use diskeyval_core::host::{Notice, Subscription, within};
+use diskeyval_host::{Notice, Subscription, within};
 use futures_lite::Stream;
 
 use crate::start::Timers;

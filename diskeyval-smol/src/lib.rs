@@ -1,4 +1,33 @@
 #![doc = include_str!("../README.md")]
+//!
+//! # The API at a glance
+//!
+//! Most programs need only the first three rows.
+//!
+//! | Task | Items |
+//! |---|---|
+//! | Start a node, or connect to one | [`Node`] with a [`Config`]; [`Client`] with a [`ClientConfig`]. [`Store`] has the methods of both |
+//! | Write and read | [`Commit`], [`Deleted`], [`Expect`] → [`Swap`], [`Added`], [`Versioned`], [`Read`], [`Typed`]; [`Error`] |
+//! | Locks, elections, expiring keys | [`Lock`], [`Campaign`], [`Lease`], [`Expiry`] |
+//! | Several keys at once | [`Batch`] of [`Op`]s → [`BatchResult`], [`OpResult`] |
+//! | Scan | [`KeyRange`], [`Scan`] → [`Page`], [`TypedPage`]; [`View`] |
+//! | Watch keys | [`Watch`] → [`Watcher`] → [`WatchEvent`], [`Update`], [`TypedUpdate`]; [`Position`] |
+//! | Follow the node | [`Events`] → [`Notice`], [`Event`], [`Change`] |
+//! | Send without waiting | [`Command`] → [`Pending`] → [`Outcome`] |
+//! | Configure | [`Peer`], [`Address`], [`NodeId`], [`Tls`], [`TlsFiles`], [`Persistence`], [`Limits`], [`ClientAccess`], [`Redis`], [`RedisTls`] |
+//! | Change the members | [`Member`], [`MemberChange`], [`MemberStatus`] |
+//! | Monitor | [`Status`], [`Metrics`], [`openmetrics`], [`explain`], [`FlightRecording`] |
+//! | Back up and recover | [`save_backup`], [`read_backup`], [`restore`], [`Backup`], [`Recoverable`], [`storage`] |
+//! | Run a node on your own executor | [`Driver`] |
+#![cfg_attr(feature = "dev-certs", doc = " | Test (feature `dev-certs`) | [`Cluster`], [`certs`] |")]
+//!
+//! | Error | Says why |
+//! |---|---|
+//! | [`StartError`], [`ConfigError`] | a node or client did not start |
+//! | [`Refusal`] | a request had no effect. [`Hindrance`] explains a refused transfer of leadership, [`Obstacle`] a refused membership change |
+//! | [`Doubt`] | the outcome of a write is unknown |
+//! | [`Fault`] | a node has halted |
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
 
 mod blocking;
@@ -26,13 +55,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub use bytes::Bytes;
 #[cfg(feature = "dev-certs")]
 pub use cluster::Cluster;
-pub use diskeyval_core::host::{
-    Added, BackupError, Commit, Deleted, Notice, RecoverError, Recovered, RenewalError, StartError, Swap,
-    TooManyWatchers, TypedPage, TypedUpdate, Watch, WatchEvent, openmetrics, raise_file_limit, read_backup,
-    restore, save_backup,
-};
-#[cfg(feature = "dev-certs")]
-pub use diskeyval_core::host::{ClusterError, certs};
 pub use diskeyval_core::record::FlightRecording;
 pub use diskeyval_core::{
     Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause, CertificateStatus,
@@ -43,6 +65,13 @@ pub use diskeyval_core::{
     RoleName, Scan, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update, Versioned, View, explain,
     storage,
 };
+pub use diskeyval_host::{
+    Added, BackupError, Commit, Deleted, Notice, RecoverError, Recovered, RenewalError, StartError, Swap,
+    TooManyWatchers, TypedPage, TypedUpdate, Watch, WatchEvent, openmetrics, raise_file_limit, read_backup,
+    restore, save_backup,
+};
+#[cfg(feature = "dev-certs")]
+pub use diskeyval_host::{ClusterError, certs};
 pub use driver::Driver;
 pub use events::Events;
 pub use lease::{Lease, Lock};

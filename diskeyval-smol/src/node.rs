@@ -7,9 +7,9 @@ mod recovery;
 use std::net::TcpListener;
 use std::time::Duration;
 
-use diskeyval_core::host::{Backlog, StartError, TooManyWatchers};
 use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{BackupStream, Config, Error, NodeId, Read};
+use diskeyval_host::{Backlog, StartError, TooManyWatchers};
 
 use crate::driver::Driver;
 use crate::events::Events;

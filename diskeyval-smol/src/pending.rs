@@ -57,7 +57,7 @@ impl<T> fmt::Debug for Pending<T> {
 #[cfg(test)]
 mod tests {
     use diskeyval_core::Answer;
-    use diskeyval_core::host::Promise;
+    use diskeyval_host::Promise;
     use futures_lite::future::{block_on, poll_once};
 
     use super::*;

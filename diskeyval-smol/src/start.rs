@@ -7,11 +7,12 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
-use diskeyval_core::host::{
-    About, ClientGround, Control, Directory, Files, Ground, Handle, Link, Loopback, Monitor, Perform,
-    Promise, Recorders, RedisPort, Renewal, Runtime, Sleep, StartError, Turns, bind, prepare, prepare_client,
-};
 use diskeyval_core::{ClientConfig, ClientEngine, Config, Engine, Limits};
+use diskeyval_host::{
+    Control, Directory, DiskBackend, Files, Handle, Link, Loopback, Monitor, NodeInfo, PreparedClient,
+    PreparedNode, Promise, Recorders, RedisPort, Renewal, Runtime, Sleep, StartError, Turns, bind, prepare,
+    prepare_client,
+};
 use smol::{Executor, Timer, unblock};
 
 use crate::disk::Disk;
@@ -29,7 +30,7 @@ pub(crate) async fn start(
 }
 
 /// The same, with a chosen implementation of the disk.
-async fn start_with<P: Perform>(
+async fn start_with<P: DiskBackend>(
     listener: Option<TcpListener>,
     mut config: Config,
     on: impl FnOnce(Directory) -> P,
@@ -44,7 +45,7 @@ async fn start_with<P: Perform>(
         Ok::<_, StartError>((listener, config, ground, control, monitor, redis, recorders))
     })
     .await?;
-    let Ground { settings, policy, renewal, seed, local_addr, directory } = ground;
+    let PreparedNode { settings, policy, renewal, seed, local_addr, directory } = ground;
     let listener = listener.try_into().map_err(|source| StartError::io("watch sockets", source))?;
     let (executor, waker) = (Executor::new(), Arc::new(DriverWaker::default()));
     let node = settings.node_id().clone();
@@ -63,7 +64,7 @@ async fn start_with<P: Perform>(
     let turns =
         Turns::new(node.clone(), Engine::open(settings, seed), disk.is_some(), config.election_timeout)
             .recorded_by(recorders);
-    let about = About::node(&config);
+    let about = NodeInfo::node(&config);
     let (shared, driver) = assemble(about, turns, net, disk, &limits, renewal, (executor, waker));
     let inner = Inner { shared, local_addr, control, monitor, redis, is_own: true };
     Ok((Node::of(inner, config.proposal_timeout)?, driver))
@@ -72,12 +73,12 @@ async fn start_with<P: Perform>(
 /// Creates a client and its driver.
 pub(crate) async fn connect(config: ClientConfig) -> Result<(Client, Driver), StartError> {
     let timeout = config.timeout;
-    let ClientGround { settings, policy, renewal, seed } = unblock(move || prepare_client(&config)).await?;
+    let PreparedClient { settings, policy, renewal, seed } = unblock(move || prepare_client(&config)).await?;
     let (executor, waker) = (Executor::new(), Arc::new(DriverWaker::default()));
     let (name, limits) = (settings.name().clone(), Limits::default());
     let net = Net::new(None, name.clone(), &policy, DIAL_WITHIN, &limits, waker.clone(), &executor);
     let turns = Turns::new(name.clone(), ClientEngine::open(settings, seed), false, Duration::ZERO);
-    let about = About::client(name);
+    let about = NodeInfo::client(name);
     let (shared, driver) = assemble(about, turns, net, None, &limits, renewal, (executor, waker));
     let local_addr = (Ipv4Addr::UNSPECIFIED, 0).into();
     let inner = Inner { shared, local_addr, control: None, monitor: None, redis: None, is_own: true };
@@ -89,7 +90,7 @@ const DIAL_WITHIN: Duration = Duration::from_secs(2);
 
 /// Creates what a handle and a driver share, and the driver.
 fn assemble(
-    about: About,
+    about: NodeInfo,
     turns: Turns<Promise>,
     net: Net,
     disk: Option<Disk>,

@@ -12,10 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::{
-    Commit, Control, Deleted, Encoding, Handle, Monitor, RedisPort, StartError, Swap,
-};
 use diskeyval_core::{Command, Error, Expect, IntoBytes, Outcome, Read, Versioned, View};
+use diskeyval_host::{Commit, Control, Deleted, Encoding, Handle, Monitor, RedisPort, StartError, Swap};
 
 use crate::blocking::undertake;
 use crate::driver::{Driver, Shared};

@@ -2,9 +2,9 @@
 
 use std::io::BufReader;
 
+use diskeyval_mio::command::Command;
 use diskeyval_mio::command::line::{Line, read_line};
 use diskeyval_mio::command::peer::peer;
-use diskeyval_mio::command::request::Request;
 use diskeyval_mio::command::text;
 
 /// The largest line length in this target.
@@ -32,7 +32,7 @@ pub fn run(bytes: &[u8]) {
 }
 
 fn understand(line: &[u8]) {
-    match Request::parse(line) {
+    match Command::parse(line) {
         Ok(_) => {}
         Err(why) => is_one_line(&text::one_line(&why)),
     }

@@ -3,6 +3,7 @@
 mod answer;
 mod batch;
 mod expiry;
+mod kinds;
 pub mod line;
 pub mod peer;
 mod ranges;
@@ -13,10 +14,10 @@ pub mod text;
 
 #[cfg(unix)]
 pub(super) use answer::wait_for_start;
-pub use answer::{Awaited, Held, Operate, answer, mistake, not_for_clients};
-pub use expiry::{COMMAND_GRACE, COMMAND_LOCK_TTL, lost, not_free};
+pub use answer::{Awaited, Held, Operate, answer, error_reply, not_for_clients};
+pub use expiry::{COMMAND_GRACE, COMMAND_LOCK_TTL, lock_busy_reply, lock_lost_reply};
+pub use kinds::{Command, all_commands, report};
 pub use ranges::update_line;
-pub use reports::{all_commands, report};
 #[cfg(unix)]
 pub(super) use serve::answer_line;
-pub use serve::{BYE, Reply, longest, reply, serve};
+pub use serve::{BYE, Reply, max_line_len, reply, serve};

@@ -98,7 +98,7 @@ pub(super) fn too_many_open(_: &io::Error) -> Option<&'static str> {
 }
 
 /// Returns the text of an error of the operating system. If too many files are open, it says which limit to raise.
-pub fn in_words(error: &io::Error) -> String {
+pub fn io_error_text(error: &io::Error) -> String {
     match too_many_open(error) {
         Some(remedy) => format!("{error}: {remedy}"),
         None => error.to_string(),
@@ -179,7 +179,7 @@ impl fmt::Display for StartError {
                 write!(f, "cannot open the control socket {}: {source}; {remedy}", path.display())
             }
             StartError::Storage(fault) => fault.fmt(f),
-            StartError::Io { what, source } => write!(f, "cannot {what}: {}", in_words(source)),
+            StartError::Io { what, source } => write!(f, "cannot {what}: {}", io_error_text(source)),
         }
     }
 }

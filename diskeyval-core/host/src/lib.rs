@@ -11,41 +11,42 @@ mod error;
 mod log;
 mod net;
 mod ports;
+mod sync;
 
 pub use api::handle::{
-    About, Blocking, Campaign, Handle, Lease, Link, Lock, Pending, Promise, Published, ReadAnswer, Runtime,
-    Sleep, Subscribers, Subscription, Watcher, wait, within,
+    Blocking, Campaign, Handle, Lease, Link, Lock, NodeInfo, Pending, Promise, Published, ReadAnswer,
+    Runtime, Sleep, Subscribers, Subscription, Watcher, wait, within,
 };
-pub use api::lock_queue::{LockPlace, Turn};
+pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers};
 pub use api::results::{Added, Commit, Deleted, Swap, decode, decode_found, encode};
 pub use api::typed::{Encoding, TypedPage, TypedUpdate};
-pub use api::watch::{Feed, Watch, WatchEvent};
+pub use api::watch::{Watch, WatchEvent, WatchState};
 #[cfg(feature = "dev-certs")]
 pub use dev::certs;
 #[cfg(feature = "dev-certs")]
 pub use dev::cluster::{ClusterError, dev_cluster, leader_among};
 pub use disk::backup::{BackupError, read_backup, save_backup, save_chunks};
 pub use disk::directory::Directory;
-pub use disk::files::{Files, Perform, belongs_to, verb};
+pub use disk::files::{DiskBackend, Files, completes_with, describe_disk_op};
 pub use disk::recover::{RecoverError, Recoverable, Recovered};
 pub use disk::restore::restore;
-pub use disk::text_files::{look_alike, read_pem, read_text};
-pub use disk::worker::{DiskReport, Worker, text_of, wake};
+pub use disk::text_files::{describe_lookalike, read_pem, read_text};
+pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
 pub use driver::clock::{Clock, TimeSource};
-pub use driver::event_log::Journal;
-pub use driver::inbox::{Ask, Inbox, Requester, Waiting};
-pub use driver::node_state::{End, News};
-pub use driver::recorders::{Flight, Recorders, Unwritten};
+pub use driver::event_log::EventLog;
+pub use driver::inbox::{Admission, Inbox, InboxMessage, Requester};
+pub use driver::node_state::{NodeState, StopReason};
+pub use driver::recorders::{FlightHandle, PendingRecordings, Recorders};
 pub use driver::start::{
-    ClientGround, Ground, bind, client_name, dial_error, prepare, prepare_client, resolve,
+    PreparedClient, PreparedNode, bind, client_name, dial_error, prepare, prepare_client, resolve,
 };
 pub use driver::turns::{Adapter, Answered, Driven, Tickets, Turns};
-pub use error::{StartError, in_words};
-pub use net::file_limit::{Visitor, leaves_enough, raise_file_limit};
-pub use net::inbound::{Jammed, Visitors};
+pub use error::{StartError, io_error_text};
+pub use net::file_limit::{ConnectionKind, check_file_limit, raise_file_limit};
+pub use net::inbound::{AcceptErrors, InboundConnections};
 pub use net::loopback::Loopback;
-pub use net::renewal::{Expiries, Renewal, RenewalError};
+pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError};
 pub use net::send::send;
 pub use ports::control::Control;
 #[cfg(unix)]

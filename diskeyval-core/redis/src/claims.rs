@@ -11,18 +11,23 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, OpExt};
-use diskeyval_proto::{Expiry, KeyRange, Op, View};
+use diskeyval_proto::internal::{Action, OpExt, millis};
+use diskeyval_proto::{Expiry, Instant, KeyRange, Op, View};
 use xxhash_rust::xxh3::xxh3_64;
+
+use crate::ClientId;
 
 /// Followed by the id of a node.
 const CLAIM: &str = "__redis__/claim/";
 
-/// For how many milliseconds after a claim plain writes of its keys take turns, too.
-const REMEMBERED: u64 = 1000;
+/// For how long after a claim plain writes of its keys take turns, too.
+const REMEMBERED: Duration = Duration::from_secs(1);
 
-/// How often a node whose clients read nothing looks for claims, in milliseconds.
-const LOOK_EVERY: u64 = 50;
+/// How often a node whose clients read nothing reads the claims.
+const READ_EVERY: Duration = Duration::from_millis(50);
+
+/// The pause before waiting clients try again.
+const RETRY_PAUSE: Duration = Duration::from_millis(1);
 
 /// A set of keys, with one bit for each. Keys that share a bit only wait for each other.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,25 +55,25 @@ impl KeySet {
 pub(super) struct Claims {
     own: Bytes,
     all: KeyRange,
-    /// The time for a request in milliseconds. A claim lives half as long.
-    budget: u64,
+    /// The time limit of a request. A claim lives half as long.
+    budget: Duration,
     /// Whether this node has a claim, as far as it knows.
     has_own: bool,
     /// The clients that wait for the turn of this node, since when, and for which keys.
-    pub(super) waiting: Vec<u64>,
-    since: u64,
+    pub(super) waiting: Vec<ClientId>,
+    since: Instant,
     wanted: KeySet,
-    /// How many of them had waited when the present view was asked for. It is too old for the others.
+    /// How many of them had waited when the present view was asked for. Later waiters need a newer view.
     pub(super) had_waited: usize,
     /// When they look again.
-    pub(super) again_at: u64,
+    pub(super) again_at: Instant,
     /// The keys of recent claims, and until when they count.
-    contested: (KeySet, u64),
-    looked_at: u64,
+    contested: (KeySet, Instant),
+    read_at: Instant,
 }
 
 impl Claims {
-    pub(super) fn new(node: &str, budget: u64) -> Claims {
+    pub(super) fn new(node: &str, budget: Duration) -> Claims {
         let (own, all) = (format!("{CLAIM}{node}").into(), KeyRange::prefix(CLAIM));
         let (waiting, wanted, contested) = Default::default();
         Claims {
@@ -77,22 +82,22 @@ impl Claims {
             budget,
             has_own: false,
             waiting,
-            since: 0,
+            since: Instant::ZERO,
             wanted,
             had_waited: 0,
-            again_at: 0,
+            again_at: Instant::ZERO,
             contested,
-            looked_at: 0,
+            read_at: Instant::ZERO,
         }
     }
 
     /// Returns the keys for which other nodes come first.
-    pub(super) fn look(&mut self, view: &View, clock: u64) -> KeySet {
-        self.looked_at = clock;
+    pub(super) fn read(&mut self, view: &View, now: Instant) -> KeySet {
+        self.read_at = now;
         let mut taken = KeySet::default();
         for (_, claim) in view.range(&self.all) {
-            if self.contested.1 <= clock {
-                self.contested = (KeySet::default(), clock + REMEMBERED);
+            if self.contested.1 <= now {
+                self.contested = (KeySet::default(), now + REMEMBERED);
             }
             self.contested.0.add(&claim.value);
             if view.get(&self.own).is_none_or(|own| claim.revision < own.revision) {
@@ -100,43 +105,43 @@ impl Claims {
             }
         }
         // While the cluster takes no writes, no claim expires.
-        if !self.waiting.is_empty() && self.since + self.budget < clock { KeySet::default() } else { taken }
+        if !self.waiting.is_empty() && self.since + self.budget < now { KeySet::default() } else { taken }
     }
 
-    /// Returns `true`, once, if it is time for a look.
-    pub(super) fn is_look_due(&mut self, clock: u64) -> bool {
-        let is_due = self.looked_at + LOOK_EVERY <= clock;
+    /// Returns `true`, once, if the claims should be read again.
+    pub(super) fn is_read_due(&mut self, now: Instant) -> bool {
+        let is_due = self.read_at + READ_EVERY <= now;
         if is_due {
-            self.looked_at = clock;
+            self.read_at = now;
         }
         is_due
     }
 
     /// Returns whether one of these keys was claimed lately.
-    pub(super) fn are_contested<'k>(&self, keys: impl Iterator<Item = &'k Bytes>, clock: u64) -> bool {
-        clock < self.contested.1 && KeySet::of(keys).meets(&self.contested.0)
+    pub(super) fn are_contested<'k>(&self, keys: impl Iterator<Item = &'k Bytes>, now: Instant) -> bool {
+        now < self.contested.1 && KeySet::of(keys).meets(&self.contested.0)
     }
 
     /// Lets a client wait for the turn of this node.
-    pub(super) fn wait(&mut self, id: u64, keys: &KeySet, clock: u64) {
+    pub(super) fn wait(&mut self, id: ClientId, keys: &KeySet, now: Instant) {
         if self.waiting.is_empty() {
-            (self.since, self.wanted) = (clock, KeySet::default());
+            (self.since, self.wanted) = (now, KeySet::default());
         }
         self.wanted.add(&keys.0);
         self.waiting.push(id);
     }
 
     /// Returns whether the waiting clients may go on with this view.
-    pub(super) fn has_turn(&mut self, view: &View, taken: &KeySet, clock: u64) -> bool {
+    pub(super) fn has_turn(&mut self, view: &View, taken: &KeySet, now: Instant) -> bool {
         self.has_own = view.get(&self.own).is_some();
         let has_turn = self.waiting.is_empty() || !self.wanted.meets(taken);
-        self.again_at = clock + u64::from(!has_turn);
+        self.again_at = if has_turn { now } else { now + RETRY_PAUSE };
         has_turn
     }
 
     /// Returns the waiting clients that can use the present view.
-    pub(super) fn release(&mut self, clock: u64) -> impl Iterator<Item = u64> {
-        self.since = clock;
+    pub(super) fn release(&mut self, now: Instant) -> impl Iterator<Item = ClientId> {
+        self.since = now;
         self.waiting.drain(..self.had_waited)
     }
 
@@ -144,7 +149,7 @@ impl Claims {
     pub(super) fn claim(&mut self) -> Option<Op> {
         (!self.waiting.is_empty() && !self.has_own).then(|| {
             self.has_own = true;
-            let life = Expiry::After(Duration::from_millis(self.budget / 2));
+            let life = Expiry::After(Duration::from_millis(millis(self.budget) / 2));
             Op::new(self.own.clone(), Action::Set(self.wanted.0.to_vec().into(), life))
         })
     }

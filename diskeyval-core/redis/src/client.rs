@@ -4,12 +4,13 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
-use diskeyval_proto::MAX_OPERATIONS;
+use diskeyval_proto::{Instant, MAX_OPERATIONS};
 
 use super::reply::Reply;
 use super::request::{Bounds, Mistake, Parser, Words};
 use super::session::Session;
 use super::transaction::Failure;
+use crate::RequestId;
 
 /// With more bytes of answers that it has not read, no further request of a client is carried out.
 pub(super) const MOST_UNREAD: usize = 64 << 10;
@@ -40,7 +41,7 @@ pub(super) struct Client {
     /// How many requests may change keys together.
     pub(super) portion: usize,
     /// Other clients have changed what the next request has read. After this time, it is not tried again.
-    pub(super) tries_until: Option<u64>,
+    pub(super) tries_until: Option<Instant>,
     /// Its last commit was refused for the quota, perhaps because of another client's request. The next one is its own.
     pub(super) commits_alone: bool,
     /// The memory that it took when it was last counted.
@@ -62,7 +63,7 @@ pub(super) enum Busy {
     #[default]
     No,
     /// Its last requests are in the batch with this number.
-    With(u64),
+    With(RequestId),
     /// It waits for a view, or for the commit of what it has changed on one.
     Alone,
 }

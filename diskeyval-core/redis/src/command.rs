@@ -24,7 +24,7 @@ pub(super) type Write = fn(&[Bytes], &mut Common, &mut Vec<Op>) -> Result<Way, F
 
 /// How a command writes.
 pub(super) enum Way {
-    /// By its operations. Their results mean this.
+    /// Writes without reading; the `Shape` maps the results to the reply.
     Directly(Shape),
     /// With these options it has to read first.
     AfterReading(OnKeys),

@@ -26,8 +26,8 @@ const MOST_ENTRY_BYTES: usize = 16 << 20;
 pub(super) struct Common {
     pub(super) settings: Settings,
     /// Milliseconds since 1970, by the clock of this machine.
-    pub(super) now: u64,
-    /// When the node began to serve clients.
+    pub(super) unix_ms: u64,
+    /// When the node began to serve clients, in milliseconds since 1970.
     pub(super) started: u64,
     pub(super) clients: usize,
     /// The requests so far.

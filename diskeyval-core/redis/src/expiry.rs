@@ -50,7 +50,7 @@ pub(super) fn after(left: Duration) -> Expiry {
 }
 
 /// When a key expires. `None`: at once.
-pub(super) type End = Option<Expiry>;
+pub(super) type NewExpiry = Option<Expiry>;
 
 fn invalid(command: &[u8]) -> Failure {
     let command = command.to_ascii_lowercase();
@@ -58,20 +58,25 @@ fn invalid(command: &[u8]) -> Failure {
 }
 
 /// Reads a time.
-pub(super) fn end(text: &[u8], unit: Unit, common: &Common, command: &[u8]) -> Result<End, Failure> {
+pub(super) fn end(text: &[u8], unit: Unit, common: &Common, command: &[u8]) -> Result<NewExpiry, Failure> {
     let invalid = || invalid(command);
     let given = integer(text).ok_or(NOT_AN_INTEGER)?.checked_mul(unit.millis).ok_or_else(invalid)?;
-    let now = if unit.is_absolute { common.now } else { 0 };
+    let now = if unit.is_absolute { common.unix_ms } else { 0 };
     let Ok(left) = u64::try_from(i128::from(given) - i128::from(now)) else { return Ok(None) };
     if left == 0 {
         return Ok(None);
     }
-    i64::try_from(left.saturating_add(common.now)).map_err(|_| invalid())?;
+    i64::try_from(left.saturating_add(common.unix_ms)).map_err(|_| invalid())?;
     Ok(Some(after(Duration::from_millis(left))))
 }
 
 /// Reads a time that must be greater than zero.
-pub(super) fn positive_end(text: &[u8], unit: Unit, common: &Common, command: &[u8]) -> Result<End, Failure> {
+pub(super) fn positive_end(
+    text: &[u8],
+    unit: Unit,
+    common: &Common,
+    command: &[u8],
+) -> Result<NewExpiry, Failure> {
     match integer(text) {
         Some(..=0) => Err(invalid(command)),
         _ => end(text, unit, common, command),
@@ -190,7 +195,7 @@ pub(super) fn ttl(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, 
 /// The same in the time since 1970.
 pub(super) fn expiretime(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
     let left = left(keys, &words[1]);
-    let now = i64::try_from(keys.common.now).unwrap_or(i64::MAX);
+    let now = i64::try_from(keys.common.unix_ms).unwrap_or(i64::MAX);
     Ok(in_unit(if left < 0 { left } else { left.saturating_add(now) }, words))
 }
 

@@ -11,6 +11,7 @@ use diskeyval_proto::MAX_OPERATIONS;
 
 use super::portion::Portion;
 use super::transaction::{Key, Keys};
+use crate::ClientId;
 
 #[derive(Debug, Default)]
 pub(super) struct Groups {
@@ -25,7 +26,7 @@ pub(super) struct Group {
     pub(super) keys: Keys,
     pub(super) bytes: usize,
     /// The clients, with their requests.
-    pub(super) portions: Vec<(u64, Portion)>,
+    pub(super) portions: Vec<(ClientId, Portion)>,
 }
 
 impl Groups {
@@ -35,7 +36,13 @@ impl Groups {
     }
 
     /// Adds what a client has done. Returns its portion if its group would not fit into a batch.
-    pub(super) fn add(&mut self, id: u64, portion: Portion, keys: Keys, max_batch: usize) -> Option<Portion> {
+    pub(super) fn add(
+        &mut self,
+        id: ClientId,
+        portion: Portion,
+        keys: Keys,
+        max_batch: usize,
+    ) -> Option<Portion> {
         let mut used: BTreeSet<usize> =
             keys.keys().filter_map(|key| self.changed.get(key).copied()).collect();
         let mut count: usize = used.iter().map(|place| self.groups[*place].keys.len()).sum();
@@ -61,7 +68,7 @@ impl Groups {
         None
     }
 
-    fn merge(&mut self, place: usize, keys: Keys, portions: impl IntoIterator<Item = (u64, Portion)>) {
+    fn merge(&mut self, place: usize, keys: Keys, portions: impl IntoIterator<Item = (ClientId, Portion)>) {
         let group = &mut self.groups[place];
         for (key, known) in keys {
             if known.has_changed() {

@@ -16,6 +16,7 @@ mod flush;
 mod glob;
 mod groups;
 mod hashes;
+mod ids;
 mod keys;
 #[cfg(any(test, feature = "inspect"))]
 mod local;
@@ -39,6 +40,7 @@ mod transaction;
 mod users;
 
 pub use common::{Clock, Settings};
+pub use ids::{ClientId, RequestId};
 #[cfg(any(test, feature = "inspect"))]
 pub use local::LocalRedis;
 pub use portion::{Done, Job};

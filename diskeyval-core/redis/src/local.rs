@@ -2,17 +2,19 @@
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use diskeyval_proto::inspect::state::State;
-use diskeyval_proto::{Batch, BatchResult, Incarnation, NodeId};
+use diskeyval_proto::{Batch, BatchResult, Incarnation, Instant, NodeId};
 
 use super::common::Settings;
 use super::server::{Answer, Ask, Server};
+use crate::{ClientId, RequestId};
 
-pub(super) const CLIENT: u64 = 7;
+pub(super) const CLIENT: ClientId = ClientId(7);
 
-/// Any time: milliseconds since 1970.
-const NOW: u64 = 1_800_000_000_000;
+/// Any time since 1970.
+const NOW: Duration = Duration::from_secs(1_800_000_000);
 
 /// Serves one client, with a cluster of one node that answers at once.
 #[derive(Debug)]
@@ -37,8 +39,8 @@ impl LocalRedis {
         let mut store = State::founded(NodeId::new("n1").expect("a good name"));
         let session = store.open_session(Incarnation(1), 1).expect("it is a member");
         let settings = Settings { max_key, max_value, ..Settings::default() };
-        let mut server = Server::new(settings, 1000, NOW, 1);
-        server.set_time(0, NOW);
+        let mut server = Server::new(settings, Duration::from_secs(1), NOW, 1);
+        server.set_time(Instant::ZERO, NOW);
         server.connect(CLIENT, "127.0.0.1:1".to_string(), "127.0.0.1:6379".to_string());
         LocalRedis { server, store, session, writes: 0, asked: 0 }
     }
@@ -71,7 +73,7 @@ impl LocalRedis {
         }
     }
 
-    pub(super) fn answer(&mut self, number: u64, ask: Ask) {
+    pub(super) fn answer(&mut self, number: RequestId, ask: Ask) {
         self.asked += 1;
         match ask {
             Ask::View(_) => self.server.answered(number, Answer::Viewed(Ok(self.store.view()))),

@@ -21,6 +21,7 @@ use super::round::Shape;
 use super::session::Session;
 use super::space::locate;
 use super::transaction::Failure;
+use crate::ClientId;
 
 /// Followed by a number that orders the messages of a batch. The value is `postcard((channel, text))`.
 const MESSAGE: &str = "__redis__/message/";
@@ -28,14 +29,14 @@ const LIFE: Duration = Duration::from_millis(10);
 
 /// The clients of this node by their channels, and by their patterns.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Subscribers([BTreeMap<Bytes, BTreeSet<u64>>; 2]);
+pub(super) struct Subscribers([BTreeMap<Bytes, BTreeSet<ClientId>>; 2]);
 
 impl Subscribers {
-    pub(super) fn add(&mut self, is_pattern: bool, channel: Bytes, id: u64) {
+    pub(super) fn add(&mut self, is_pattern: bool, channel: Bytes, id: ClientId) {
         self.0[usize::from(is_pattern)].entry(channel).or_default().insert(id);
     }
 
-    pub(super) fn remove(&mut self, is_pattern: bool, channel: &Bytes, id: u64) {
+    pub(super) fn remove(&mut self, is_pattern: bool, channel: &Bytes, id: ClientId) {
         let all = &mut self.0[usize::from(is_pattern)];
         if all.get_mut(channel).is_some_and(|ids| ids.remove(&id) && ids.is_empty()) {
             all.remove(channel);
@@ -50,7 +51,7 @@ impl Subscribers {
     pub(super) fn of<'s>(
         &'s self,
         channel: &'s [u8],
-    ) -> impl Iterator<Item = (Option<&'s Bytes>, &'s BTreeSet<u64>)> {
+    ) -> impl Iterator<Item = (Option<&'s Bytes>, &'s BTreeSet<ClientId>)> {
         let [channels, patterns] = &self.0;
         let fitting = patterns.iter().filter(|(pattern, _)| glob::matches(pattern, channel));
         channels

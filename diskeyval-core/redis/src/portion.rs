@@ -101,7 +101,7 @@ impl Portion {
         }
     }
 
-    /// Carries out requests. Returns what has to be committed. `room`: the bytes that there is room for.
+    /// Carries out requests. Returns what has to be committed. `room` is the remaining reply budget, in bytes.
     pub(super) fn carry_out(&mut self, client: &mut Client, mut keys: Transaction<'_>, room: usize) -> Keys {
         let max_batch = keys.common.settings.max_batch();
         while let Some(next) = self.take(client, max_batch) {
@@ -109,7 +109,7 @@ impl Portion {
             let reply = carry_out(client, &next, &mut keys, room);
             let others = follows || keys.depends;
             let reply = keys.check(others).and(reply);
-            // It may be possible without those before it. And a list of keys lacks what other clients have changed.
+            // Retry alone: earlier uncommitted requests may have caused the error, and a list of keys lacks their changes.
             let has_to_wait = keys.is_long || others && (reply.is_err() || keys.listings > 0);
             if has_to_wait || reply.is_err() {
                 keys.undo();

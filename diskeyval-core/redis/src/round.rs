@@ -8,6 +8,7 @@ use diskeyval_proto::{Op, OpResult};
 
 use super::reply::Reply;
 use super::{WRONG_TYPE, strings};
+use crate::{ClientId, RequestId};
 
 /// The bytes of an operation besides its key and value, at most.
 pub(super) const OPERATION: usize = 64;
@@ -15,11 +16,11 @@ pub(super) const OPERATION: usize = 64;
 /// Writes that become one batch.
 #[derive(Debug, Default)]
 pub(super) struct Writes {
-    pub(super) number: u64,
+    pub(super) number: RequestId,
     pub(super) ops: Vec<Op>,
     pub(super) bytes: usize,
     /// Whose they are, what their results mean, and how many operations they have.
-    pub(super) parts: Vec<(u64, Shape, usize)>,
+    pub(super) parts: Vec<(ClientId, Shape, usize)>,
     /// The operations of the parts that can be sent again if the batch is refused for the quota, by their place in `parts`.
     pub(super) copies: Vec<(usize, Vec<Op>)>,
     /// How often the batch was refused for the quota.
@@ -28,7 +29,7 @@ pub(super) struct Writes {
 
 impl Writes {
     /// Adds the operations of a request. `is_memory_full`: even a request that sets a value is copied, which takes time.
-    pub(super) fn add(&mut self, id: u64, shape: Shape, mut ops: Vec<Op>, is_memory_full: bool) {
+    pub(super) fn add(&mut self, id: ClientId, shape: Shape, mut ops: Vec<Op>, is_memory_full: bool) {
         if is_memory_full || !ops.iter().any(|op| matches!(op.action(), Action::Set(..))) {
             self.copies.push((self.parts.len(), ops.clone()));
         }
@@ -61,7 +62,7 @@ pub(super) enum Shape {
     Sum(Bytes),
     /// This number, once it is committed.
     Count(usize),
-    /// This, whatever happens.
+    /// A constant reply.
     Is(Reply),
 }
 

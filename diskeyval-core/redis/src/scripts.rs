@@ -25,7 +25,7 @@ use super::session::Session;
 use super::transaction::{Failure, Transaction};
 use super::{NOT_AN_INTEGER, SYNTAX};
 use budget::Limits;
-use sandbox::{End, Sandbox};
+use sandbox::{Sandbox, ScriptOutcome};
 
 /// The longest script in bytes. Others wait while it is compiled.
 const MOST_SOURCE: usize = 64 << 10;
@@ -125,9 +125,9 @@ pub(super) fn eval(
             .run(&function, arguments, (limits, clock, seed), |words| calls.call(session, keys, words));
         match (calls.fatal, end) {
             (Some(why), _) => Err(why.into()),
-            (_, End::Returned(reply)) => Ok(reply),
-            (_, End::Failed(why)) => Err(format!("{why} script: {sha}").into()),
-            (_, End::Exceeded(limit)) => {
+            (_, ScriptOutcome::Returned(reply)) => Ok(reply),
+            (_, ScriptOutcome::Failed(why)) => Err(format!("{why} script: {sha}").into()),
+            (_, ScriptOutcome::Exceeded(limit)) => {
                 keys.is_long |= !is_long;
                 Err(format!("ERR the script was ended without any effect: it takes more than {limit}").into())
             }

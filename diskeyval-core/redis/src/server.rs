@@ -20,10 +20,13 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
-use diskeyval_proto::internal::{Action, BuildIdHasher, OpExt};
-use diskeyval_proto::{Batch, BatchResult, Error, MAX_OPERATIONS, OpResult, Position, Read, View, Watched};
+use diskeyval_proto::internal::{Action, BuildIdHasher, OpExt, millis};
+use diskeyval_proto::{
+    Batch, BatchResult, Error, Instant, MAX_OPERATIONS, OpResult, Position, Read, View, Watched,
+};
 use hashbrown::HashMap;
 
 use super::claims::Claims;
@@ -41,10 +44,11 @@ use super::round::{OPERATION, Shape, Writes};
 use super::session::{self, Session};
 use super::transaction::Failure;
 use super::users::Users;
+use crate::{ClientId, RequestId};
 use views::{Commit, Lane};
 
-/// For how many milliseconds a client that sends and does not read may hold as much as is kept for it.
-const PATIENCE: u64 = 30_000;
+/// For how long a client that sends and does not read may hold as much as is kept for it.
+const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The refusal of a large request while the buffers are full.
 const TOO_MUCH: &str = "TRYAGAIN the clients of this node have sent too much at once (limit `bufferBytes`)";
@@ -79,18 +83,18 @@ pub enum Answer {
 #[derive(Debug)]
 pub struct Server {
     common: Common,
-    /// A clock that never jumps, in milliseconds.
-    clock: u64,
+    /// The monotonic time, in whole milliseconds.
+    now: Instant,
     /// The time for a request.
-    budget: u64,
-    clients: HashMap<u64, Client, BuildIdHasher>,
+    budget: Duration,
+    clients: HashMap<ClientId, Client, BuildIdHasher>,
     /// The clients whose next request can perhaps be carried out.
-    ready: VecDeque<u64>,
+    ready: VecDeque<ClientId>,
     /// The clients that have something to read.
-    answered: Vec<u64>,
+    answered: Vec<ClientId>,
     gathered: Gathered,
-    under_way: BTreeMap<u64, UnderWay>,
-    asks: Vec<(u64, Ask)>,
+    under_way: BTreeMap<RequestId, UnderWay>,
+    asks: Vec<(RequestId, Ask)>,
     /// Whether the node is asked for updates. It is while there is a subscriber.
     is_watching: bool,
     claims: Claims,
@@ -99,9 +103,9 @@ pub struct Server {
     /// How many bytes are here of all clients.
     held: usize,
     /// The clients for which nothing can be done until they read, and since when.
-    blocked: BTreeMap<u64, u64>,
+    blocked: BTreeMap<ClientId, Instant>,
     /// Until when refusals for the quota are expected.
-    full_until: u64,
+    full_until: Instant,
 }
 
 /// What the next requests to the node will be.
@@ -109,14 +113,13 @@ pub struct Server {
 struct Gathered {
     writes: Writes,
     /// The clients that wait for a view, by [`Lane`].
-    lanes: [Vec<u64>; 5],
-    last_number: u64,
+    lanes: [Vec<ClientId>; 5],
+    last_number: RequestId,
 }
 
 impl Gathered {
-    fn number(&mut self) -> u64 {
-        self.last_number += 1;
-        self.last_number
+    fn number(&mut self) -> RequestId {
+        self.last_number.advance()
     }
 }
 
@@ -128,23 +131,24 @@ enum UnderWay {
     /// They were refused for the quota. A view shows which of them do not grow the state.
     OverQuota(Writes, Error),
     /// A view, and who waits for it.
-    View(Lane, Vec<u64>),
+    View(Lane, Vec<ClientId>),
     Commit(Commit),
-    Flush(u64, Flush),
+    Flush(ClientId, Flush),
     /// A long script of this client.
-    Job(u64),
+    Job(ClientId),
     Messages,
 }
 
 impl Server {
-    /// `budget` is the time for a request in milliseconds, and `random` any number.
-    pub fn new(settings: Settings, budget: u64, now: u64, random: u64) -> Server {
+    /// Creates a server without clients. `budget` is the time limit of a request, and `random` any number.
+    pub fn new(settings: Settings, budget: Duration, since_1970: Duration, random: u64) -> Server {
+        let unix_ms = millis(since_1970);
         let mut gathered = Gathered::default();
         gathered.writes.number = gathered.number();
         Server {
             claims: Claims::new(&settings.node, budget),
-            common: Common { settings, now, started: now, random, ..Common::default() },
-            clock: 0,
+            common: Common { settings, unix_ms, started: unix_ms, random, ..Common::default() },
+            now: Instant::ZERO,
             budget,
             clients: HashMap::default(),
             ready: VecDeque::new(),
@@ -156,27 +160,28 @@ impl Server {
             has_heard: false,
             held: 0,
             blocked: BTreeMap::new(),
-            full_until: 0,
+            full_until: Instant::ZERO,
         }
     }
 
-    /// Sets the time: by a clock that never jumps, and since 1970.
-    pub fn set_time(&mut self, clock: u64, now: u64) {
-        (self.clock, self.common.now) = (clock, now);
-        let is_late = |since: &u64| since.saturating_add(PATIENCE) <= clock;
-        let late: Vec<u64> =
+    /// Sets the monotonic time and the time of day. Both count in whole milliseconds.
+    pub fn set_time(&mut self, now: Instant, since_1970: Duration) {
+        let now = Instant::ZERO + Duration::from_millis(millis(now.since(Instant::ZERO)));
+        (self.now, self.common.unix_ms) = (now, millis(since_1970));
+        let is_late = |since: &Instant| *since + PATIENCE <= now;
+        let late: Vec<ClientId> =
             self.blocked.iter().filter(|(_, since)| is_late(since)).map(|(id, _)| *id).collect();
         late.into_iter().for_each(|id| self.give_up(id, "does not read what it has asked for"));
     }
 
-    /// Returns when [`set_time`](Server::set_time) has to be called at the latest, by the clock that never jumps.
-    pub fn wakes_at(&self) -> Option<u64> {
-        let blocked = self.blocked.values().min().map(|since| since.saturating_add(PATIENCE));
-        blocked.into_iter().chain(Some(self.claims.again_at).filter(|at| *at > self.clock)).min()
+    /// Returns when [`set_time`](Server::set_time) has to be called at the latest.
+    pub fn wakes_at(&self) -> Option<Instant> {
+        let blocked = self.blocked.values().min().map(|since| *since + PATIENCE);
+        blocked.into_iter().chain(Some(self.claims.again_at).filter(|at| *at > self.now)).min()
     }
 
     /// Ends the connection of a client, and drops what it has not read.
-    fn give_up(&mut self, id: u64, why: &str) {
+    fn give_up(&mut self, id: ClientId, why: &str) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         let (waiting, unread, address) = (client.parser.len(), client.unread.len(), &client.session.address);
         tracing::warn!(
@@ -188,7 +193,7 @@ impl Server {
     }
 
     /// Notes how much memory a client takes, and whether it has to read before anything else can happen.
-    fn measure(&mut self, id: u64) {
+    fn measure(&mut self, id: ClientId) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         let memory = client.bytes();
         self.held = self.held + memory - core::mem::replace(&mut client.memory, memory);
@@ -197,7 +202,7 @@ impl Server {
         if goes_on || client.unread.is_empty() {
             self.blocked.remove(&id);
         } else {
-            self.blocked.entry(id).or_insert(self.clock);
+            self.blocked.entry(id).or_insert(self.now);
         }
     }
 
@@ -206,14 +211,14 @@ impl Server {
     }
 
     /// Adds a client. `address` is its own address, and `local` the one that it has connected to.
-    pub fn connect(&mut self, id: u64, address: String, local: String) {
+    pub fn connect(&mut self, id: ClientId, address: String, local: String) {
         let session = Session::new(id, address, local, &self.common);
         self.clients.insert(id, Client::new(session));
         self.common.clients = self.clients.len();
     }
 
     /// A client has left. What it has asked for is carried out.
-    pub fn disconnect(&mut self, id: u64) {
+    pub fn disconnect(&mut self, id: ClientId) {
         let client = self.clients.remove(&id);
         client.iter().for_each(|client| client.session.leave(&mut self.common));
         self.held -= client.map_or(0, |client| client.memory);
@@ -222,12 +227,12 @@ impl Server {
     }
 
     /// Returns whether a client is to be read.
-    pub fn wants_input(&self, id: u64) -> bool {
+    pub fn wants_input(&self, id: ClientId) -> bool {
         self.clients.get(&id).is_some_and(|client| client.wants_input(!self.are_buffers_full()))
     }
 
     /// Takes bytes that a client has sent.
-    pub fn receive(&mut self, id: u64, bytes: &[u8]) {
+    pub fn receive(&mut self, id: ClientId, bytes: &[u8]) {
         let is_full = self.are_buffers_full();
         let Some(client) = self.clients.get_mut(&id) else { return };
         if is_full && client.parser.len() > MOST_UNREAD && client.parser.lacks_bytes() {
@@ -238,17 +243,17 @@ impl Server {
     }
 
     /// Returns the clients that have something to read since the last call. Some may be gone.
-    pub fn take_answered(&mut self) -> Vec<u64> {
+    pub fn take_answered(&mut self) -> Vec<ClientId> {
         core::mem::take(&mut self.answered)
     }
 
     /// Returns what a client is to read.
-    pub fn unread(&self, id: u64) -> &[u8] {
+    pub fn unread(&self, id: ClientId) -> &[u8] {
         self.clients.get(&id).map_or(&[], |client| &client.unread)
     }
 
     /// A client has taken so many bytes.
-    pub fn sent(&mut self, id: u64, bytes: usize) {
+    pub fn sent(&mut self, id: ClientId, bytes: usize) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.unread.advance(bytes);
             if client.unread.is_empty() && client.unread.capacity() > MOST_UNREAD {
@@ -260,12 +265,12 @@ impl Server {
     }
 
     /// Returns whether the connection of a client ends now.
-    pub fn has_ended(&self, id: u64) -> bool {
+    pub fn has_ended(&self, id: ClientId) -> bool {
         self.clients.get(&id).is_none_or(|client| client.is_closing && client.unread.is_empty())
     }
 
     /// Returns `true` if the connection of a client ends without its unread replies.
-    pub fn was_given_up(&self, id: u64) -> bool {
+    pub fn was_given_up(&self, id: ClientId) -> bool {
         self.clients.get(&id).is_some_and(|client| client.was_given_up)
     }
 
@@ -275,7 +280,7 @@ impl Server {
     }
 
     /// Gives each client a turn, and returns the requests to the node.
-    pub fn work(&mut self) -> Vec<(u64, Ask)> {
+    pub fn work(&mut self) -> Vec<(RequestId, Ask)> {
         self.has_heard = false;
         while let Some(id) = self.ready.pop_front() {
             while self.serve(id) {}
@@ -303,13 +308,13 @@ impl Server {
         let mut writes = core::mem::replace(&mut self.gathered.writes, next);
         let batch = Batch::from(core::mem::take(&mut writes.ops)).independent();
         self.ask(Ask::Batch(batch), UnderWay::Writes(writes));
-        if self.claims.is_look_due(self.clock) {
+        if self.claims.is_read_due(self.now) {
             self.ask(Ask::View(Read::Local), UnderWay::View(Lane::Local, Vec::new()));
         }
     }
 
     /// Begins with the next request of a client. Returns whether there may be another one.
-    fn serve(&mut self, id: u64) -> bool {
+    fn serve(&mut self, id: ClientId) -> bool {
         let Some(client) = self.clients.get_mut(&id) else { return false };
         if client.has_to_leave && client.is_free() && !client.is_closing {
             client.is_closing = true;
@@ -348,11 +353,11 @@ impl Server {
     }
 
     /// Begins with a request. Returns what has to wait for a view, or until the request before is done.
-    fn begin(&mut self, id: u64, words: Words) -> Option<Next> {
+    fn begin(&mut self, id: ClientId, words: Words) -> Option<Next> {
         let client = self.clients.get_mut(&id)?;
         let command =
             command::of(&words).and_then(|command| client.session.check(command, &words).map(|()| command));
-        client.session.last = (command.as_ref().map_or("NULL", |command| command.name), self.common.now);
+        client.session.last = (command.as_ref().map_or("NULL", |command| command.name), self.common.unix_ms);
         // What can go with the last request of this client.
         if let (Ok(command @ Command { run: Run::Write(write), .. }), None) =
             (&command, &client.session.queue)
@@ -390,16 +395,16 @@ impl Server {
     }
 
     /// A request is done.
-    fn has_answered(&mut self, id: u64) {
+    fn has_answered(&mut self, id: ClientId) {
         self.common.requests += 1;
         self.answered.push(id);
     }
 
     /// Answers a request that goes with no other one, or returns what needs a view.
-    fn begin_alone(&mut self, id: u64, run: Run, words: Words) -> Result<Option<Next>, Failure> {
+    fn begin_alone(&mut self, id: ClientId, run: Run, words: Words) -> Result<Option<Next>, Failure> {
         let is_list = words[0].eq_ignore_ascii_case(b"client") && words[1].eq_ignore_ascii_case(b"list");
         let all = self.clients.values().map(|client| &client.session);
-        let list = is_list.then(|| session::list(all, &words[2..], self.common.now));
+        let list = is_list.then(|| session::list(all, &words[2..], self.common.unix_ms));
         let is_full = self.are_buffers_full();
         let Some(client) = self.clients.get_mut(&id) else { return Ok(None) };
         let is_too_much =
@@ -433,7 +438,7 @@ impl Server {
     }
 
     /// Adds a write to those of other clients, if it needs no read.
-    fn write(&mut self, id: u64, words: &[Bytes], write: command::Write) -> Written {
+    fn write(&mut self, id: ClientId, words: &[Bytes], write: command::Write) -> Written {
         let Some(client) = self.clients.get_mut(&id) else { return Written::Yes };
         if !client.is_free() && client.busy != Busy::With(self.gathered.writes.number) {
             return Written::Later;
@@ -453,7 +458,7 @@ impl Server {
             Ok(way)
         });
         let shape = match checked {
-            Ok(_) if self.claims.are_contested(ops.iter().map(|op| op.key()), self.clock) => {
+            Ok(_) if self.claims.are_contested(ops.iter().map(|op| op.key()), self.now) => {
                 return Written::No;
             }
             Ok(Way::Directly(shape)) if ops.len() <= MAX_OPERATIONS => shape,
@@ -489,7 +494,7 @@ impl Server {
     }
 
     /// Takes an answer of the node.
-    pub fn answered(&mut self, number: u64, answer: Answer) {
+    pub fn answered(&mut self, number: RequestId, answer: Answer) {
         self.has_heard = true;
         if let Answer::Viewed(Err(error)) | Answer::Batched(Err(error)) = &answer
             && self.common.is_sentinel
@@ -551,7 +556,7 @@ impl Server {
     }
 
     /// Answers the request that a client has under way.
-    fn finish(&mut self, id: u64, reply: &Reply) {
+    fn finish(&mut self, id: ClientId, reply: &Reply) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.answer(reply);
             client.busy = Busy::No;
@@ -578,7 +583,7 @@ impl Server {
         self.ask(Ask::Watch(position), UnderWay::Messages);
     }
 
-    fn push(&mut self, id: u64, message: &Message, reply: &Reply) {
+    fn push(&mut self, id: ClientId, message: &Message, reply: &Reply) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         if client.is_closing || !client.session.space.may_read(&message.subject) {
             return;

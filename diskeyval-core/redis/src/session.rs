@@ -20,13 +20,14 @@ use super::space::{DATABASES, NO_CHANNEL, Space};
 use super::transaction::{Failure, Transaction};
 use super::users::DEFAULT;
 use super::{NOT_AN_INTEGER, REDIS_VERSION, SYNTAX, flush, scripts, sentinel};
+use crate::ClientId;
 
 /// The most channels and patterns of a client.
 const MOST_CHANNELS: usize = 1024;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Session {
-    pub(super) id: u64,
+    pub(super) id: ClientId,
     /// The address of the client, and that to which it has connected.
     pub(super) address: String,
     pub(super) local: String,
@@ -59,9 +60,9 @@ pub(super) struct Queue {
 type Outcome = Result<Reply, Failure>;
 
 impl Session {
-    pub(super) fn new(id: u64, address: String, local: String, common: &Common) -> Session {
+    pub(super) fn new(id: ClientId, address: String, local: String, common: &Common) -> Session {
         let (since, read, is_authenticated) =
-            (common.now, common.settings.read, common.settings.users.is_empty());
+            (common.unix_ms, common.settings.read, common.settings.users.is_empty());
         Session {
             id,
             address,
@@ -90,7 +91,17 @@ impl Session {
 
     /// Returns the line of `CLIENT LIST`.
     pub(super) fn describe(&self, now: u64) -> String {
-        let Session { id, address, local, last: (last, at), name, since, channels, patterns, .. } = self;
+        let Session {
+            id: ClientId(id),
+            address,
+            local,
+            last: (last, at),
+            name,
+            since,
+            channels,
+            patterns,
+            ..
+        } = self;
         let (name, age) = (String::from_utf8_lossy(name), now.saturating_sub(*since) / 1000);
         let (subs, patterns) = (channels.len(), patterns.len());
         let multi =
@@ -205,7 +216,7 @@ pub(super) fn hello(session: &mut Session, common: &mut Common, words: &[Bytes])
         ("server", Reply::bulk("redis")),
         ("version", Reply::bulk(REDIS_VERSION)),
         ("proto", Reply::Integer(number)),
-        ("id", Reply::Integer(i64::try_from(session.id).unwrap_or(i64::MAX))),
+        ("id", Reply::Integer(i64::try_from(session.id.0).unwrap_or(i64::MAX))),
         ("mode", Reply::bulk("standalone")),
         ("role", Reply::bulk("master")),
         ("modules", Reply::Array(Vec::new())),
@@ -318,7 +329,7 @@ pub(super) fn list<'s>(all: impl Iterator<Item = &'s Session>, options: &[Bytes]
         [option, ids @ ..] if option.eq_ignore_ascii_case(b"id") && !ids.is_empty() => {
             let ids: BTreeSet<i64> =
                 ids.iter().map(|id| integer(id)).collect::<Option<_>>().ok_or("ERR Invalid client ID")?;
-            all.retain(|session| ids.contains(&session.id.cast_signed()));
+            all.retain(|session| ids.contains(&session.id.0.cast_signed()));
         }
         _ => return Err(SYNTAX.into()),
     }
@@ -329,7 +340,7 @@ pub(super) fn list<'s>(all: impl Iterator<Item = &'s Session>, options: &[Bytes]
 /// `CLIENT LIST` is answered by the server, which knows the others.
 pub(super) fn client(session: &mut Session, common: &mut Common, words: &[Bytes]) -> Outcome {
     match (&words[1].to_ascii_uppercase()[..], &words[2..]) {
-        (b"ID", []) => Ok(Reply::Integer(i64::try_from(session.id).unwrap_or(i64::MAX))),
+        (b"ID", []) => Ok(Reply::Integer(i64::try_from(session.id.0).unwrap_or(i64::MAX))),
         (b"GETNAME", []) if session.name.is_empty() => Ok(Reply::Null),
         (b"GETNAME", []) => Ok(Reply::Bulk(session.name.clone())),
         (b"SETNAME", [name]) => session.set_name(name).map(|()| Reply::OK),
@@ -344,7 +355,7 @@ pub(super) fn client(session: &mut Session, common: &mut Common, words: &[Bytes]
         }
         // Clients say which library they are.
         (b"SETINFO", [_, _]) => Ok(Reply::OK),
-        (b"INFO", []) => Ok(Reply::Text(session.describe(common.now))),
+        (b"INFO", []) => Ok(Reply::Text(session.describe(common.unix_ms))),
         (name @ (b"ID" | b"GETNAME" | b"SETNAME" | b"SETINFO" | b"INFO"), _) => {
             let name = String::from_utf8_lossy(name).to_ascii_lowercase();
             Err(wrong_number(&format!("client|{name}")))

@@ -8,7 +8,7 @@ use diskeyval_proto::{Expect, Expiry, Op};
 
 use super::command::Way;
 use super::common::Common;
-use super::expiry::{End, Unit, positive_end};
+use super::expiry::{NewExpiry, Unit, positive_end};
 use super::hashes::{check_string, is_hash};
 use super::reply::Reply;
 use super::request::integer;
@@ -42,7 +42,7 @@ struct Options {
     exists: Option<bool>,
     returns: bool,
     keeps_time: bool,
-    end: Option<End>,
+    end: Option<NewExpiry>,
     /// Whether the time is one since 1970.
     is_absolute: bool,
 }
@@ -71,7 +71,7 @@ impl Options {
     }
 
     /// Returns when the key expires. `None`: at once.
-    fn expiry(&self) -> End {
+    fn expiry(&self) -> NewExpiry {
         if self.keeps_time { Some(Expiry::Keep) } else { self.end.unwrap_or(Some(Expiry::Never)) }
     }
 }

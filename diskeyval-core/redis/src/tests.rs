@@ -12,13 +12,14 @@ mod spaces;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use alloc::{format, vec};
+use core::time::Duration;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::{env, fs};
 
 use bytes::{Bytes, BytesMut};
-use diskeyval_proto::{Op, Read, Refusal};
+use diskeyval_proto::{Instant, Op, Read, Refusal};
 
 use super::local::CLIENT;
 use super::reply::{Reply, Version};
@@ -265,7 +266,7 @@ fn reads_and_writes_in_turn_share_their_rounds() {
 #[test]
 fn a_long_pipeline_lets_others_have_their_turn() {
     let mut local = spacious();
-    let other = CLIENT + 1;
+    let other = ClientId(CLIENT.0 + 1);
     local.server.connect(other, "127.0.0.1:2".to_string(), String::new());
     local.server.receive(CLIENT, &request("GET k").repeat(20_000));
     local.server.receive(other, &request("STRLEN k"));
@@ -287,15 +288,15 @@ fn a_client_that_never_reads_is_disconnected() {
     }
     assert!(taken > client::MOST_KEPT);
     let wakes_at = local.server.wakes_at().expect("it is blocked");
-    local.server.set_time(wakes_at - 1, 0);
+    local.server.set_time(wakes_at - Duration::from_millis(1), Duration::ZERO);
     assert!(!local.server.has_ended(CLIENT));
     // It reads a little, and so has time again.
     local.server.sent(CLIENT, 1);
     local.work();
-    local.server.set_time(wakes_at, 0);
+    local.server.set_time(wakes_at, Duration::ZERO);
     assert!(!local.server.has_ended(CLIENT));
     let wakes_at = local.server.wakes_at().expect("it is blocked again");
-    local.server.set_time(wakes_at, 0);
+    local.server.set_time(wakes_at, Duration::ZERO);
     assert!(local.server.has_ended(CLIENT) && local.server.wakes_at().is_none());
 }
 
@@ -303,7 +304,7 @@ fn a_client_that_never_reads_is_disconnected() {
 fn a_connection_that_is_ending_waits_only_so_long_for_its_client() {
     let mut local = spacious();
     send(&mut local, &request("QUIT"));
-    local.server.set_time(local.server.wakes_at().expect("an answer is unread"), 0);
+    local.server.set_time(local.server.wakes_at().expect("an answer is unread"), Duration::ZERO);
     assert!(local.server.has_ended(CLIENT));
 }
 
@@ -383,14 +384,14 @@ fn a_key_expires_at_the_time_that_was_set() {
         ),
     ] {
         // The time in the state is another one, and does not go on meanwhile.
-        local.server.set_time(0, end - left);
+        local.server.set_time(Instant::ZERO, Duration::from_millis(end - left));
         lines.iter().for_each(|line| _ = ask(&mut local, &request(line)));
-        local.server.set_time(0, end - left + 500);
+        local.server.set_time(Instant::ZERO, Duration::from_millis(end - left + 500));
         assert_eq!(ask(&mut local, &request("PEXPIRETIME k")), format!(":{end}\r\n"), "{lines:?}");
         assert_eq!(ask(&mut local, &request("PTTL k")), format!(":{}\r\n", left - 500));
     }
     // Another node has set another time.
-    local.server.set_time(0, now);
+    local.server.set_time(Instant::ZERO, Duration::from_millis(now));
     local.write(Op::set("k", "v").expires(core::time::Duration::from_secs(7)).into());
     assert_eq!(ask(&mut local, &request("PTTL k")), ":7000\r\n");
 }

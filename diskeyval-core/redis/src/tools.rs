@@ -79,8 +79,8 @@ pub(super) fn config(_: &mut Session, common: &mut Common, words: &[Bytes]) -> R
 }
 
 pub(super) fn time(_: &mut Session, common: &mut Common, _: &[Bytes]) -> Result<Reply, Failure> {
-    let micros = common.now % 1000 * 1000;
-    Ok(Reply::Array(vec![Reply::bulk((common.now / 1000).to_string()), Reply::bulk(micros.to_string())]))
+    let micros = common.unix_ms % 1000 * 1000;
+    Ok(Reply::Array(vec![Reply::bulk((common.unix_ms / 1000).to_string()), Reply::bulk(micros.to_string())]))
 }
 
 pub(super) fn role(_: &mut Session, _: &mut Common, _: &[Bytes]) -> Result<Reply, Failure> {
@@ -88,10 +88,10 @@ pub(super) fn role(_: &mut Session, _: &mut Common, _: &[Bytes]) -> Result<Reply
 }
 
 pub(super) fn info(keys: &mut Transaction<'_>, words: &[Bytes]) -> Result<Reply, Failure> {
-    let Common { settings, now, started, clients, requests, .. } = &*keys.common;
+    let Common { settings, unix_ms, started, clients, requests, .. } = &*keys.common;
     let (node, port) = (&settings.node, settings.port);
     let Usage { bytes, quota, .. } = keys.view.usage();
-    let uptime = now.saturating_sub(*started) / 1000;
+    let uptime = unix_ms.saturating_sub(*started) / 1000;
     let is_wanted = |name: &str| {
         let names = |word: &Bytes| {
             word.eq_ignore_ascii_case(name.as_bytes())

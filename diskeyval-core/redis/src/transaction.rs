@@ -182,7 +182,7 @@ impl<'t> Transaction<'t> {
                 let revision = self.view.get(key).map(|found| found.revision);
                 Some(match self.common.ends.get(key) {
                     Some((set, at)) if Some(*set) == revision => {
-                        Duration::from_millis(at.saturating_sub(self.common.now))
+                        Duration::from_millis(at.saturating_sub(self.common.unix_ms))
                     }
                     // The store lets it live a millisecond longer.
                     _ => left.saturating_sub(Duration::from_millis(1)),

@@ -36,7 +36,7 @@ impl Mio {
 }
 
 impl disk::Disk for Mio {
-    fn start(node: NodeId, performer: impl Perform) -> Mio {
+    fn start(node: NodeId, performer: impl DiskBackend) -> Mio {
         let poll = Poll::new().expect("a poll");
         let waker = Arc::new(Waker::new(poll.registry(), Token(0)).expect("a waker"));
         Mio { disk: Disk::start(&node, performer, waker).expect("a thread"), poll }

@@ -4,8 +4,8 @@ use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use diskeyval_core::host::{Jammed, Visitor, leaves_enough};
 use diskeyval_core::{Instant, NodeId, Origin};
+use diskeyval_host::{AcceptErrors, ConnectionKind, check_file_limit};
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use tracing::warn;
@@ -23,7 +23,7 @@ pub(super) struct Door {
     listener: Option<TcpListener>,
     knocked: bool,
     breather: Breather,
-    jammed: Jammed,
+    jammed: AcceptErrors,
 }
 
 enum Breather {
@@ -35,7 +35,7 @@ enum Breather {
 impl Door {
     /// Creates the door of a node. That of a client has no listener.
     pub(super) fn new(listener: Option<TcpListener>, node: NodeId) -> Door {
-        let jammed = Jammed::new(node);
+        let jammed = AcceptErrors::new(node);
         Door { knocked: listener.is_some(), listener, breather: Breather::None, jammed }
     }
 
@@ -90,7 +90,7 @@ impl Net {
 
     fn let_in(&mut self, mut stream: TcpStream, remote: SocketAddr) {
         self.make_room(remote);
-        if let Err(error) = leaves_enough(&stream, Visitor::Member)
+        if let Err(error) = check_file_limit(&stream, ConnectionKind::Member)
             && !self.cut_oldest_stranger(remote)
         {
             self.visitors.lacks_files(remote, &error);

@@ -5,8 +5,8 @@ use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use diskeyval_core::host::dial_error;
 use diskeyval_core::{Address, DialError, DialId, Input, Instant, NodeId, Origin};
+use diskeyval_host::dial_error;
 use mio::net::TcpStream;
 use mio::{Interest, Token};
 use tracing::debug;

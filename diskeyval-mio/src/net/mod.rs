@@ -24,9 +24,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::{Clock, Loopback, Visitor, Visitors, in_words, leaves_enough};
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{CloseReason, ConnId, DialError, Input, Instant, Limits, NodeId, Origin};
+use diskeyval_host::{Clock, ConnectionKind, InboundConnections, Loopback, check_file_limit, io_error_text};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
 use tracing::{debug, warn};
@@ -51,7 +51,7 @@ const CLOSING: Duration = Duration::from_secs(1);
 const MUCH_DRAINED: usize = 32 << 10;
 
 pub(crate) struct Net {
-    pub(crate) visitors: Visitors,
+    pub(crate) visitors: InboundConnections,
     /// Whether peers can connect to the address on which this node listens.
     pub(crate) loopback: Loopback,
     poll: Poll,
@@ -105,7 +105,7 @@ impl Net {
             poll.registry().register(listener, LISTENER, Interest::READABLE)?;
         }
         Ok(Net {
-            visitors: Visitors::new(node.clone(), limits),
+            visitors: InboundConnections::new(node.clone(), limits),
             loopback: Loopback::default(),
             names: Names::new(waker.clone(), format!("dkv-{node}-dns")),
             door: Door::new(listener, node.clone()),
@@ -370,7 +370,8 @@ impl Net {
         let who = tls::identify(socket.session()).and_then(|who| {
             if socket.origin == Origin::Accepted && matches!(who, Identity::Client(_)) {
                 // Members may use more of the file descriptors, and only now it is known that this is none.
-                leaves_enough(&*socket.stream(), Visitor::Program).map_err(|error| in_words(&error))?;
+                check_file_limit(&*socket.stream(), ConnectionKind::Program)
+                    .map_err(|error| io_error_text(&error))?;
             }
             Ok(who)
         });

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use diskeyval_core::Address;
-use diskeyval_core::host::resolve;
+use diskeyval_host::resolve;
 use mio::Waker;
 
 use crate::lock;

@@ -7,8 +7,8 @@ use std::io::{self, BufRead, ErrorKind, IoSlice, Read, Write};
 use std::net::{Shutdown, SocketAddr};
 
 use bytes::{Buf, Bytes, BytesMut};
-use diskeyval_core::host::send;
 use diskeyval_core::{Instant, Origin};
+use diskeyval_host::send;
 use mio::event::Event;
 use mio::net::TcpStream;
 use rustls::Connection;

@@ -1,7 +1,7 @@
 //! Members and membership changes.
 
-use diskeyval_core::host::wait;
 use diskeyval_core::{Address, Error, Member, MemberChange, MemberStatus, NodeId};
+use diskeyval_host::wait;
 
 use crate::pending::Pending;
 use crate::store::Node;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use diskeyval_core::host::wait;
 use diskeyval_core::{Error, Recovery};
+use diskeyval_host::wait;
 
 use crate::store::Node;
 

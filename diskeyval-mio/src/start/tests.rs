@@ -3,8 +3,8 @@
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-use diskeyval_core::host::dev_cluster;
 use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, Read, RoleName, Standing, StorageFault};
+use diskeyval_host::dev_cluster;
 use tempfile::TempDir;
 
 use super::*;
@@ -34,7 +34,7 @@ struct Stalling<P> {
     beneath: P,
 }
 
-impl<P: Perform> Perform for Stalling<P> {
+impl<P: DiskBackend> DiskBackend for Stalling<P> {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
         let holds = lock(&self.stall.holds);
         drop(self.stall.changed.wait_while(holds, |holds| *holds).expect("no panic"));
@@ -45,7 +45,7 @@ impl<P: Perform> Perform for Stalling<P> {
 /// A disk on which every operation fails.
 struct Failing(#[expect(dead_code, reason = "it holds the directory")] Directory);
 
-impl Perform for Failing {
+impl DiskBackend for Failing {
     fn perform(&mut self, _: DiskOp) -> Result<DiskDone, DiskError> {
         Err(DiskError::Failed("the disk is made of cheese".to_owned()))
     }
@@ -54,7 +54,7 @@ impl Perform for Failing {
 /// A disk with room for the superblock, but for no segment.
 struct Full<P>(P);
 
-impl<P: Perform> Perform for Full<P> {
+impl<P: DiskBackend> DiskBackend for Full<P> {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
         match what {
             DiskOp::Create { file: FileName::Segment(_), size: 1.. } => Err(DiskError::Full),

@@ -1,7 +1,7 @@
 //! Batches, counters, and writes that depend on the present value.
 
-use diskeyval_core::host::{Added, Commit, Swap, wait};
 use diskeyval_core::{Batch, BatchResult, Error, Expect, IntoBytes};
+use diskeyval_host::{Added, Commit, Swap, wait};
 
 use super::Store;
 use crate::pending::Pending;

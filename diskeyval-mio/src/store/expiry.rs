@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use diskeyval_core::host::{Commit, wait};
 use diskeyval_core::{Error, Expiry, IntoBytes, Versioned};
+use diskeyval_host::{Commit, wait};
 
 use super::{Node, Store};
 use crate::lease::{Lease, Lock};
@@ -148,7 +148,7 @@ impl<K> Store<K> {
 #[derive(Debug)]
 #[must_use = "a process is only elected while it is asked for"]
 pub struct Campaign {
-    campaign: diskeyval_core::host::Campaign,
+    campaign: diskeyval_host::Campaign,
     /// It runs as long as its process is a candidate.
     _node: Node,
 }

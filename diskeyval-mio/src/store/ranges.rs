@@ -1,7 +1,7 @@
 //! Scans, watches and backups.
 
-use diskeyval_core::host::{Watch, wait};
 use diskeyval_core::{Backup, Error, IntoBytes, KeyRange, Page, Read, Scan, View};
+use diskeyval_host::{Watch, wait};
 
 use super::Store;
 use crate::watcher::Watcher;

@@ -1,7 +1,7 @@
 //! Renewal of certificates while the node runs.
 
 use diskeyval_core::Tls;
-use diskeyval_core::host::{RenewalError, wait};
+use diskeyval_host::{RenewalError, wait};
 
 use super::Store;
 

@@ -10,13 +10,13 @@ pub mod cases;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;
 
-use diskeyval_core::host::{DiskReport, Perform};
+use diskeyval_core::host::{DiskBackend, DiskReport};
 use diskeyval_core::{DiskDone, DiskError, DiskOp, NodeId, OpId};
 
 /// Carries out operations in order. An asynchronous implementation blocks in each method.
 pub trait Disk: Sized {
     /// Starts it.
-    fn start(node: NodeId, performer: impl Perform) -> Self;
+    fn start(node: NodeId, performer: impl DiskBackend) -> Self;
 
     /// Queues the operations of one turn.
     fn order(&mut self, batch: Vec<(OpId, DiskOp)>);
@@ -45,7 +45,7 @@ impl Scripted {
     }
 }
 
-impl Perform for Scripted {
+impl DiskBackend for Scripted {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
         // The test may have dropped the receiver.
         let _ = self.begun.send(what);

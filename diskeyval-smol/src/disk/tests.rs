@@ -12,7 +12,7 @@ struct Smol {
 }
 
 impl disk::Disk for Smol {
-    fn start(node: NodeId, performer: impl Perform) -> Smol {
+    fn start(node: NodeId, performer: impl DiskBackend) -> Smol {
         let (executor, waker) = (Executor::new(), Arc::new(DriverWaker::default()));
         Smol { disk: Disk::start(node, performer, waker.clone(), &executor), waker, executor }
     }

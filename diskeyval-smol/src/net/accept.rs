@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_core::NodeId;
-use diskeyval_core::host::Jammed;
+use diskeyval_host::AcceptErrors;
 use smol::channel::{self, Receiver, Sender};
 use smol::net::{TcpListener, TcpStream};
 use smol::{Executor, Task, Timer};
@@ -57,7 +57,7 @@ async fn watch(
     node: NodeId,
     waker: Arc<DriverWaker>,
 ) {
-    let mut jammed = Jammed::new(node);
+    let mut jammed = AcceptErrors::new(node);
     loop {
         match listener.accept().await {
             Ok(connection) => {

@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::host::dial_error;
 use diskeyval_core::{Address, DialError, DialId, Input};
+use diskeyval_host::dial_error;
 use futures_lite::FutureExt;
 use smol::Timer;
 use smol::net::TcpStream;

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_rustls::TlsStream;
-use diskeyval_core::host::{Visitor, in_words, leaves_enough};
 use diskeyval_core::identity::Identity;
-use diskeyval_core::tls;
-use diskeyval_core::{DialError, DialId, Input, Origin};
+use diskeyval_core::{DialError, DialId, Input, Origin, tls};
+use diskeyval_host::{ConnectionKind, check_file_limit, io_error_text};
 use futures_lite::{AsyncReadExt, AsyncWriteExt, FutureExt};
 use rustls::pki_types::CertificateDer;
 use smol::Timer;
@@ -43,11 +42,11 @@ pub(super) async fn accepted(
     // Without this, small frames would wait for the acknowledgement of earlier ones.
     let _ = stream.set_nodelay(true);
     // Members may use more of the file descriptors.
-    let enough = leaves_enough(&stream, Visitor::Program);
+    let enough = check_file_limit(&stream, ConnectionKind::Program);
     let shake = common.acceptor().accept(Socket::new(stream)).into_fallible();
     match within(common.handshake, async { shake.await.map(TlsStream::from) }).await {
         Ok((_, Identity::Client(_))) if let Err(error) = &enough => {
-            lock(&common.visitors).refused(remote.ip(), in_words(error));
+            lock(&common.visitors).refused(remote.ip(), io_error_text(error));
         }
         Ok((stream, who)) => {
             common.opened(id, who, shown(&stream), Origin::Accepted);

@@ -29,10 +29,10 @@ use std::time::Duration;
 
 use async_rustls::{TlsAcceptor, TlsConnector};
 use bytes::Bytes;
-use diskeyval_core::host::{Loopback, Visitor, Visitors, leaves_enough};
 use diskeyval_core::identity::Identity;
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{Address, CloseReason, ConnId, DialId, Input, Limits, Metrics, NodeId, Origin};
+use diskeyval_host::{ConnectionKind, InboundConnections, Loopback, check_file_limit};
 use rustls::pki_types::CertificateDer;
 use smol::net::{TcpListener, TcpStream};
 use smol::{Executor, Task, Timer};
@@ -67,7 +67,7 @@ struct Common {
     handshake: Duration,
     names: Names,
     mail: Arc<Mail>,
-    visitors: Mutex<Visitors>,
+    visitors: Mutex<InboundConnections>,
     /// Whether peers can connect to the address on which this node listens. Set before the first dial.
     loopback: OnceLock<Loopback>,
 }
@@ -109,7 +109,7 @@ impl Net {
             handshake,
             names: Names::default(),
             mail: Arc::new(Mail::new(waker.clone())),
-            visitors: Mutex::new(Visitors::new(node.clone(), limits)),
+            visitors: Mutex::new(InboundConnections::new(node.clone(), limits)),
             loopback: OnceLock::new(),
             node: node.clone(),
         };
@@ -251,7 +251,7 @@ impl Net {
 
     fn let_in(&mut self, stream: TcpStream, remote: SocketAddr, executor: &Executor<'static>) {
         self.make_room(remote);
-        if let Err(error) = leaves_enough(&stream, Visitor::Member)
+        if let Err(error) = check_file_limit(&stream, ConnectionKind::Member)
             && !self.cut_oldest_stranger(remote)
         {
             lock(&self.common.visitors).lacks_files(remote, &error);

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
 use diskeyval_core::Address;
-use diskeyval_core::host::resolve;
+use diskeyval_host::resolve;
 use event_listener::Event;
 use smol::unblock;
 

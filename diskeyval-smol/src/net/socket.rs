@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
-use diskeyval_core::host::send;
+use diskeyval_host::send;
 use futures_lite::{AsyncRead, AsyncWrite};
 use smol::Async;
 use smol::net::TcpStream;

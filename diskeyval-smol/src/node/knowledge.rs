@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use diskeyval_core::host::command::Operate;
-use diskeyval_core::host::{Monitor, News, RedisPort};
 use diskeyval_core::{Error, Fault, Metrics, NodeId, Peer, Status, StorageFault};
+use diskeyval_host::command::Operate;
+use diskeyval_host::{Monitor, NodeState, RedisPort};
 
 use crate::store::Node;
 
@@ -77,7 +77,7 @@ impl Node {
 
     /// Returns why the node halted by itself, or `None` if it did not. Does not wait.
     pub fn fault(&self) -> Option<Fault> {
-        self.handle.link().published.read(News::fault)
+        self.handle.link().published.read(NodeState::fault)
     }
 
     /// Waits until this node has read its directory. [`start`](Node::start) does this by itself; call it after

@@ -3,8 +3,8 @@
 use std::pin::pin;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
-use diskeyval_core::host::dev_cluster;
 use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName};
+use diskeyval_host::dev_cluster;
 use futures_lite::future::{block_on, poll_once};
 
 use super::*;
@@ -17,7 +17,7 @@ struct Full {
     refused: Sender<()>,
 }
 
-impl Perform for Full {
+impl DiskBackend for Full {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
         match what {
             DiskOp::Create { file: FileName::Segment(_), size: 1.. } => {
@@ -50,7 +50,7 @@ struct Slow {
     go_on: Receiver<()>,
 }
 
-impl Perform for Slow {
+impl DiskBackend for Slow {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
         self.begun.send(()).expect("the test listens");
         let _ = self.go_on.recv();

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use diskeyval_core::host::Commit;
 use diskeyval_core::{Error, Expiry, IntoBytes, Versioned, host};
+use diskeyval_host::Commit;
 
 use super::{Node, Store};
 use crate::lease::{Lease, Lock};

@@ -1,7 +1,7 @@
 //! Scans, watches and backups.
 
-use diskeyval_core::host::Watch;
 use diskeyval_core::{Backup, Error, IntoBytes, KeyRange, Page, Read, Scan, View};
+use diskeyval_host::Watch;
 
 use super::Store;
 use crate::watcher::Watcher;

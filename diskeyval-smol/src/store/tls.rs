@@ -1,7 +1,7 @@
 //! Renewal of certificates while the node runs.
 
 use diskeyval_core::Tls;
-use diskeyval_core::host::{Handle, Pending, RenewalError};
+use diskeyval_host::{Handle, Pending, RenewalError};
 
 use super::Store;
 use crate::blocking::undertake;

@@ -1,4 +1,4 @@
-//! What a program calls, defined once for all adapters, for nodes and for clients.
+//! The calls of a program, defined once for all adapters, for nodes and for clients.
 //!
 //! ```text
 //! adapter: names, docs, and how to wait ──▶ Handle: typed calls and procedures ──▶ Inbox ──▶ the engine's driver
@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -44,11 +44,12 @@ pub use subscription::{Subscribers, Subscription};
 pub use watcher::Watcher;
 
 use crate::ports::redis::RedisFiles;
-use crate::{Ask, End, Flight, Inbox, News, Renewal, TimeSource};
+use crate::sync::lock;
+use crate::{FlightHandle, Inbox, InboxMessage, NodeState, Renewal, StopReason, TimeSource};
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{Answer, Config, Instant, Limits, NodeId, Peer, Request, explain};
 
-/// Returns a function that takes the result of a request out of its answer, and may change it.
+/// Returns a function that extracts the result of a request from its answer, and may convert the result.
 macro_rules! answered {
     ($kind:ident) => {
         |answer| if let diskeyval_proto::Answer::$kind(result) = answer { Some(result) } else { None }
@@ -61,7 +62,7 @@ macro_rules! answered {
 }
 use answered;
 
-/// How an adapter lets a procedure pause.
+/// The timers and the clock of an adapter, for procedures.
 pub trait Runtime: Send + Sync {
     /// Completes after `span`.
     fn sleep(&self, span: Duration) -> Sleep;
@@ -72,7 +73,7 @@ pub trait Runtime: Send + Sync {
     }
 }
 
-/// A pause of a procedure.
+/// A timer: the future of [`Runtime::sleep`].
 pub type Sleep = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 
 /// Waits for a future, for `span` at most. Returns `None` if it was not ready by then.
@@ -89,15 +90,15 @@ pub async fn within<T>(runtime: &dyn Runtime, span: Duration, future: impl Futur
     both.await
 }
 
-/// What handles share with the driver of their node or client.
+/// The state that handles share with the driver of their node or client.
 pub struct Link {
     /// The requests of the program.
     pub inbox: Inbox<Promise>,
     /// The state of the node.
     pub published: Published,
-    /// The readers of events.
+    /// The subscribers of events.
     pub subscribers: Subscribers,
-    about: About,
+    about: NodeInfo,
     clock: TimeSource,
     runtime: Box<dyn Runtime>,
     /// The certificates in use, and their files.
@@ -107,41 +108,42 @@ pub struct Link {
     /// The locks that commands have taken.
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
     key_watches: KeyWatches,
-    flight: Option<Flight>,
+    flight: Option<FlightHandle>,
 }
 
-/// What does not change while a node or client runs.
+/// The facts about a node or client that do not change while it runs.
+#[doc(alias = "About")]
 #[derive(Clone, Debug)]
-pub struct About {
-    /// Its id, or the name of the client.
+pub struct NodeInfo {
+    /// The id of the node, or the name of the client.
     pub id: NodeId,
-    /// Whether it is a client.
+    /// Whether this is a client.
     pub is_client: bool,
-    /// Whether it joins an existing cluster, and knows no members until that has admitted it.
+    /// Whether the node joins an existing cluster. Such a node knows no members until it is admitted.
     pub joins: bool,
     /// The peers of the configuration.
     pub peers: Vec<Peer>,
-    /// Whether it reads a directory first.
+    /// Whether the node reads a directory at its start.
     pub has_disk: bool,
 }
 
-impl About {
+impl NodeInfo {
     /// Describes a node.
-    pub fn node(config: &Config) -> About {
+    pub fn node(config: &Config) -> NodeInfo {
         let (id, peers) = (config.node_id.clone(), config.peers.clone());
-        About { id, is_client: false, joins: config.join, peers, has_disk: config.persistence.is_some() }
+        NodeInfo { id, is_client: false, joins: config.join, peers, has_disk: config.persistence.is_some() }
     }
 
     /// Describes a client.
-    pub fn client(id: NodeId) -> About {
-        About { id, is_client: true, joins: false, peers: Vec::new(), has_disk: false }
+    pub fn client(id: NodeId) -> NodeInfo {
+        NodeInfo { id, is_client: true, joins: false, peers: Vec::new(), has_disk: false }
     }
 }
 
 impl Link {
-    /// Creates what handles share. `wake` ends the driver's wait.
+    /// Creates the shared state. `wake` ends the driver's wait.
     pub fn new(
-        about: About,
+        about: NodeInfo,
         limits: &Limits,
         renewal: Option<Renewal>,
         runtime: impl Runtime + 'static,
@@ -149,7 +151,7 @@ impl Link {
     ) -> Link {
         let published = Published::default();
         if !about.has_disk {
-            published.change(News::open);
+            published.change(NodeState::open);
         }
         Link {
             inbox: Inbox::new(limits, wake),
@@ -166,24 +168,24 @@ impl Link {
         }
     }
 
-    /// Lets handles read the flight recorder of a node, and tells it how long requests wait for a turn.
+    /// Lets handles read the flight recorder of a node. The recorder then also measures how long requests wait for a turn.
     #[must_use]
-    pub fn with_flight(self, flight: Option<Flight>) -> Link {
-        flight.iter().for_each(|flight| self.inbox.time_by(flight.clock()));
+    pub fn with_flight(self, flight: Option<FlightHandle>) -> Link {
+        flight.iter().for_each(|flight| self.inbox.set_clock(flight.clock()));
         Link { flight, ..self }
     }
 
-    /// Asks the engine to stop. Nobody waits for the answer: the end is published.
+    /// Asks the engine to stop. Does not wait: the driver publishes the end.
     pub fn stop(&self) {
         self.inbox.stop(|| Promise::new::<()>(|_| None).0);
     }
 
     /// Takes the requests that were sent since the last call. This is for simulations, which have no driver.
     pub fn take_requests(&self) -> Vec<(Request, Duration, Promise)> {
-        let mut asks = Vec::new();
-        self.inbox.take(&mut asks);
-        let requests = asks.into_iter().filter_map(|ask| match ask {
-            Ask::Request { request, budget, reply } => Some((request, budget, reply)),
+        let mut messages = Vec::new();
+        self.inbox.take(&mut messages);
+        let requests = messages.into_iter().filter_map(|ask| match ask {
+            InboxMessage::Request { request, budget, reply } => Some((request, budget, reply)),
             _ => None,
         });
         requests.collect()
@@ -191,17 +193,17 @@ impl Link {
 
     /// Notes until when a lease is valid; `None` if it has ended. This is for simulations.
     pub fn lease(&self, number: u64, valid_until: Option<Instant>) {
-        self.published.change(|news| news.lease(number, valid_until, &self.clock));
+        self.published.change(|state| state.lease(number, valid_until, &self.clock));
         // A simulation has no driver that would end the pause.
         self.inbox.resume();
     }
 
     /// Refuses all requests from now on, and publishes the end.
-    pub fn end(&self, end: &End) {
+    pub fn end(&self, end: &StopReason) {
         self.inbox.end(end);
-        self.published.change(|news| news.end(end.clone()));
+        self.published.change(|state| state.end(end.clone()));
         self.subscribers.close();
-        // They hold this link.
+        // Break the `Arc` cycle through held locks.
         drop(std::mem::take(&mut *lock(&self.locks)));
     }
 }
@@ -212,17 +214,12 @@ impl fmt::Debug for Link {
     }
 }
 
-/// A panic of another thread while it held the lock does no harm: the content is valid at every step.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Makes requests of a node or a client. It does not keep the node running.
+/// Sends requests to a node or a client. A handle does not keep the node running.
 #[derive(Clone, Debug)]
 pub struct Handle {
     link: Arc<Link>,
     budget: Duration,
-    /// Whether the program has chosen the time limit for this handle. Otherwise it is the one for reads and writes.
+    /// Whether the program has chosen the time limit for this handle. Otherwise `budget` is the default for reads and writes.
     is_explicit: bool,
 }
 
@@ -232,7 +229,7 @@ impl Handle {
         Handle { link, budget, is_explicit: false }
     }
 
-    /// Returns what the flight recorder has, also after the node has ended; `None` if there is none.
+    /// Returns the flight recording, also after the node has ended; `None` if the node has no flight recorder.
     pub fn record(&self) -> Option<FlightRecording> {
         self.link.flight.as_ref()?.recording("it was asked for")
     }
@@ -243,12 +240,12 @@ impl Handle {
         Handle { link: self.link.clone(), budget, is_explicit: true }
     }
 
-    /// Returns a handle for a request that may need this long, unless the program has chosen a time limit.
-    fn allowing(&self, needed: Duration) -> Handle {
+    /// Returns a handle with a time limit of at least `needed`, unless the program has chosen a time limit.
+    fn with_default_timeout(&self, needed: Duration) -> Handle {
         self.with_timeout(if self.is_explicit { self.budget } else { self.budget.max(needed) })
     }
 
-    /// Returns what it shares with the driver.
+    /// Returns the state that this handle shares with the driver.
     pub fn link(&self) -> &Arc<Link> {
         &self.link
     }
@@ -258,14 +255,14 @@ impl Handle {
         &self.link.about.id
     }
 
-    /// Sends a request. `read` takes its result out of the answer.
+    /// Sends a request. `read` extracts the result from the answer.
     pub fn ask<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
         let (promise, pending) = Promise::new(read);
         self.link.inbox.ask(request, self.budget, promise);
         pending
     }
 
-    /// Sends any request, and waits for its whole answer. An error that does not come from the engine has its place there, too.
+    /// Sends any request, and waits for its whole answer. An error of the adapter is returned as an answer, too.
     pub async fn answer(&self, request: Request) -> Answer {
         let asked = request.clone();
         self.ask(request, |answer| Some(Ok(answer))).await.unwrap_or_else(|why| asked.refused(why))
@@ -276,7 +273,7 @@ impl Handle {
         self.link.clock.now()
     }
 
-    /// Pauses.
+    /// Returns a timer that completes after `span`.
     pub fn sleep(&self, span: Duration) -> Sleep {
         self.link.runtime.sleep(span)
     }
@@ -286,8 +283,8 @@ impl Handle {
         within(&*self.link.runtime, span, future).await
     }
 
-    /// Says what is wrong with each member.
-    async fn obstacles(&self) -> String {
+    /// Describes the problems of each member.
+    async fn explain_status(&self) -> String {
         match self.status().await {
             Ok(status) => explain(&[status]).to_string(),
             Err(error) => error.to_string(),

@@ -1,4 +1,4 @@
-//! Locks, apart from how an adapter waits.
+//! The queue of a lock, as keys in the store.
 //!
 //! 1. Each process that holds a lock, or waits for it, has a key in the queue of the lock. The key lives as long as its lease.
 //! 2. The key with the lowest revision holds the lock. New keys get higher ones, so a process waits until no key is before its
@@ -20,12 +20,12 @@ pub struct LockPlace {
     lease: LeaseId,
 }
 
-/// What a process is in the queue for a lock.
+/// The position of a process in the queue for a lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Turn {
-    /// It holds the lock, with this fencing token.
+pub enum QueuePosition {
+    /// The process holds the lock, with this fencing token.
     Holds(u64),
-    /// It waits until this key is deleted.
+    /// The process waits until this key is deleted.
     WaitsFor(Bytes),
 }
 
@@ -54,7 +54,7 @@ impl LockPlace {
         key_in(self.queue.start(), lease)
     }
 
-    /// Returns the write that enters the queue. `only_if_free`: nobody else may be there.
+    /// Returns the write that enters the queue. With `only_if_free`, the write fails unless the queue is empty.
     pub fn enter(&self, node: &NodeId, only_if_free: bool) -> Batch {
         let enter = Op::set(self.key.clone(), node.as_str()).expires(self.lease);
         match only_if_free {
@@ -79,15 +79,15 @@ impl LockPlace {
         Request::ViewOf { range: self.queue.clone(), read: Read::Local }
     }
 
-    /// Finds the place in a view from after it was entered.
+    /// Returns the position of the process. The view must be newer than the write that entered the queue.
     ///
     /// # Errors
     /// [`Refusal::LeaseEnded`]: the key is gone.
-    pub fn look(&self, view: &View) -> Result<Turn, Error> {
+    pub fn look(&self, view: &View) -> Result<QueuePosition, Error> {
         let own = view.get(&self.key).ok_or(Refusal::LeaseEnded)?.revision;
         let before = view.range(&self.queue).filter(|(_, found)| found.revision < own);
         let next = before.max_by_key(|(_, found)| found.revision);
-        Ok(next.map_or(Turn::Holds(own), |(key, _)| Turn::WaitsFor(key.clone())))
+        Ok(next.map_or(QueuePosition::Holds(own), |(key, _)| QueuePosition::WaitsFor(key.clone())))
     }
 }
 
@@ -114,9 +114,9 @@ mod tests {
         enter(&places[2], 15);
         enter(&LockPlace::new(b"a/b", LeaseId(1)), 1);
         let view = view_of(map, 20.into());
-        assert_eq!(places[1].look(&view), Ok(Turn::Holds(10)));
-        assert_eq!(places[2].look(&view), Ok(Turn::WaitsFor(places[1].key.clone())));
-        assert_eq!(places[0].look(&view), Ok(Turn::WaitsFor(places[2].key.clone())));
+        assert_eq!(places[1].look(&view), Ok(QueuePosition::Holds(10)));
+        assert_eq!(places[2].look(&view), Ok(QueuePosition::WaitsFor(places[1].key.clone())));
+        assert_eq!(places[0].look(&view), Ok(QueuePosition::WaitsFor(places[2].key.clone())));
         let gone = LockPlace::new(b"a", LeaseId(4)).look(&view);
         assert_eq!(gone, Err(Refusal::LeaseEnded.into()));
     }

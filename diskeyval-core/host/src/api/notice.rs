@@ -1,14 +1,14 @@
-//! What subscribers receive, and the queue in which it waits for them.
+//! The notices that subscribers receive, and the queue of each subscriber.
 
 use std::collections::VecDeque;
 use std::fmt;
 
 use diskeyval_proto::{Change, Damage, Event};
 
-/// The most events that wait for one reader.
+/// The largest number of events in the queue of a subscriber.
 const MAX_WAITING: usize = 16_384;
 
-/// The most bytes of keys and values in them.
+/// The largest size of the keys and values in that queue, in bytes.
 const MAX_WAITING_BYTES: usize = 64 << 20;
 
 /// What a subscriber of a node receives: an event, or the information that single events were left out.
@@ -91,7 +91,7 @@ pub struct Backlog {
 }
 
 impl Backlog {
-    /// For a subscriber that wants to know nothing about keys.
+    /// Creates a queue that leaves out changes of keys.
     pub fn without_changes() -> Backlog {
         Backlog { leaves_out_changes: true, ..Backlog::default() }
     }
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subscriber_without_changes_hears_nothing_about_keys() {
+    fn a_subscriber_without_changes_gets_no_events_about_keys() {
         let mut backlog = Backlog::without_changes();
         assert!(!backlog.extend(&[update(1), Event::Resync { revision: 7 }]));
         assert!(backlog.extend(&[update(1), new_leader(1)]));

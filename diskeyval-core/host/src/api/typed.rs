@@ -46,7 +46,7 @@ impl Encoding {
             }),
             Encoding::Json => serde_json::from_slice(&found.value).map_err(|error| without_value(&error)),
         };
-        let value = value.map_err(|why| holds_no(key, type_name::<T>(), &why))?;
+        let value = value.map_err(|why| wrong_type(key, type_name::<T>(), &why))?;
         Ok(Versioned { value, revision: found.revision })
     }
 
@@ -77,7 +77,7 @@ impl Encoding {
     }
 }
 
-pub(crate) fn holds_no(key: &[u8], wanted: &str, why: &str) -> Error {
+pub(crate) fn wrong_type(key: &[u8], wanted: &str, why: &str) -> Error {
     let why = format!(
         "the key \"{}\" holds no {wanted} ({why}): read it as the type that it was written as",
         escape(key)
@@ -85,7 +85,7 @@ pub(crate) fn holds_no(key: &[u8], wanted: &str, why: &str) -> Error {
     Refusal::Codec { why }.into()
 }
 
-/// Describes a mistake in JSON. The library's own words may quote the value.
+/// Describes an error in JSON. The message of serde_json may quote the value.
 fn without_value(error: &serde_json::Error) -> String {
     match error.to_string() {
         why if why.starts_with("missing field") => format!("{why}; give a new field `#[serde(default)]`"),

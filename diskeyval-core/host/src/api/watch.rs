@@ -1,11 +1,11 @@
-//! Watches, apart from how an adapter waits: what to ask the node, and what to report next.
+//! The state machine of a watch: the next request to the node, and the next event for the program.
 
 use std::collections::VecDeque;
 
 use diskeyval_proto::internal::{Mutant, PositionExt, UpdateExt, is};
 use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan, Update, View, Watched};
 
-/// What to watch, and from where.
+/// The keys to watch, and the position at which to begin.
 ///
 /// ```
 /// use diskeyval_core::{KeyRange, Position, host::Watch};
@@ -53,7 +53,7 @@ impl Watch {
         self.with_present && self.after.is_none()
     }
 
-    /// Returns the request for the view that [`Feed::new`] needs.
+    /// Returns the request for the view that [`WatchState::new`] needs.
     pub fn first_request(&self) -> Request {
         let start = self.range.start();
         match self.begins_with_present() {
@@ -97,12 +97,12 @@ impl WatchEvent {
 
 /// The state of one watch: between the answers of a node and the events for a program.
 #[derive(Debug)]
-pub struct Feed {
+pub struct WatchState {
     range: KeyRange,
     with_present: bool,
-    /// After the last event that was returned.
+    /// The position after the last event that was returned.
     position: Position,
-    /// After everything that was received.
+    /// The position after everything that was received.
     received: Position,
     gap: Option<Position>,
     /// Whether present keys are being reported.
@@ -113,12 +113,12 @@ pub struct Feed {
     end: Option<Error>,
 }
 
-impl Feed {
+impl WatchState {
     /// Begins a watch, with the answer to its [first request](Watch::first_request).
-    pub fn new(watch: Watch, view: View) -> Feed {
+    pub fn new(watch: Watch, view: View) -> WatchState {
         let begins_with_present = watch.begins_with_present();
         let position = watch.after.unwrap_or_else(|| view.position());
-        let mut feed = Feed {
+        let mut feed = WatchState {
             range: watch.range,
             with_present: watch.with_present,
             position,
@@ -160,8 +160,8 @@ impl Feed {
         Request::Watch { range: self.range.clone(), after: self.received, with_keys: self.with_present }
     }
 
-    /// Takes the answer to that request, or its error. Returns `false` if the node cannot answer now: ask again after a pause. Any
-    /// other error [ends](Feed::end) the watch.
+    /// Takes the answer to [`request`](WatchState::request), or its error. Returns `false` if the node cannot answer now: ask again after a pause. Any
+    /// other error [ends](WatchState::end) the watch.
     pub fn answered(&mut self, answer: Result<Watched, Error>) -> bool {
         match answer {
             Ok(watched) => self.receive(watched),
@@ -176,7 +176,7 @@ impl Feed {
         self.end.as_ref()
     }
 
-    /// Takes the answer to that request.
+    /// Takes a successful answer to [`request`](WatchState::request).
     pub fn receive(&mut self, watched: Watched) {
         match watched {
             Watched::Updates { updates, position } => {
@@ -252,7 +252,7 @@ mod tests {
     type Seen = Result<(String, u64), u64>;
 
     /// Everything there is, with the position after each event.
-    fn events(feed: &mut Feed) -> Vec<(Seen, u64)> {
+    fn events(feed: &mut WatchState) -> Vec<(Seen, u64)> {
         std::iter::from_fn(|| {
             let event = match feed.next_event()? {
                 WatchEvent::Update(update) => {
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn the_position_follows_the_events() {
-        let mut feed = Feed::new(KeyRange::all().into(), view(&["a"], 5));
+        let mut feed = WatchState::new(KeyRange::all().into(), view(&["a"], 5));
         assert_eq!(feed.position(), at(5));
         assert!(feed.next_event().is_none());
         feed.receive(Watched::Updates { updates: [update("a", 6), update("b", 8)].into(), position: at(9) });
@@ -281,7 +281,7 @@ mod tests {
 
     #[test]
     fn only_an_error_that_stays_ends_a_watch() {
-        let mut feed = Feed::new(KeyRange::all().into(), view(&["a"], 5));
+        let mut feed = WatchState::new(KeyRange::all().into(), view(&["a"], 5));
         for refusal in [
             Refusal::Overloaded { limit: "maxReads" },
             Refusal::NoQuorum { why: "no node has answered in time".into() },
@@ -300,7 +300,7 @@ mod tests {
     fn present_keys_come_first_and_after_each_gap() {
         let watch = Watch::from(KeyRange::prefix("k")).with_present();
         assert!(watch.begins_with_present() && !watch.clone().after(3).begins_with_present());
-        let mut feed = Feed::new(watch, view(&["a", "k1", "k2"], 5));
+        let mut feed = WatchState::new(watch, view(&["a", "k1", "k2"], 5));
         assert!(!feed.is_complete());
         assert_eq!(events(&mut feed), [(Ok(("k1".into(), 2)), 0), (Ok(("k2".into(), 3)), 5)]);
         assert!(feed.is_complete());

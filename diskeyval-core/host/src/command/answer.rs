@@ -17,7 +17,7 @@ use super::serve::BYE;
 use super::{batch, expiry, ranges, text};
 use crate::{Deleted, RenewalError, Swap};
 
-/// Whether somebody still waits for the answer to a command.
+/// A function that returns whether the caller of a command still waits for the answer.
 pub type Awaited<'a> = &'a (dyn Fn() -> bool + Sync);
 
 /// A lock that a command needs. It is released when it is dropped.
@@ -56,20 +56,25 @@ pub trait Operate {
         let _ = (name, ttl);
         Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
     }
-    /// As `lock`, but gives up when it is the turn of a caller who has left.
-    fn lock_while(&self, name: &[u8], ttl: Duration, is_awaited: Awaited<'_>) -> Result<Option<u64>, Error> {
-        let _ = is_awaited;
+    /// Takes a lock like `lock`, but gives up if the caller has left by its turn.
+    fn lock_while(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<Option<u64>, Error> {
+        let _ = is_caller_waiting;
         self.lock(name, ttl)
     }
-    /// Takes a lock as a value of its own, which `unlock` does not know. Waits for `wait` at most.
+    /// Takes a lock and returns its guard; `unlock` cannot release this lock. Waits for `wait` at most.
     fn hold(
         &self,
         name: &[u8],
         ttl: Duration,
         wait: Duration,
-        is_awaited: Awaited<'_>,
+        is_caller_waiting: Awaited<'_>,
     ) -> Result<Option<Box<dyn Held>>, Error> {
-        let _ = (name, ttl, wait, is_awaited);
+        let _ = (name, ttl, wait, is_caller_waiting);
         Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
     }
     /// Releases a lock that `lock` has taken. Returns its fencing token, or `None` if there is none.
@@ -93,7 +98,7 @@ pub trait Operate {
     fn watched(&self, range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
     /// Returns a linearizable backup.
     fn backup(&self) -> Result<BackupStream, Error>;
-    /// Returns what the flight recorder has; `None` if there is none.
+    /// Returns the flight recording; `None` if the node has no flight recorder.
     fn record(&self) -> Option<FlightRecording> {
         None
     }
@@ -121,10 +126,10 @@ pub fn answer(node: &impl Operate, request: Request) -> String {
     answer_while(node, request, &|| true)
 }
 
-/// Carries out a command for a caller who may leave. Then nothing is done that would have had to wait.
-pub(super) fn answer_while(node: &impl Operate, request: Request, is_awaited: Awaited<'_>) -> String {
-    if !wait_for_start(node, &request, is_awaited) {
-        return mistake("the caller has left");
+/// Carries out a command for a caller that may disconnect. A command that has to wait is then abandoned.
+pub(super) fn answer_while(node: &impl Operate, request: Request, is_caller_waiting: Awaited<'_>) -> String {
+    if !wait_for_start(node, &request, is_caller_waiting) {
+        return error_reply("the caller has left");
     }
     let answer = match request {
         Request::Set { key, value } => {
@@ -149,12 +154,14 @@ pub(super) fn answer_while(node: &impl Operate, request: Request, is_awaited: Aw
         Request::SetExpiring { key, value, ttl } => expiry::set(node, key, value, ttl),
         Request::Expire { key, expiry } => expiry::expire(node, key, expiry),
         Request::Ttl { key } => expiry::ttl(node, &key),
-        Request::Lock { name, ttl } => expiry::lock(node, &name, ttl, is_awaited),
+        Request::Lock { name, ttl } => expiry::lock(node, &name, ttl, is_caller_waiting),
         Request::Unlock { name } => expiry::unlock(node, &name),
         Request::Scan { range, limit } => ranges::scan(node, range, limit),
         Request::Count { range } => ranges::count(node, &range),
-        Request::Changes { range, after, within } => ranges::changes(node, range, after, within, is_awaited),
-        Request::Watch { .. } => Ok(mistake("`watch` works at a terminal: use `changes`")),
+        Request::Changes { range, after, within } => {
+            ranges::changes(node, range, after, within, is_caller_waiting)
+        }
+        Request::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
         Request::Backup { file } => ranges::backup(node, &file),
         Request::Peers | Request::Leader | Request::Metrics if node.is_client() => Err(not_for_clients()),
         Request::State => node.view().map(|view| json(&State(&view))),
@@ -165,13 +172,13 @@ pub(super) fn answer_while(node: &impl Operate, request: Request, is_awaited: Aw
         Request::Metrics => Ok(json(&node.metrics())),
         Request::Snapshot => node.snapshot().map(|revision| format!("ok {revision}")),
         Request::Transfer { to } => {
-            node.transfer_leadership(to.as_ref(), TRANSFER_WITHIN).map(|()| "ok".to_owned())
+            node.transfer_leadership(to.as_ref(), TRANSFER_TIMEOUT).map(|()| "ok".to_owned())
         }
         Request::Change(change) => {
-            node.submit_change(change, CHANGE_WITHIN).map(|revision| format!("ok {revision}"))
+            node.submit_change(change, CHANGE_TIMEOUT).map(|revision| format!("ok {revision}"))
         }
         Request::Recover => {
-            node.recover_accepting_data_loss(RECOVER_WITHIN).map(|revision| format!("ok {revision}"))
+            node.recover_accepting_data_loss(RECOVER_TIMEOUT).map(|revision| format!("ok {revision}"))
         }
         Request::Reload => match node.reload() {
             Ok(()) => Ok("ok".to_owned()),
@@ -186,7 +193,7 @@ pub(super) fn answer_while(node: &impl Operate, request: Request, is_awaited: Aw
     answer.unwrap_or_else(|error: Error| text::one_line(&error.to_string()))
 }
 
-/// The answer of a client to commands that are not about keys.
+/// Returns the error of a client for commands that are not about keys.
 pub fn not_for_clients() -> Error {
     let why = "a client cannot do this: use the prompt of a node, or `diskeyval ctl`".to_owned();
     Refusal::ByNode { why, is_temporary: false }.into()
@@ -195,8 +202,8 @@ pub fn not_for_clients() -> Error {
 /// Waits while the node recovers its data, since commands should see all of it. That may take forever, for
 /// example if the disk is full. So `quit` is carried out at once, and commands that only show the state wait
 /// for a short time. Returns `false` if the caller has left meanwhile.
-pub(crate) fn wait_for_start(node: &impl Operate, request: &Request, is_awaited: Awaited<'_>) -> bool {
-    let only_looks = matches!(
+pub(crate) fn wait_for_start(node: &impl Operate, request: &Request, is_caller_waiting: Awaited<'_>) -> bool {
+    let only_reads_status = matches!(
         request,
         Request::Peers
             | Request::Members
@@ -205,16 +212,16 @@ pub(crate) fn wait_for_start(node: &impl Operate, request: &Request, is_awaited:
             | Request::Metrics
             | Request::Help
     );
-    let mut left = only_looks.then_some(LOOKS);
-    let reads = || {
+    let mut left = only_reads_status.then_some(MAX_START_POLLS);
+    let is_opening = || {
         let status = node.status();
         status.is_ok_and(|status| status.standing == Standing::Opening && status.trouble.is_none())
     };
-    while !node.ready() && left != Some(0) && reads() {
+    while !node.ready() && left != Some(0) && is_opening() {
         // The result does not matter: this returns as soon as the node is ready.
-        let _ = node.wait_ready(BETWEEN_LOOKS);
+        let _ = node.wait_ready(START_POLL_INTERVAL);
         left = left.map(|left| left - 1);
-        if !is_awaited() {
+        if !is_caller_waiting() {
             return false;
         }
     }
@@ -222,22 +229,22 @@ pub(crate) fn wait_for_start(node: &impl Operate, request: &Request, is_awaited:
 }
 
 /// The interval at which to check whether a node has started.
-const BETWEEN_LOOKS: Duration = Duration::from_millis(20);
+const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The number of checks after which a command that only shows the state is answered: 2 seconds.
-const LOOKS: u32 = 100;
+const MAX_START_POLLS: u32 = 100;
 
 /// The time limit for a transfer of leadership: several elections, in case the first ones fail.
-const TRANSFER_WITHIN: Duration = Duration::from_secs(5);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The time limit for a change of the members: a new member may have to receive a large snapshot.
-const CHANGE_WITHIN: Duration = Duration::from_secs(60);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The time limit to write a state of any size.
-const RECOVER_WITHIN: Duration = Duration::from_secs(60);
+const RECOVER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns the answer to an invalid command.
-pub fn mistake(why: &str) -> String {
+pub fn error_reply(why: &str) -> String {
     format!("error: {}", text::one_line(why))
 }
 
@@ -306,6 +313,6 @@ impl From<Status> for Explained {
 pub(super) fn json(what: &impl Serialize) -> String {
     match serde_json::to_string(what) {
         Ok(json) => text::json_line(json),
-        Err(error) => mistake(&format!("cannot write the answer as JSON: {error}")),
+        Err(error) => error_reply(&format!("cannot write the answer as JSON: {error}")),
     }
 }

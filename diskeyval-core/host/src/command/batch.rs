@@ -20,7 +20,7 @@ pub(super) fn parse(text: &[u8]) -> Result<Batch, String> {
     let ops: Vec<Op> = given
         .into_iter()
         .enumerate()
-        .map(|(place, op)| operation(op).map_err(|why| format!("operation {}: {why}; {}", place + 1, form())))
+        .map(|(index, op)| operation(op).map_err(|why| format!("operation {}: {why}; {}", index + 1, form())))
         .collect::<Result<_, _>>()?;
     Ok(ops.into())
 }
@@ -29,10 +29,10 @@ fn form() -> String {
     format!("the form is `{FORM}`, and a check takes `revision`, `value` or `absent`")
 }
 
-/// The members of a JSON object that are not used yet.
-struct Members(serde_json::Map<String, Value>);
+/// The fields of a JSON object that have not been read yet.
+struct Fields(serde_json::Map<String, Value>);
 
-impl Members {
+impl Fields {
     fn text(&mut self, name: &str) -> Result<Option<Vec<u8>>, String> {
         match self.0.remove(name) {
             None => Ok(None),
@@ -51,18 +51,18 @@ impl Members {
 }
 
 fn operation(given: Value) -> Result<Op, String> {
-    let Value::Object(members) = given else { return Err("it is no object".to_owned()) };
-    let mut members = Members(members);
-    let value = members.text("value")?;
-    let op = if let Some(key) = members.text("set")? {
+    let Value::Object(fields) = given else { return Err("it is no object".to_owned()) };
+    let mut fields = Fields(fields);
+    let value = fields.text("value")?;
+    let op = if let Some(key) = fields.text("set")? {
         let set = Op::set(key, value.ok_or("`set` needs a `value`")?);
-        match members.0.remove("seconds") {
+        match fields.0.remove("seconds") {
             Some(given) => set.expires(expiry::seconds(given.to_string().as_bytes())?),
             None => set,
         }
-    } else if let Some(key) = members.text("check")? {
-        let revision = members.number("revision", Value::as_u64)?;
-        let absent = members.0.remove("absent").map(|absent| absent == Value::Bool(true));
+    } else if let Some(key) = fields.text("check")? {
+        let revision = fields.number("revision", Value::as_u64)?;
+        let absent = fields.0.remove("absent").map(|absent| absent == Value::Bool(true));
         match (revision, value, absent) {
             (Some(revision), None, None) => Op::check(key, Expect::Revision(revision)),
             (None, Some(value), None) => Op::check(key, Expect::value(value)),
@@ -71,14 +71,14 @@ fn operation(given: Value) -> Result<Op, String> {
         }
     } else if value.is_some() {
         return Err("`value` belongs to `set` or `check`".to_owned());
-    } else if let Some(key) = members.text("add")? {
-        Op::add(key, members.number("by", Value::as_i64)?.ok_or("`add` needs a number `by`")?)
-    } else if let Some(key) = members.text("delete")? {
+    } else if let Some(key) = fields.text("add")? {
+        Op::add(key, fields.number("by", Value::as_i64)?.ok_or("`add` needs a number `by`")?)
+    } else if let Some(key) = fields.text("delete")? {
         Op::delete(key)
     } else {
         return Err("it is no `check`, `set`, `add` or `delete`".to_owned());
     };
-    match members.0.keys().next() {
+    match fields.0.keys().next() {
         None => Ok(op),
         Some(other) => Err(format!("`{other}` has no meaning here")),
     }
@@ -89,17 +89,17 @@ pub(super) fn batch(node: &impl Operate, batch: Batch) -> Result<String, Error> 
     struct Answer {
         revision: u64,
         applied: bool,
-        results: Vec<Shown>,
+        results: Vec<ResultText>,
     }
 
     let BatchResult { revision, applied, results, .. } = node.batch(batch)?;
-    Ok(json(&Answer { revision, applied, results: results.into_iter().map(Shown).collect() }))
+    Ok(json(&Answer { revision, applied, results: results.into_iter().map(ResultText).collect() }))
 }
 
-/// A result in the words of the other commands.
-struct Shown(OpResult);
+/// The result of an operation, as the other commands print it.
+struct ResultText(OpResult);
 
-impl Serialize for Shown {
+impl Serialize for ResultText {
     #[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self.0 {

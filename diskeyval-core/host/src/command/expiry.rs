@@ -47,10 +47,10 @@ pub(super) fn lock(
     node: &impl Operate,
     name: &[u8],
     ttl: Duration,
-    is_awaited: Awaited<'_>,
+    is_caller_waiting: Awaited<'_>,
 ) -> Result<String, Error> {
-    let taken = node.lock_while(name, ttl, is_awaited)?;
-    Ok(taken.map_or_else(|| not_free(name), |token| format!("ok {token}")))
+    let taken = node.lock_while(name, ttl, is_caller_waiting)?;
+    Ok(taken.map_or_else(|| lock_busy_reply(name), |token| format!("ok {token}")))
 }
 
 pub(super) fn unlock(node: &impl Operate, name: &[u8]) -> Result<String, Error> {
@@ -58,18 +58,18 @@ pub(super) fn unlock(node: &impl Operate, name: &[u8]) -> Result<String, Error> 
     match node.unlock(name) {
         Ok(Some(token)) => Ok(format!("ok {token}")),
         Ok(None) => Ok(format!("refused: this {who} holds no lock \"{}\"", text::escape(name))),
-        Err(Error::Refused(Refusal::LeaseEnded)) => Ok(lost(name)),
+        Err(Error::Refused(Refusal::LeaseEnded)) => Ok(lock_lost_reply(name)),
         Err(error) => Err(error),
     }
 }
 
 /// Returns the answer if a lock was not free in time.
-pub fn not_free(name: &[u8]) -> String {
+pub fn lock_busy_reply(name: &[u8]) -> String {
     format!("refused: another process holds the lock \"{}\", or waits for it", text::escape(name))
 }
 
-/// Returns the answer to the holder of a lock who has lost it.
-pub fn lost(name: &[u8]) -> String {
+/// Returns the answer for a lock that was lost.
+pub fn lock_lost_reply(name: &[u8]) -> String {
     let name = text::escape(name);
     format!("refused: the lock \"{name}\" was lost before: another process may have held it meanwhile")
 }

@@ -39,15 +39,15 @@ pub(super) fn count(node: &impl Operate, range: &KeyRange) -> Result<String, Err
     Ok(format!("count {}", node.scan(Scan::from(range.clone()).count_only())?.count))
 }
 
-/// How long `changes` waits before it looks whether its caller is still there.
-const LOOK: Duration = Duration::from_secs(5);
+/// The interval at which `changes` checks whether its caller is still connected.
+const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(super) fn changes(
     node: &impl Operate,
     range: KeyRange,
     after: Option<Position>,
     mut within: Duration,
-    is_awaited: Awaited<'_>,
+    is_caller_waiting: Awaited<'_>,
 ) -> Result<String, Error> {
     #[derive(Serialize)]
     struct Changes {
@@ -63,11 +63,11 @@ pub(super) fn changes(
         None => node.position(&range)?,
     };
     let watched = loop {
-        let watched = node.watched(range.clone(), after, within.min(LOOK))?;
-        within = within.saturating_sub(LOOK);
+        let watched = node.watched(range.clone(), after, within.min(CALLER_POLL_INTERVAL))?;
+        within = within.saturating_sub(CALLER_POLL_INTERVAL);
         match &watched {
             Watched::Updates { updates, position }
-                if updates.is_empty() && !within.is_zero() && is_awaited() =>
+                if updates.is_empty() && !within.is_zero() && is_caller_waiting() =>
             {
                 after = *position;
             }

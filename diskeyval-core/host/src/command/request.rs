@@ -12,9 +12,9 @@ use std::time::Duration;
 use diskeyval_proto::{Batch, ConfigError, Expiry, KeyRange, Member, MemberChange, NodeId, Position};
 
 use super::{batch, expiry, text};
-use crate::look_alike;
+use crate::describe_lookalike;
 
-/// A parsed command.
+/// A parsed command. This enum gets no further variants; [`Command`](super::Command) does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs)] // [`COMMANDS`] says what each does.
 pub enum Request {
@@ -156,9 +156,9 @@ impl Request {
     pub fn parse(line: &[u8]) -> Result<Option<Request>, String> {
         Request::parse_line(line).map_err(|why| {
             let text = String::from_utf8_lossy(line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line));
-            let strange =
-                (1..).zip(text.chars()).find_map(|(column, char)| Some((column, look_alike(char)?)));
-            strange.map_or(why.clone(), |(column, what)| format!("{why}; column {column} has {what}"))
+            let lookalike =
+                (1..).zip(text.chars()).find_map(|(column, char)| Some((column, describe_lookalike(char)?)));
+            lookalike.map_or(why.clone(), |(column, what)| format!("{why}; column {column} has {what}"))
         })
     }
 
@@ -173,7 +173,7 @@ impl Request {
                 let (key, value) = word(rest.unwrap_or_default());
                 match value {
                     Some(value) if !key.is_empty() => Request::Set { key: key.into(), value: value.into() },
-                    _ => return Err(takes("set K V")),
+                    _ => return Err(usage_error("set K V")),
                 }
             }
             b"get" => Request::Get { key: one(rest, "get K")? },
@@ -183,7 +183,7 @@ impl Request {
                 let (key, rest) = word(rest.unwrap_or_default());
                 let (old, new) = word(rest.unwrap_or_default());
                 let Some(new) = new.filter(|_| !old.is_empty()) else {
-                    return Err(takes("cas K OLD NEW"));
+                    return Err(usage_error("cas K OLD NEW"));
                 };
                 let old = (old != b"-").then(|| old.into());
                 Request::Cas { key: key.into(), old, new: new.into() }
@@ -197,7 +197,7 @@ impl Request {
                 let (from, rest) = word(rest.unwrap_or_default());
                 let (to, limit) = word(rest.unwrap_or_default());
                 if from.is_empty() || to.is_empty() {
-                    return Err(takes(form));
+                    return Err(usage_error(form));
                 }
                 let range = KeyRange::between(from, to);
                 if range.is_reversed() {
@@ -207,16 +207,16 @@ impl Request {
             }
             b"count" => match prefix(rest, "count PREFIX")? {
                 (range, None) => Request::Count { range },
-                (_, Some(_)) => return Err(takes("count PREFIX")),
+                (_, Some(_)) => return Err(usage_error("count PREFIX")),
             },
             b"changes" => changes(rest)?,
             b"watch" => match prefix(rest, "watch PREFIX")? {
                 (range, None) => Request::Watch { range },
-                (_, Some(_)) => return Err(takes("watch PREFIX")),
+                (_, Some(_)) => return Err(usage_error("watch PREFIX")),
             },
             b"backup" => match String::from_utf8(skip_blanks(rest.unwrap_or_default()).to_vec()) {
                 Ok(file) if !file.is_empty() => Request::Backup { file },
-                Ok(_) => return Err(takes("backup FILE")),
+                Ok(_) => return Err(usage_error("backup FILE")),
                 Err(_) => return Err("the name of the file has to be UTF-8".to_owned()),
             },
             b"quoted" => quoted(rest.unwrap_or_default())?,
@@ -236,7 +236,7 @@ impl Request {
                         let ttl = expiry::seconds(given)?;
                         Request::SetExpiring { key: key.into(), value: value.into(), ttl }
                     }
-                    _ => return Err(takes("setex SECONDS K V")),
+                    _ => return Err(usage_error("setex SECONDS K V")),
                 }
             }
             b"expire" => match two(rest, "expire K SECONDS|never")? {
@@ -257,7 +257,7 @@ impl Request {
             b"recover" if one(rest, "").is_ok_and(|word| word == b"--accept-data-loss") => Request::Recover,
             b"recover" => {
                 let why = "what a lost majority has acknowledged and this node does not hold is gone then";
-                return Err(format!("{}: {why}", takes("recover --accept-data-loss")));
+                return Err(format!("{}: {why}", usage_error("recover --accept-data-loss")));
             }
             b"reload" => none(Request::Reload, rest, "reload")?,
             b"help" => none(Request::Help, rest, "help")?,
@@ -284,7 +284,7 @@ fn word(line: &[u8]) -> (&[u8], Option<&[u8]>) {
 fn one(rest: Option<&[u8]>, form: &str) -> Result<Vec<u8>, String> {
     let (key, rest) = word(rest.unwrap_or_default());
     let more = rest.is_some_and(|rest| !skip_blanks(rest).is_empty());
-    if key.is_empty() || more { Err(takes(form)) } else { Ok(key.into()) }
+    if key.is_empty() || more { Err(usage_error(form)) } else { Ok(key.into()) }
 }
 
 /// Returns the only two words.
@@ -292,7 +292,7 @@ fn two<'l>(rest: Option<&'l [u8]>, form: &str) -> Result<(Vec<u8>, &'l [u8]), St
     let (key, rest) = word(rest.unwrap_or_default());
     let (second, rest) = word(rest.unwrap_or_default());
     let more = rest.is_some_and(|rest| !skip_blanks(rest).is_empty());
-    if second.is_empty() || more { Err(takes(form)) } else { Ok((key.into(), second)) }
+    if second.is_empty() || more { Err(usage_error(form)) } else { Ok((key.into(), second)) }
 }
 
 /// Parses a command with a quoted key.
@@ -362,18 +362,19 @@ fn change(name: &[u8], rest: &[u8]) -> Result<MemberChange, String> {
         .map_err(|error: ConfigError| error.to_string())?;
     match (name, &named[..]) {
         (b"add", [member]) => Ok(MemberChange::AddLearner { member: member.clone() }),
-        (b"add", _) => Err(takes("add ID[=HOST:PORT]` for a member, and `add K BY")),
+        (b"add", _) => Err(usage_error("add ID[=HOST:PORT]` for a member, and `add K BY")),
         (b"promote", [Member { node, address: None }]) => Ok(MemberChange::Promote { node: node.clone() }),
-        (b"promote", _) => Err(takes("promote ID")),
+        (b"promote", _) => Err(usage_error("promote ID")),
         (b"remove", [Member { node, address: None }]) => Ok(MemberChange::Remove { node: node.clone() }),
-        (b"remove", _) => Err(takes("remove ID")),
+        (b"remove", _) => Err(usage_error("remove ID")),
         (b"address", [Member { node, address: Some(address) }]) => {
             Ok(MemberChange::UpdateAddress { node: node.clone(), address: address.clone() })
         }
-        (b"address", _) => Err(takes("address ID=HOST:PORT")),
-        (_, []) => {
-            Err(format!("{}, and names every voter that is to be", takes("reconfigure ID[=HOST:PORT]...")))
-        }
+        (b"address", _) => Err(usage_error("address ID=HOST:PORT")),
+        (_, []) => Err(format!(
+            "{}, and names every voter that is to be",
+            usage_error("reconfigure ID[=HOST:PORT]...")
+        )),
         (_, _) => Ok(MemberChange::Reconfigure { members: named }),
     }
 }
@@ -386,7 +387,7 @@ fn changes(rest: Option<&[u8]>) -> Result<Request, String> {
     let (range, rest) = prefix(rest, form)?;
     let (position, seconds) = word(rest.unwrap_or_default());
     let after = match String::from_utf8_lossy(position).as_ref() {
-        "" => return Err(format!("{}; `now` is the present position", takes(form))),
+        "" => return Err(format!("{}; `now` is the present position", usage_error(form))),
         "now" => None,
         text => Some(text.parse::<Position>().map_err(|error| error.to_string())?),
     };
@@ -400,7 +401,7 @@ fn changes(rest: Option<&[u8]>) -> Result<Request, String> {
 fn prefix<'l>(rest: Option<&'l [u8]>, form: &str) -> Result<(KeyRange, Option<&'l [u8]>), String> {
     let (prefix, rest) = word(rest.unwrap_or_default());
     let range = match prefix {
-        b"" => return Err(format!("{}; `\"\"` stands for all keys", takes(form))),
+        b"" => return Err(format!("{}; `\"\"` stands for all keys", usage_error(form))),
         br#""""# => KeyRange::all(),
         prefix => KeyRange::prefix(prefix),
     };
@@ -416,14 +417,14 @@ fn number(rest: Option<&[u8]>, form: &str) -> Result<Option<usize>, String> {
     }
     let is_last = skip_blanks(rest.unwrap_or_default()).is_empty();
     let parsed = number.parse().ok().filter(|_| is_last && number.bytes().all(|byte| byte.is_ascii_digit()));
-    parsed.map(Some).ok_or_else(|| takes(form))
+    parsed.map(Some).ok_or_else(|| usage_error(form))
 }
 
 fn none(request: Request, rest: Option<&[u8]>, form: &str) -> Result<Request, String> {
-    if skip_blanks(rest.unwrap_or_default()).is_empty() { Ok(request) } else { Err(takes(form)) }
+    if skip_blanks(rest.unwrap_or_default()).is_empty() { Ok(request) } else { Err(usage_error(form)) }
 }
 
-fn takes(form: &str) -> String {
+fn usage_error(form: &str) -> String {
     let key = if form.contains('K') { ", and K holds no space" } else { "" };
     format!("the form of this command is `{form}`{key}")
 }

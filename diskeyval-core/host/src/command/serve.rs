@@ -5,7 +5,8 @@ use std::ops::ControlFlow;
 
 use diskeyval_proto::Limits;
 
-use super::answer::{Awaited, Operate, answer_while, mistake};
+use super::answer::{Awaited, Operate, error_reply};
+use super::kinds::Command;
 use super::line::{Line, read_line};
 use super::request::Request;
 
@@ -30,15 +31,15 @@ pub fn reply(node: &impl Operate, line: &Line, longest: usize) -> Reply {
     reply_while(node, line, longest, &|| true)
 }
 
-fn reply_while(node: &impl Operate, line: &Line, longest: usize, is_awaited: Awaited<'_>) -> Reply {
+fn reply_while(node: &impl Operate, line: &Line, longest: usize, is_caller_waiting: Awaited<'_>) -> Reply {
     match line {
         Line::End => Reply::End,
-        Line::TooLong => Reply::Answer(mistake(&format!("the line is longer than {longest} bytes"))),
-        Line::Whole(line) => match Request::parse(line) {
+        Line::TooLong => Reply::Answer(error_reply(&format!("the line is longer than {longest} bytes"))),
+        Line::Whole(line) => match Command::parse(line) {
             Ok(None) => Reply::None,
-            Ok(Some(Request::Quit)) => Reply::Quit,
-            Ok(Some(request)) => Reply::Answer(answer_while(node, request, is_awaited)),
-            Err(why) => Reply::Answer(super::report(node, line).unwrap_or_else(|| mistake(&why))),
+            Ok(Some(Command::Request(Request::Quit))) => Reply::Quit,
+            Ok(Some(command)) => Reply::Answer(command.answer_while(node, is_caller_waiting)),
+            Err(why) => Reply::Answer(error_reply(&why)),
         },
     }
 }
@@ -62,15 +63,15 @@ pub fn serve<N: Operate>(
     }
 }
 
-/// Answers one line for a caller who may leave. Breaks after `quit` and at the end of the input.
+/// Answers one line for a caller that may disconnect. Breaks after `quit` and at the end of the input.
 pub(crate) fn answer_line(
     node: &impl Operate,
     line: &Line,
     longest: usize,
     output: &mut impl Write,
-    is_awaited: Awaited<'_>,
+    is_caller_waiting: Awaited<'_>,
 ) -> io::Result<ControlFlow<()>> {
-    match reply_while(node, line, longest, is_awaited) {
+    match reply_while(node, line, longest, is_caller_waiting) {
         Reply::None => {}
         Reply::Answer(answer) => writeln!(output, "{answer}")?,
         Reply::Quit => {
@@ -84,6 +85,6 @@ pub(crate) fn answer_line(
 }
 
 /// Returns the length of the longest valid line: a `cas` with the largest key and values.
-pub fn longest(limits: &Limits) -> usize {
+pub fn max_line_len(limits: &Limits) -> usize {
     limits.max_value.saturating_mul(2).saturating_add(limits.max_key).saturating_add(64)
 }

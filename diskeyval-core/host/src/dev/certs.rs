@@ -39,8 +39,8 @@ pub use self::files::{Files, Written, write_new};
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// Certificates are valid from this long ago, so that machines with a slow clock accept them at once.
 const SKEW: Duration = DAY;
-const CA_LIFE: Duration = DAY.saturating_mul(3650);
-const LEAF_LIFE: Duration = DAY.saturating_mul(730);
+const CA_VALIDITY: Duration = DAY.saturating_mul(3650);
+const LEAF_VALIDITY: Duration = DAY.saturating_mul(730);
 /// X.509 has room for 64 characters.
 const MAX_CA_NAME: usize = 64;
 
@@ -91,11 +91,11 @@ impl Authority {
         let key = new_key()?;
         let mut params = CertificateParams::default();
         params.distinguished_name = DistinguishedName::new();
-        params.distinguished_name.push(DnType::CommonName, distinct(name, &key));
+        params.distinguished_name.push(DnType::CommonName, unique_name(name, &key));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let now = now()?;
-        set_validity(&mut params, now.saturating_sub(SKEW), now + CA_LIFE);
+        set_validity(&mut params, now.saturating_sub(SKEW), now + CA_VALIDITY);
         let certificate = params.self_signed(&key).map_err(crypto)?;
         Authority::from_parts(certificate.der(), certificate.pem(), key)
     }
@@ -135,7 +135,7 @@ impl Authority {
         }
         let key_id = certificate.get_extension::<SubjectKeyIdentifier>().map_err(unreadable)?;
         let mut params = CertificateParams::default();
-        params.distinguished_name = reproduce(certificate.subject())?;
+        params.distinguished_name = copy_subject(certificate.subject())?;
         let has_key_id = key_id.is_some();
         if let Some((_, id)) = key_id {
             params.key_identifier_method = KeyIdMethod::PreSpecified(id.0.as_bytes().to_vec());
@@ -204,37 +204,39 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.use_authority_key_identifier_extension = self.has_key_id;
         let now = now()?;
-        set_validity(&mut params, now.saturating_sub(SKEW), self.not_after.min(now + LEAF_LIFE));
+        set_validity(&mut params, now.saturating_sub(SKEW), self.not_after.min(now + LEAF_VALIDITY));
         let key = new_key()?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(crypto)?;
         // Chains are built by the name of the issuer, which must match byte for byte.
         let issued =
             Certificate::from_der(certificate.der()).map_err(|error| crypto_text(error.to_string()))?;
         if *issued.tbs_certificate().issuer() != self.subject {
-            return Err(odd_name());
+            return Err(unsupported_subject());
         }
         Ok(Issued { cert_pem: certificate.pem(), key_pem: key.serialize_pem() })
     }
 }
 
 /// Copies the subject of a CA, for the issuer field of its certificates.
-fn reproduce(name: &Name) -> Result<DistinguishedName, CertsError> {
+fn copy_subject(name: &Name) -> Result<DistinguishedName, CertsError> {
     let mut copy = DistinguishedName::new();
     for part in name.iter() {
         let kind: Vec<u64> = part.oid.arcs().map(u64::from).collect();
-        let text = std::str::from_utf8(part.value.value()).map_err(|_| odd_name())?;
+        let text = std::str::from_utf8(part.value.value()).map_err(|_| unsupported_subject())?;
         let value = match part.value.tag() {
             Tag::Utf8String => DnValue::Utf8String(text.to_owned()),
-            Tag::PrintableString => DnValue::PrintableString(text.try_into().map_err(|_| odd_name())?),
-            Tag::Ia5String => DnValue::Ia5String(text.try_into().map_err(|_| odd_name())?),
-            _ => return Err(odd_name()),
+            Tag::PrintableString => {
+                DnValue::PrintableString(text.try_into().map_err(|_| unsupported_subject())?)
+            }
+            Tag::Ia5String => DnValue::Ia5String(text.try_into().map_err(|_| unsupported_subject())?),
+            _ => return Err(unsupported_subject()),
         };
         copy.push(DnType::from_oid(&kind), value);
     }
     Ok(copy)
 }
 
-fn odd_name() -> CertsError {
+fn unsupported_subject() -> CertsError {
     let why = "its name is of a form that cannot be repeated in what it issues: issue with the program that \
                made it, or make a new CA";
     bad_authority("cert", why.to_owned())
@@ -251,7 +253,7 @@ fn uri(identity: &Identity) -> Result<SanType, CertsError> {
 
 /// Returns a name that no other CA has. With equal names, a certificate of the other CA would be reported as a forgery
 /// instead of as unknown.
-fn distinct(name: &str, key: &KeyPair) -> String {
+fn unique_name(name: &str, key: &KeyPair) -> String {
     let tail: String = key.public_key_raw().iter().rev().take(4).map(|byte| format!("{byte:02x}")).collect();
     let name: String = name.chars().take(MAX_CA_NAME - 1 - tail.len()).collect();
     format!("{name} {tail}")

@@ -9,7 +9,7 @@ use std::time::Duration;
 use diskeyval_proto::{Config, ConfigError, Error, Refusal};
 
 use crate::dev::certs::{Authority, CertsError};
-use crate::{Handle, News, StartError};
+use crate::{Handle, NodeState, StartError};
 
 /// Returns listeners and configurations for `n` nodes that know each other, named `node-1`, `node-2` and so
 /// on. `adjust` changes each configuration. The authority that has signed the certificates is discarded.
@@ -47,12 +47,13 @@ pub fn dev_cluster(
 pub async fn leader_among<N>(nodes: &[N], handle: fn(&N) -> &Handle, timeout: Duration) -> Result<&N, Error> {
     let mut left = timeout;
     loop {
-        let find =
-            |holds: fn(&News) -> bool| nodes.iter().find(|node| handle(node).link().published.read(holds));
-        if let Some(leader) = find(|news| news.is_leader) {
+        let find = |holds: fn(&NodeState) -> bool| {
+            nodes.iter().find(|node| handle(node).link().published.read(holds))
+        };
+        if let Some(leader) = find(|state| state.is_leader) {
             return Ok(leader);
         }
-        let asked = handle(find(|news| news.end.is_none()).ok_or(Refusal::Stopped)?);
+        let asked = handle(find(|state| state.end.is_none()).ok_or(Refusal::Stopped)?);
         let began = asked.now();
         let known = asked.wait_leader(left).await?;
         if left.is_zero() {

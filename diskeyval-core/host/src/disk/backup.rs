@@ -117,25 +117,26 @@ pub fn save_chunks<E: From<BackupError>>(
     if fs::symlink_metadata(path).is_ok() {
         return Err(failed(io::ErrorKind::AlreadyExists.into()));
     }
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut file = tempfile::Builder::new().prefix(".backup-").tempfile_in(folder).map_err(failed)?;
+    let directory =
+        path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let mut file = tempfile::Builder::new().prefix(".backup-").tempfile_in(directory).map_err(failed)?;
     chunks.try_for_each(|chunk| file.write_all(&chunk?).map_err(failed))?;
     file.as_file().sync_all().map_err(failed)?;
     file.persist_noclobber(path).map_err(|error| failed(error.error))?;
-    sync(folder).map_err(failed)
+    sync(directory).map_err(failed)
 }
 
 /// Makes the names in a directory durable, where the file system can do that.
-fn sync(folder: &Path) -> io::Result<()> {
+fn sync(directory: &Path) -> io::Result<()> {
     #[cfg(unix)]
-    match File::open(folder)?.sync_all() {
+    match File::open(directory)?.sync_all() {
         Err(error) if !matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) => {
             return Err(error);
         }
         Ok(()) | Err(_) => {}
     }
     #[cfg(not(unix))]
-    let _ = folder;
+    let _ = directory;
     Ok(())
 }
 
@@ -149,11 +150,11 @@ pub fn read_backup(path: impl AsRef<Path>) -> Result<Backup, BackupError> {
     let damaged = |source| BackupError::Damaged { path: path.to_path_buf(), source };
     let mut file = File::open(path).map_err(failed)?;
     let mut reader = BackupReader::default();
-    let mut piece = vec![0; 1 << 20];
+    let mut buffer = vec![0; 1 << 20];
     loop {
-        match file.read(&mut piece) {
+        match file.read(&mut buffer) {
             Ok(0) => return reader.finish().map_err(damaged),
-            Ok(read) => reader.push(&piece[..read]).map_err(damaged)?,
+            Ok(read) => reader.push(&buffer[..read]).map_err(damaged)?,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(failed(error)),
         }

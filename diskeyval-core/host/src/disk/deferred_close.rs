@@ -7,14 +7,14 @@ use std::thread::{self, JoinHandle};
 
 use crate::Clock;
 
-/// Closes one file after the other.
+/// A queue of files to close, and its thread.
 #[derive(Debug, Default)]
-pub(crate) struct Closer {
+pub(crate) struct DeferredClose {
     running: Option<(Sender<File>, JoinHandle<()>)>,
 }
 
-impl Closer {
-    /// Closes a file soon.
+impl DeferredClose {
+    /// Queues a file to be closed.
     pub(crate) fn close(&mut self, file: File) {
         if self.running.is_none() {
             let (files, received) = mpsc::channel();
@@ -38,7 +38,7 @@ impl Closer {
     }
 }
 
-/// Closes each file that arrives, and then rests for as long as that took. After a snapshot there are dozens, and the
+/// Closes each file that arrives, and then sleeps for as long as that took. A snapshot removes dozens of files, and the
 /// node needs the processor as well.
 fn close_all(files: &Receiver<File>) {
     let clock = Clock::new();
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn waiting_ends_when_all_are_closed() {
-        let mut closer = Closer::default();
+        let mut closer = DeferredClose::default();
         for _ in 0..2 {
             assert!(!closer.wait());
             let pairs = [(); 3].map(|()| UnixStream::pair().expect("a pair"));

@@ -17,14 +17,14 @@ const LOCK: &str = "lock";
 
 /// How many times to try to get the lock, and the pause between. A process that was just killed may still
 /// have it, and one that only reads the directory holds it for a moment.
-const TRIES: u32 = 25;
-const BETWEEN: Duration = Duration::from_millis(20);
+const LOCK_ATTEMPTS: u32 = 25;
+const LOCK_RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// The prefix of files that are not complete yet.
 const UNFINISHED: &str = "new-";
 
 /// The prefix of quarantined files.
-const ASIDE: &str = "aside-";
+const QUARANTINED: &str = "aside-";
 
 /// The name of the file that marks a directory while a backup is restored into it.
 const RESTORING: &str = "restoring";
@@ -59,12 +59,12 @@ impl Directory {
     pub(crate) fn begin_restore(path: &str) -> Result<Directory, StartError> {
         let failed = |source| StartError::Directory { path: path.into(), source };
         let absolute = std::path::absolute(path).map_err(failed)?;
-        make(&absolute, permissions::create_dir).map_err(failed)?;
+        create_durably(&absolute, permissions::create_dir).map_err(failed)?;
         let mark = absolute.join(RESTORING);
         permissions::file().create_new(true).open(&mark).map_err(failed)?;
         // This makes the mark durable as well.
         Directory::lock(path).inspect_err(|_| {
-            // Another process was faster. The first error says more than one from here.
+            // Another process was faster. An error of this removal would hide that.
             let _ = fs::remove_file(&mark);
         })
     }
@@ -75,11 +75,11 @@ impl Directory {
             .map_err(|source| StartError::Directory { path: path.into(), source })?;
         let failed = |source| cannot_use(&path, None, source);
         // A directory that exists keeps its mode, which its owner may have chosen: the files have modes of their own.
-        make(&path, permissions::create_dir).map_err(failed)?;
+        create_durably(&path, permissions::create_dir).map_err(failed)?;
         let lock_file = path.join(LOCK);
-        let lock = take(&lock_file).map_err(|refusal| match refusal {
-            Refusal::Held { holder } => StartError::DirectoryInUse { path: path.clone(), holder },
-            Refusal::Failed(source) => cannot_use(&path, Some(&lock_file), source),
+        let lock = lock_file_at(&lock_file).map_err(|refusal| match refusal {
+            LockError::Held { holder } => StartError::DirectoryInUse { path: path.clone(), holder },
+            LockError::Failed(source) => cannot_use(&path, Some(&lock_file), source),
         })?;
         check_files(&path)?;
         // Otherwise the node would halt as soon as it creates a file.
@@ -102,13 +102,13 @@ impl Directory {
     }
 
     /// Returns the path of a file that is not complete yet.
-    pub(crate) fn path_of_unfinished(&self, file: FileName) -> PathBuf {
+    pub(crate) fn unfinished_path(&self, file: FileName) -> PathBuf {
         self.path.join(format!("{UNFINISHED}{file}"))
     }
 
     /// Returns the path of a quarantined file.
-    pub(crate) fn path_of_aside(&self, file: FileName, under: u64) -> PathBuf {
-        self.path.join(format!("{ASIDE}{under:016x}-{file}"))
+    pub(crate) fn quarantine_path(&self, file: FileName, under: u64) -> PathBuf {
+        self.path.join(format!("{QUARANTINED}{under:016x}-{file}"))
     }
 
     pub(crate) fn entries(&self) -> io::Result<fs::ReadDir> {
@@ -138,7 +138,7 @@ pub(crate) fn is_half_restored(path: &Path) -> io::Result<bool> {
 }
 
 /// Creates a directory with its parents, and makes each durable.
-fn make(path: &Path, create: fn(&Path) -> io::Result<()>) -> io::Result<()> {
+fn create_durably(path: &Path, create: fn(&Path) -> io::Result<()>) -> io::Result<()> {
     match fs::metadata(path) {
         Ok(found) if found.is_dir() => return Ok(()),
         Ok(_) => return Err(ErrorKind::NotADirectory.into()),
@@ -147,11 +147,11 @@ fn make(path: &Path, create: fn(&Path) -> io::Result<()>) -> io::Result<()> {
     }
     let Some(parent) = path.parent() else { return Err(ErrorKind::NotFound.into()) };
     // Other users may have directories there as well.
-    make(parent, |path| fs::create_dir(path))?;
+    create_durably(parent, |path| fs::create_dir(path))?;
     match create(path) {
         // Another process has created it.
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-        made => made?,
+        created => created?,
     }
     #[cfg(unix)]
     sync(&File::open(parent)?)?;
@@ -172,26 +172,26 @@ fn sync(directory: &File) -> io::Result<()> {
     })
 }
 
-enum Refusal {
+enum LockError {
     Held { holder: Option<u32> },
     Failed(io::Error),
 }
 
-fn take(path: &Path) -> Result<File, Refusal> {
-    let lock = permissions::file().create(true).truncate(false).open(path).map_err(Refusal::Failed)?;
-    let mut left = TRIES;
+fn lock_file_at(path: &Path) -> Result<File, LockError> {
+    let lock = permissions::file().create(true).truncate(false).open(path).map_err(LockError::Failed)?;
+    let mut left = LOCK_ATTEMPTS;
     loop {
         match lock.try_lock() {
             Ok(()) => break,
             Err(TryLockError::WouldBlock) if left > 0 => {
                 left -= 1;
-                thread::sleep(BETWEEN);
+                thread::sleep(LOCK_RETRY_PAUSE);
             }
             Err(TryLockError::WouldBlock) => {
                 let holder = fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok());
-                return Err(Refusal::Held { holder });
+                return Err(LockError::Held { holder });
             }
-            Err(TryLockError::Error(error)) => return Err(Refusal::Failed(error)),
+            Err(TryLockError::Error(error)) => return Err(LockError::Failed(error)),
         }
     }
     // The process id is shown to people, and in the error of the next process. A full disk must not prevent
@@ -212,7 +212,7 @@ fn check_files(path: &Path) -> Result<(), StartError> {
             fs::remove_file(&file)
         } else if FileName::parse(name).is_some() {
             permissions::secure(&file)
-        } else if name.starts_with(ASIDE) {
+        } else if name.starts_with(QUARANTINED) {
             // The node does not need it.
             let _ = permissions::secure(&file);
             Ok(())

@@ -8,13 +8,14 @@ use bytes::Bytes;
 use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName};
 use tracing::warn;
 
-use crate::disk::deferred_close::Closer;
+use crate::disk::deferred_close::DeferredClose;
 use crate::disk::permissions;
 use crate::error::too_many_open;
 use crate::{Directory, log};
 
 /// Carries out disk operations.
-pub trait Perform: Send + 'static {
+#[doc(alias = "Perform")]
+pub trait DiskBackend: Send + 'static {
     /// Carries out one operation. May block.
     ///
     /// # Errors
@@ -32,16 +33,16 @@ const CHUNK: usize = 1 << 20;
 #[derive(Debug)]
 pub struct Files {
     directory: Directory,
-    open: BTreeMap<FileName, Open>,
+    open: BTreeMap<FileName, OpenFile>,
     uses: u64,
     /// A buffer to combine writes to adjacent places.
-    gathered: Vec<u8>,
-    removed: Closer,
+    write_buffer: Vec<u8>,
+    removed: DeferredClose,
 }
 
 /// An open file.
 #[derive(Debug)]
-struct Open {
+struct OpenFile {
     file: File,
     /// Whether there is written data that is not durable yet. Then the file must stay open: the system may
     /// report a write error only to those who had the file open at that time.
@@ -49,9 +50,9 @@ struct Open {
     used: u64,
 }
 
-impl Perform for Files {
+impl DiskBackend for Files {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
-        let verb = verb(&what);
+        let description = describe_disk_op(&what);
         let done = match what {
             DiskOp::List => self.list().map(DiskDone::Listed),
             DiskOp::Create { file, size } => self.create(file, size).map(|()| DiskDone::Done),
@@ -65,7 +66,7 @@ impl Perform for Files {
             _ if is_full(&error) => DiskError::Full,
             _ if too_many_open(&error).is_some() => DiskError::TooManyOpen,
             ErrorKind::NotFound => DiskError::Missing,
-            _ => DiskError::Failed(format!("{verb}: {error}")),
+            _ => DiskError::Failed(format!("{description}: {error}")),
         })
     }
 }
@@ -73,8 +74,8 @@ impl Perform for Files {
 impl Files {
     /// Carries out operations in this directory.
     pub fn new(directory: Directory) -> Files {
-        let (open, removed) = (BTreeMap::new(), Closer::default());
-        Files { directory, open, uses: 0, gathered: Vec::new(), removed }
+        let (open, removed) = (BTreeMap::new(), DeferredClose::default());
+        Files { directory, open, uses: 0, write_buffer: Vec::new(), removed }
     }
 
     #[cfg(test)]
@@ -103,19 +104,21 @@ impl Files {
         if path.try_exists()? {
             return Err(ErrorKind::AlreadyExists.into());
         }
-        let unfinished = self.directory.path_of_unfinished(file);
-        let filled = match fill(&unfinished, size) {
+        let unfinished = self.directory.unfinished_path(file);
+        let filled = match create_zeroed(&unfinished, size) {
             // Removed files may still occupy the space or the file descriptor that this one needs.
-            Err(error) if lacks_room(&error) && self.removed.wait() => fill(&unfinished, size),
+            Err(error) if lacks_space_or_descriptors(&error) && self.removed.wait() => {
+                create_zeroed(&unfinished, size)
+            }
             filled => filled,
         };
-        let made = filled.and_then(|made| {
+        let created = filled.and_then(|created| {
             fs::rename(&unfinished, &path)?;
-            Ok(made)
+            Ok(created)
         });
-        match made.and_then(|made| self.directory.sync().map(|()| made)) {
-            Ok(made) => {
-                self.keep(file, made);
+        match created.and_then(|created| self.directory.sync().map(|()| created)) {
+            Ok(created) => {
+                self.cache_open(file, created);
                 Ok(())
             }
             Err(error) => {
@@ -129,7 +132,7 @@ impl Files {
     }
 
     fn write(&mut self, file: FileName, mut at: u64, parts: &[Bytes]) -> io::Result<()> {
-        let mut gathered = std::mem::take(&mut self.gathered);
+        let mut write_buffer = std::mem::take(&mut self.write_buffer);
         let open = self.find(file)?;
         open.dirty = true;
         let mut put = |bytes: &[u8]| {
@@ -139,22 +142,22 @@ impl Files {
         };
         let mut write = || {
             for part in parts {
-                if !gathered.is_empty() && gathered.len() + part.len() > CHUNK {
-                    put(&gathered)?;
-                    gathered.clear();
+                if !write_buffer.is_empty() && write_buffer.len() + part.len() > CHUNK {
+                    put(&write_buffer)?;
+                    write_buffer.clear();
                 }
                 // Large parts, and single ones, are written without copying.
                 if parts.len() == 1 || part.len() >= CHUNK {
                     put(part)?;
                 } else {
-                    gathered.extend_from_slice(part);
+                    write_buffer.extend_from_slice(part);
                 }
             }
-            if gathered.is_empty() { Ok(()) } else { put(&gathered) }
+            if write_buffer.is_empty() { Ok(()) } else { put(&write_buffer) }
         };
         let written = write();
-        gathered.clear();
-        self.gathered = gathered;
+        write_buffer.clear();
+        self.write_buffer = write_buffer;
         written
     }
 
@@ -167,17 +170,17 @@ impl Files {
 
     fn read(&mut self, file: FileName, at: u64, len: usize) -> io::Result<Bytes> {
         let found = self.find(file)?.file.metadata()?;
-        if is_nameless(&found)
-            && let Err(error) = self.put_back(file)
+        if is_deleted(&found)
+            && let Err(error) = self.restore_deleted(file)
         {
             warn!(target: log::FILES, %file, %error, "this file was removed by another process while it is in use, and cannot be restored");
             // The file can still be read. An incomplete copy only takes space.
-            let _ = fs::remove_file(self.directory.path_of_unfinished(file));
+            let _ = fs::remove_file(self.directory.unfinished_path(file));
         }
         let open = self.find(file)?;
         // Allocate no more than the file contains.
-        let there = found.len().saturating_sub(at);
-        let len = usize::try_from(there).map_or(len, |there| len.min(there));
+        let available = found.len().saturating_sub(at);
+        let len = usize::try_from(available).map_or(len, |available| len.min(available));
         let mut bytes = vec![0; len];
         let mut filled = 0;
         while filled < len {
@@ -189,13 +192,13 @@ impl Files {
             }
         }
         bytes.truncate(filled);
-        forget(&open.file, at + filled as u64, found.len());
+        evict_from_cache(&open.file, at + filled as u64, found.len());
         Ok(bytes.into())
     }
 
     /// Restores a file that another program has removed while it was open, before its content is lost.
-    fn put_back(&mut self, file: FileName) -> io::Result<()> {
-        let unfinished = self.directory.path_of_unfinished(file);
+    fn restore_deleted(&mut self, file: FileName) -> io::Result<()> {
+        let unfinished = self.directory.unfinished_path(file);
         let mut copy = permissions::file().create(true).truncate(true).open(&unfinished)?;
         let mut bytes = vec![0; CHUNK];
         let (mut at, open) = (0, self.find(file)?);
@@ -213,7 +216,7 @@ impl Files {
         warn!(target: log::FILES, %file, "this file was removed by another process while it is in use; it is restored");
         // Everything in the copy is durable.
         self.open.remove(&file);
-        self.keep(file, copy);
+        self.cache_open(file, copy);
         Ok(())
     }
 
@@ -233,7 +236,7 @@ impl Files {
 
     fn set_aside(&mut self, file: FileName, under: u64) -> io::Result<()> {
         self.open.remove(&file);
-        let aside = self.directory.path_of_aside(file, under);
+        let aside = self.directory.quarantine_path(file, under);
         let path = self.directory.path_of(file);
         // A quarantined file is never overwritten.
         if path.try_exists()? {
@@ -246,7 +249,7 @@ impl Files {
     }
 
     /// Returns an open file, and opens it if necessary.
-    fn find(&mut self, file: FileName) -> io::Result<&mut Open> {
+    fn find(&mut self, file: FileName) -> io::Result<&mut OpenFile> {
         if !self.open.contains_key(&file) {
             let path = self.directory.path_of(file);
             let open = || permissions::file().open(&path);
@@ -259,7 +262,7 @@ impl Files {
                 }
                 opened => opened,
             }?;
-            self.keep(file, opened);
+            self.cache_open(file, opened);
         }
         self.uses += 1;
         let open = self.open.get_mut(&file).ok_or(ErrorKind::NotFound)?;
@@ -267,10 +270,10 @@ impl Files {
         Ok(open)
     }
 
-    fn keep(&mut self, name: FileName, file: File) {
+    fn cache_open(&mut self, name: FileName, file: File) {
         while self.open.len() >= MAX_OPEN && self.close_one() {}
         self.uses += 1;
-        self.open.insert(name, Open { file, dirty: false, used: self.uses });
+        self.open.insert(name, OpenFile { file, dirty: false, used: self.uses });
     }
 
     /// Closes the file that was not used for the longest time. Returns `false` if all are needed.
@@ -297,26 +300,26 @@ fn is_full(error: &io::Error) -> bool {
 }
 
 /// Returns whether the disk is full, or too many files are open.
-fn lacks_room(error: &io::Error) -> bool {
+fn lacks_space_or_descriptors(error: &io::Error) -> bool {
     is_full(error) || too_many_open(error).is_some()
 }
 
 /// Returns whether a file was removed from its directory.
 #[cfg(unix)]
-fn is_nameless(found: &fs::Metadata) -> bool {
+fn is_deleted(found: &fs::Metadata) -> bool {
     std::os::unix::fs::MetadataExt::nlink(found) == 0
 }
 
 /// On other systems, an open file cannot be removed.
 #[cfg(not(unix))]
-fn is_nameless(_: &fs::Metadata) -> bool {
+fn is_deleted(_: &fs::Metadata) -> bool {
     false
 }
 
 /// Drops a file up to the end of a read from the cache of the operating system, so that the next read shows what the disk
 /// holds. Written data that is not durable yet stays in the cache.
 #[cfg(target_os = "linux")]
-fn forget(file: &File, end: u64, size: u64) {
+fn evict_from_cache(file: &File, end: u64, size: u64) {
     // Linux drops the pieces of its cache only as a whole, and they can be larger than a read. So this begins at the start
     // of the file. Without a length it goes to the end.
     let len = std::num::NonZeroU64::new(end).filter(|_| end < size);
@@ -325,11 +328,11 @@ fn forget(file: &File, end: u64, size: u64) {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn forget(_: &File, _: u64, _: u64) {}
+fn evict_from_cache(_: &File, _: u64, _: u64) {}
 
 /// Creates a file with all its blocks. They are written, not only reserved: later writes then change only
 /// data and no metadata, which makes each sync a third faster (ext4: 80 µs instead of 130 µs).
-fn fill(path: &std::path::Path, size: u64) -> io::Result<File> {
+fn create_zeroed(path: &std::path::Path, size: u64) -> io::Result<File> {
     let file = permissions::file().create(true).truncate(true).open(path)?;
     let zeros = vec![0; usize::try_from(size).map_or(CHUNK, |size| size.min(CHUNK))];
     let mut at = 0;
@@ -367,9 +370,8 @@ fn read_at(mut file: &File, bytes: &mut [u8], at: u64) -> io::Result<usize> {
     file.read(bytes)
 }
 
-/// Returns whether `what` is only a part of what `next` completes, so that it need not be reported
-/// separately.
-pub fn belongs_to(what: &DiskOp, next: &DiskOp) -> bool {
+/// Returns `true` if the result of `what` can be reported together with that of `next`: both write the same file.
+pub fn completes_with(what: &DiskOp, next: &DiskOp) -> bool {
     match (what, next) {
         (DiskOp::Write { file, .. }, DiskOp::Write { file: next, .. } | DiskOp::Sync { file: next }) => {
             file == next
@@ -379,7 +381,7 @@ pub fn belongs_to(what: &DiskOp, next: &DiskOp) -> bool {
 }
 
 /// Describes an operation for error messages.
-pub fn verb(what: &DiskOp) -> String {
+pub fn describe_disk_op(what: &DiskOp) -> String {
     match what {
         DiskOp::List => "listing the directory".to_owned(),
         DiskOp::Create { file, size } => format!("making {file} with {size} bytes"),

@@ -1,5 +1,5 @@
-//! Files and directories that hold keys and values: only the user who made them can read them. And what to do if that was
-//! another user than that of the node.
+//! The permissions of files and directories with keys and values: only their owner can read them. Also the error for a file
+//! that belongs to another user.
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind};
@@ -26,14 +26,14 @@ pub(crate) fn create_dir(path: &Path) -> io::Result<()> {
     builder.create(path)
 }
 
-/// Checks that this process can use a file, and takes the file away from other users: earlier versions let them read it.
+/// Checks that this process can use a file, and removes the permissions of other users, which earlier versions granted.
 pub(crate) fn secure(path: &Path) -> io::Result<()> {
     let file = file().open(path)?;
-    close_to_others(&file)
+    restrict_to_owner(&file)
 }
 
 #[cfg(unix)]
-fn close_to_others(file: &File) -> io::Result<()> {
+fn restrict_to_owner(file: &File) -> io::Result<()> {
     use std::os::unix::fs::PermissionsExt;
     if file.metadata()?.permissions().mode() & 0o077 != 0 {
         // Some file systems have no modes, and only the owner can change them.
@@ -43,30 +43,30 @@ fn close_to_others(file: &File) -> io::Result<()> {
 }
 
 #[cfg(not(unix))]
-fn close_to_others(_: &File) -> io::Result<()> {
+fn restrict_to_owner(_: &File) -> io::Result<()> {
     Ok(())
 }
 
 /// Explains why a directory, or a file in it, cannot be used.
 pub(crate) fn cannot_use(dir: &Path, file: Option<&Path>, source: io::Error) -> StartError {
     let is_denied = source.kind() == ErrorKind::PermissionDenied;
-    let of_other_user = is_denied.then(|| of_other_user(dir, file)).flatten();
-    of_other_user.unwrap_or_else(|| StartError::Directory { path: dir.into(), source })
+    let foreign_owner = is_denied.then(|| foreign_owner(dir, file)).flatten();
+    foreign_owner.unwrap_or_else(|| StartError::Directory { path: dir.into(), source })
 }
 
 /// Returns the error for a file or directory that belongs to another user than that of this process.
 #[cfg(unix)]
-fn of_other_user(dir: &Path, file: Option<&Path>) -> Option<StartError> {
-    of_other_than(rustix::process::geteuid().as_raw(), dir, file)
+fn foreign_owner(dir: &Path, file: Option<&Path>) -> Option<StartError> {
+    owner_other_than(rustix::process::geteuid().as_raw(), dir, file)
 }
 
 #[cfg(not(unix))]
-fn of_other_user(_: &Path, _: Option<&Path>) -> Option<StartError> {
+fn foreign_owner(_: &Path, _: Option<&Path>) -> Option<StartError> {
     None
 }
 
 #[cfg(unix)]
-fn of_other_than(user: u32, dir: &Path, file: Option<&Path>) -> Option<StartError> {
+fn owner_other_than(user: u32, dir: &Path, file: Option<&Path>) -> Option<StartError> {
     use std::os::unix::fs::MetadataExt;
     // A process that may not enter the directory does not see the owners of its files.
     file.into_iter().chain([dir]).find_map(|path| {
@@ -86,9 +86,10 @@ mod tests {
         let dir = std::env::temp_dir();
         let file = std::env::current_exe().expect("it runs");
         let owner = file.metadata().expect("a file").uid();
-        let error = of_other_than(owner + 1, &dir, Some(&file)).expect("it is of another user").to_string();
+        let error =
+            owner_other_than(owner + 1, &dir, Some(&file)).expect("it is of another user").to_string();
         let remedy = format!("chown -R {} {}", owner + 1, dir.display());
         assert!(error.contains(&*file.to_string_lossy()) && error.contains(&remedy), "{error}");
-        assert!(of_other_than(owner, &file, Some(&file)).is_none());
+        assert!(owner_other_than(owner, &file, Some(&file)).is_none());
     }
 }

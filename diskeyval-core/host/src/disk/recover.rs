@@ -9,7 +9,7 @@ use diskeyval_proto::Recovery;
 use diskeyval_proto::storage::{NoRecovery, Recoverer};
 
 use crate::driver::start;
-use crate::{Directory, Files, Perform, StartError};
+use crate::{Directory, DiskBackend, Files, StartError};
 
 /// The directory of a stopped node, from which a cluster can be restarted after it lost its quorum for good (etcd:
 /// *force new cluster*). While this value exists, no node can start in the directory.
@@ -65,13 +65,13 @@ impl Recoverable {
     /// The directory cannot be read or is in use, it holds no data to recover, or its node is the only voter already.
     pub fn open(dir: impl AsRef<Path>) -> Result<Recoverable, RecoverError> {
         let dir = dir.as_ref();
-        let cannot = |source| StartError::Directory { path: dir.to_path_buf(), source };
+        let unusable = |source| StartError::Directory { path: dir.to_path_buf(), source };
         // `Directory::open` would create a missing directory.
-        fs::metadata(dir).map_err(cannot)?;
-        let text = dir.to_str().ok_or_else(|| cannot(io::Error::other("its name is no text")))?;
+        fs::metadata(dir).map_err(unusable)?;
+        let text = dir.to_str().ok_or_else(|| unusable(io::Error::other("its name is no text")))?;
         let mut recoverer = Recoverer::new(start::seed()?);
         let mut files = Files::new(Directory::open(text)?);
-        go_on(&mut recoverer, &mut files)?;
+        run_disk_ops(&mut recoverer, &mut files)?;
         match recoverer.found().cloned() {
             Some(report) => Ok(Recoverable { recoverer, files, report }),
             None => Err(unfinished("the reading").into()),
@@ -92,7 +92,7 @@ impl Recoverable {
     /// The disk has failed or is full.
     pub fn accept_data_loss(mut self) -> Result<Recovered, RecoverError> {
         self.recoverer.accept_data_loss();
-        go_on(&mut self.recoverer, &mut self.files)?;
+        run_disk_ops(&mut self.recoverer, &mut self.files)?;
         match self.recoverer.set_aside() {
             Some((set_aside, under)) => {
                 Ok(Recovered { report: self.report, set_aside, prefix: format!("aside-{under:016x}-") })
@@ -103,7 +103,7 @@ impl Recoverable {
 }
 
 /// Carries out disk operations until there are no more.
-fn go_on(recoverer: &mut Recoverer, files: &mut Files) -> Result<(), NoRecovery> {
+fn run_disk_ops(recoverer: &mut Recoverer, files: &mut Files) -> Result<(), NoRecovery> {
     loop {
         let ops = recoverer.take_ops();
         if ops.is_empty() {

@@ -15,13 +15,13 @@ use diskeyval_proto::{
 use crate::disk::directory::{end_restore, is_half_restored};
 use crate::driver::clock::since_1970;
 use crate::driver::start;
-use crate::{BackupError, Clock, Directory, Files, Perform, StartError};
+use crate::{BackupError, Clock, Directory, DiskBackend, Files, StartError};
 
 /// How many revisions are reserved for each second since 1970: no cluster writes a million entries a second for long.
 const REVISIONS_PER_SECOND: u64 = 1 << 20;
 
 /// How long a directory may take to get the keys of a backup.
-const RESTORE_WITHIN: Duration = Duration::from_secs(24 * 3600);
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 /// Creates the directory of a node with the keys of a backup. Started there, the node is the only member of a new cluster, and
 /// others can join it.
@@ -43,11 +43,11 @@ pub fn restore(
     node_id: NodeId,
     above: u64,
 ) -> Result<Recovery, BackupError> {
-    restore_by(backup, dir.as_ref(), &node_id, above, |files| files)
+    restore_with(backup, dir.as_ref(), &node_id, above, |files| files)
 }
 
-/// Restores a backup through whatever carries out the disk operations.
-fn restore_by<P: Perform>(
+/// Restores a backup through a disk backend that wraps the real files.
+fn restore_with<P: DiskBackend>(
     backup: Backup,
     dir: &Path,
     node_id: &NodeId,
@@ -67,7 +67,7 @@ fn restore_by<P: Perform>(
     let text = dir.to_str().ok_or_else(|| unreadable(io::Error::other("its name is no text")))?;
     let config = Config::new(node_id.as_str()).map_err(StartError::from)?.persist(text);
     let mut settings = config.validate().map_err(StartError::from)?;
-    // It must not found a cluster without the keys before it gets them.
+    // The node must not bootstrap an empty cluster before it gets the keys.
     settings.set_joins();
     let seed = start::seed()?;
     let files = perform(Files::new(Directory::begin_restore(text)?));
@@ -82,7 +82,7 @@ fn restore_by<P: Perform>(
 }
 
 /// Runs a node without connections until it has carried out the request and stopped.
-fn run(mut engine: Engine, mut files: impl Perform, request: Request) -> Result<Recovery, BackupError> {
+fn run(mut engine: Engine, mut files: impl DiskBackend, request: Request) -> Result<Recovery, BackupError> {
     let clock = Clock::new();
     let mut inputs: Vec<Input> = Vec::new();
     let mut request = Some(request);
@@ -96,7 +96,7 @@ fn run(mut engine: Engine, mut files: impl Perform, request: Request) -> Result<
                 Effect::Answer { answer: Answer::Recovered(result), .. } => {
                     recovery = Some(result?);
                     let request = Request::Stop;
-                    inputs.push(Input::Ask { ticket: Ticket(2), request, budget: RESTORE_WITHIN });
+                    inputs.push(Input::Ask { ticket: Ticket(2), request, budget: RESTORE_TIMEOUT });
                 }
                 Effect::Answer { answer: Answer::Stopped, .. } => {
                     return recovery.ok_or_else(|| Error::from(Refusal::Stopped).into());
@@ -110,7 +110,7 @@ fn run(mut engine: Engine, mut files: impl Perform, request: Request) -> Result<
         if engine.status().standing != Standing::Opening
             && let Some(request) = request.take()
         {
-            inputs.push(Input::Ask { ticket: Ticket(1), request, budget: RESTORE_WITHIN });
+            inputs.push(Input::Ask { ticket: Ticket(1), request, budget: RESTORE_TIMEOUT });
         }
         if inputs.is_empty()
             && let Some(deadline) = engine.deadline()
@@ -138,7 +138,7 @@ mod tests {
         left: Arc<AtomicUsize>,
     }
 
-    impl Perform for Killed {
+    impl DiskBackend for Killed {
         fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
             let left = self.left.load(Ordering::Relaxed).checked_sub(1);
             self.left.store(left.unwrap_or_default(), Ordering::Relaxed);
@@ -161,7 +161,7 @@ mod tests {
             let dir = scratch.path().join(count.to_string());
             let path = dir.to_str().expect("text");
             let left = Arc::new(AtomicUsize::new(count));
-            let restored = restore_by(backup(), &dir, &id, 0, |files| Killed { files, left: left.clone() });
+            let restored = restore_with(backup(), &dir, &id, 0, |files| Killed { files, left: left.clone() });
             if restored.is_ok() {
                 Directory::open(path).expect("it is complete");
                 let again = restore(backup(), &dir, id.clone(), 0).expect_err("it has files");

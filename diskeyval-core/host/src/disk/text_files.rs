@@ -39,7 +39,7 @@ pub fn read_pem(path: &Path) -> io::Result<String> {
 }
 
 /// Names a character that web pages and word processors put in the place of one that can be typed.
-pub fn look_alike(char: char) -> Option<&'static str> {
+pub fn describe_lookalike(char: char) -> Option<&'static str> {
     Some(match char {
         '\u{a0}' | '\u{2007}' | '\u{202f}' => "a non-breaking space, which looks like a space: type one",
         '\u{2000}'..='\u{200a}' | '\u{205f}' | '\u{3000}' => "a space of another width: type a normal one",

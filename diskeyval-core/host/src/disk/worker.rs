@@ -9,28 +9,29 @@ use diskeyval_proto::{DiskDone, DiskError, DiskOp, NodeId, OpId};
 use tracing::{error, warn};
 
 use crate::error::RAISE_LIMIT;
-use crate::{Clock, Perform, belongs_to, log, verb};
+use crate::{Clock, DiskBackend, completes_with, describe_disk_op, log};
 
 /// Slower operations are logged.
-const SLOW: Duration = Duration::from_secs(1);
+const SLOW_OPERATION: Duration = Duration::from_secs(1);
 
 /// The result of an operation.
 pub type DiskReport = (OpId, Result<DiskDone, DiskError>);
 
 /// Carries out the operations for one directory. Dropping it releases the directory, which may block.
+#[doc(alias = "Worker")]
 #[derive(Debug)]
-pub struct Worker<P> {
+pub struct DiskWorker<P> {
     node: NodeId,
-    performer: P,
+    backend: P,
     clock: Clock,
-    /// A file could not be created, for lack of space or of file descriptors, and that was logged.
-    told: Option<DiskError>,
+    /// The last error that was logged for a file that could not be created, for lack of space or of file descriptors.
+    logged: Option<DiskError>,
 }
 
-impl<P: Perform> Worker<P> {
+impl<P: DiskBackend> DiskWorker<P> {
     /// Creates a worker for a node.
-    pub fn new(node: NodeId, performer: P) -> Worker<P> {
-        Worker { node, performer, clock: Clock::new(), told: None }
+    pub fn new(node: NodeId, backend: P) -> DiskWorker<P> {
+        DiskWorker { node, backend, clock: Clock::new(), logged: None }
     }
 
     /// Carries out the operations of one turn, in order. May block. Each result is reported as soon as it is
@@ -39,7 +40,7 @@ impl<P: Perform> Worker<P> {
         let mut done = Vec::new();
         let mut batch = batch.into_iter().peekable();
         while let Some((op, what)) = batch.next() {
-            let more_follows = batch.peek().is_some_and(|(_, next)| belongs_to(&what, next));
+            let more_follows = batch.peek().is_some_and(|(_, next)| completes_with(&what, next));
             done.push((op, self.carry_out(what)));
             if !more_follows {
                 report(&mut done);
@@ -49,32 +50,32 @@ impl<P: Perform> Worker<P> {
     }
 
     fn carry_out(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
-        let (node, verb, begin) = (&self.node, verb(&what), self.clock.now());
-        let makes = matches!(what, DiskOp::Create { size: 1.., .. });
+        let (node, description, begin) = (&self.node, describe_disk_op(&what), self.clock.now());
+        let creates_file = matches!(what, DiskOp::Create { size: 1.., .. });
         let result =
-            catch_unwind(AssertUnwindSafe(|| self.performer.perform(what))).unwrap_or_else(|panic| {
-                let why = text_of(&*panic);
+            catch_unwind(AssertUnwindSafe(|| self.backend.perform(what))).unwrap_or_else(|panic| {
+                let why = panic_message(&*panic);
                 error!(target: log::DISK_WORKER, %node, why, "an operation on the disk has panicked, which is a bug");
-                Err(DiskError::Failed(format!("{verb}: this program has a bug: {why}")))
+                Err(DiskError::Failed(format!("{description}: this program has a bug: {why}")))
             });
         let took = self.clock.now().since(begin);
-        if took > SLOW {
-            warn!(target: log::DISK_WORKER, %node, ?took, "the disk is slow: {verb}");
+        if took > SLOW_OPERATION {
+            warn!(target: log::DISK_WORKER, %node, ?took, "the disk is slow: {description}");
         }
         // A node that waits for disk space while it starts can report that only to the log. It tries again
         // and again.
         match &result {
             Err(why @ (DiskError::Full | DiskError::TooManyOpen))
-                if makes && self.told.as_ref() != Some(why) =>
+                if creates_file && self.logged.as_ref() != Some(why) =>
             {
                 if *why == DiskError::Full {
-                    warn!(target: log::DISK_WORKER, %node, "the disk is full, and what follows waits for room: {verb}");
+                    warn!(target: log::DISK_WORKER, %node, "the disk is full, and what follows waits for room: {description}");
                 } else {
-                    warn!(target: log::DISK_WORKER, %node, "too many files are open, and what follows waits until there are fewer: {verb}; {RAISE_LIMIT}");
+                    warn!(target: log::DISK_WORKER, %node, "too many files are open, and what follows waits until there are fewer: {description}; {RAISE_LIMIT}");
                 }
-                self.told = Some(why.clone());
+                self.logged = Some(why.clone());
             }
-            Ok(_) if makes => self.told = None,
+            Ok(_) if creates_file => self.logged = None,
             _ => {}
         }
         result
@@ -82,17 +83,17 @@ impl<P: Perform> Worker<P> {
 }
 
 /// Wakes a task of the program. If its executor panics, the node must not be affected.
-pub fn wake(task: Waker) {
+pub fn wake_task(task: Waker) {
     if let Err(panic) = catch_unwind(AssertUnwindSafe(|| task.wake())) {
         error!(
-            target: log::DISK_WORKER, what = text_of(&*panic),
+            target: log::DISK_WORKER, what = panic_message(&*panic),
             "a task that waits for a node cannot be woken: its executor has panicked"
         );
     }
 }
 
 /// Returns the text of a panic, if it has one.
-pub fn text_of(panic: &(dyn Any + Send)) -> &str {
+pub fn panic_message(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("(no text)")
 }

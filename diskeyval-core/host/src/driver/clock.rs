@@ -76,12 +76,12 @@ pub(crate) fn since_1970() -> Duration {
     std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default()
 }
 
-/// Where the procedures of a program get the time from.
+/// The clock that procedures read.
 #[derive(Clone, Debug)]
 pub enum TimeSource {
     /// The clock of the machine.
     System(Clock),
-    /// A simulated clock. It shows as many nanoseconds as it, or a clone of it, was set to.
+    /// A simulated clock. The number is the time in nanoseconds.
     Simulated(Arc<AtomicU64>),
 }
 

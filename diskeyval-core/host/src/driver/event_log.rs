@@ -7,16 +7,16 @@ use crate::log;
 
 /// Writes events to the log of the program, without repetitions.
 #[derive(Debug)]
-pub struct Journal {
+pub struct EventLog {
     node: NodeId,
     /// The last error for each unreachable peer.
     unreachable: Vec<(NodeId, DialError)>,
 }
 
-impl Journal {
-    /// Creates a journal for a node.
-    pub fn new(node: NodeId) -> Journal {
-        Journal { node, unreachable: Vec::new() }
+impl EventLog {
+    /// Creates the event log of a node.
+    pub fn new(node: NodeId) -> EventLog {
+        EventLog { node, unreachable: Vec::new() }
     }
 
     /// Logs an event, if it is of interest.

@@ -2,29 +2,30 @@
 
 use std::fmt;
 use std::mem;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request};
 
-use crate::{Clock, End, RenewalError};
+use crate::sync::lock;
+use crate::{Clock, RenewalError, StopReason};
 
 /// A message to the driver.
 #[derive(Debug)]
-pub enum Ask<R> {
+pub enum InboxMessage<R> {
     /// A request for the engine.
     Request {
         /// The request.
         request: Request,
-        /// How long it may take.
+        /// The time limit of the request.
         budget: Duration,
         /// Receives the answer.
         reply: R,
     },
     /// The program begins or ceases to listen for changes of keys.
     Listen {
-        /// Whether it listens.
+        /// Whether the program listens.
         changes: bool,
     },
     /// Use these certificates from now on. A request to reconnect follows.
@@ -41,7 +42,7 @@ pub enum Ask<R> {
 
 /// Receives the answer to a request.
 pub trait Requester {
-    /// From now on the request can have taken effect: if its answer is lost, the outcome is unknown.
+    /// Marks the request as passed to the engine: if its answer is lost, the outcome is unknown.
     fn doubtful(&mut self);
 
     /// Refuses the request, on the thread that made it.
@@ -50,56 +51,56 @@ pub trait Requester {
 
 /// Requests since the last turn. The driver takes all of them at once.
 pub struct Inbox<R> {
-    inside: Mutex<Inside<R>>,
+    state: Mutex<State<R>>,
     wake: Box<dyn Fn() + Send + Sync>,
 }
 
-struct Inside<R> {
-    asks: Vec<Ask<R>>,
+struct State<R> {
+    messages: Vec<InboxMessage<R>>,
     /// Requests that were refused, and are sent again after a pause.
-    postponed: Vec<Ask<R>>,
-    waiting: Waiting,
+    postponed: Vec<InboxMessage<R>>,
+    admission: Admission,
     /// Number of subscribers.
     listeners: usize,
     stopping: bool,
     /// Whether the driver may be waiting. Only then does a request cost the system call that wakes it.
     asleep: bool,
-    end: Option<End>,
+    end: Option<StopReason>,
     /// How many leases were requested.
     leases: u64,
-    /// The clock of the flight recorder, and its reading when the first of `asks` came.
+    /// The clock of the flight recorder, and the time at which the first of `messages` arrived.
     clock: Option<Clock>,
-    since: Option<Instant>,
+    first_at: Option<Instant>,
 }
 
 impl<R: Requester> Inbox<R> {
     /// Creates an empty inbox. `wake` ends the driver's wait.
     pub fn new(limits: &Limits, wake: impl Fn() + Send + Sync + 'static) -> Inbox<R> {
-        let inside = Inside {
-            asks: Vec::new(),
+        let state = State {
+            messages: Vec::new(),
             postponed: Vec::new(),
-            waiting: Waiting::new(limits),
+            admission: Admission::new(limits),
             listeners: 0,
             stopping: false,
             asleep: false,
             end: None,
             leases: 0,
             clock: None,
-            since: None,
+            first_at: None,
         };
-        Inbox { inside: Mutex::new(inside), wake: Box::new(wake) }
+        Inbox { state: Mutex::new(state), wake: Box::new(wake) }
     }
 
     /// Adds a request, or refuses it at once.
     pub fn ask(&self, request: Request, budget: Duration, reply: R) {
-        self.push(Ask::Request { request, budget, reply });
+        self.push(InboxMessage::Request { request, budget, reply });
     }
 
     /// Returns a number for a new lease.
     pub fn next_lease(&self) -> u64 {
-        let mut inside = self.lock();
-        inside.leases += 1;
-        inside.leases
+        let mut state = self.lock();
+        state.leases += 1;
+        state.leases
     }
 
     /// Asks the engine to stop, unless it was asked before.
@@ -115,17 +116,17 @@ impl<R: Requester> Inbox<R> {
     }
 
     /// Adds a message. A request is refused at once if the node has ended or too many wait.
-    pub fn push(&self, ask: Ask<R>) {
-        let mut inside = self.lock();
-        let admitted = match (&inside.end, &ask) {
+    pub fn push(&self, ask: InboxMessage<R>) {
+        let mut state = self.lock();
+        let admitted = match (&state.end, &ask) {
             (Some(end), _) => Err(end.refusal()),
-            (None, Ask::Request { request, .. }) => inside.waiting.admit(request),
+            (None, InboxMessage::Request { request, .. }) => state.admission.admit(request),
             (None, _) => Ok(()),
         };
         match (admitted, ask) {
-            (Ok(()), ask) => self.put(inside, ask),
-            (Err(why), Ask::Request { reply, .. }) => {
-                drop(inside);
+            (Ok(()), ask) => self.put(state, ask),
+            (Err(why), InboxMessage::Request { reply, .. }) => {
+                drop(state);
                 reply.refuse(why);
             }
             (Err(_), _) => {}
@@ -133,12 +134,12 @@ impl<R: Requester> Inbox<R> {
     }
 
     /// Keeps a request until the driver has paused. Only the driver calls this, while it delivers answers.
-    pub(crate) fn postpone(&self, ask: Ask<R>) {
-        let mut inside = self.lock();
-        if inside.end.is_none() {
-            return inside.postponed.push(ask);
+    pub(crate) fn postpone(&self, ask: InboxMessage<R>) {
+        let mut state = self.lock();
+        if state.end.is_none() {
+            return state.postponed.push(ask);
         }
-        drop(inside);
+        drop(state);
         self.push(ask);
     }
 
@@ -155,81 +156,80 @@ impl<R: Requester> Inbox<R> {
 
     /// Adds or removes a subscriber. The engine creates change events while there is one.
     pub fn listen(&self, more: bool) {
-        let mut inside = self.lock();
-        let before = inside.listeners;
-        inside.listeners = if more { before + 1 } else { before.saturating_sub(1) };
+        let mut state = self.lock();
+        let before = state.listeners;
+        state.listeners = if more { before + 1 } else { before.saturating_sub(1) };
         // Pushed under the lock: the last message to the engine must match the count.
-        if (before == 0) != (inside.listeners == 0) && inside.end.is_none() {
-            self.put(inside, Ask::Listen { changes: more });
+        if (before == 0) != (state.listeners == 0) && state.end.is_none() {
+            self.put(state, InboxMessage::Listen { changes: more });
         }
     }
 
     /// Reports certificates that cannot be used.
     pub fn refuse_certificates(&self, error: &RenewalError) {
         if let RenewalError::Bad(why) = error {
-            self.push(Ask::Tell { event: Event::CertsRefused { why: format!("{why}") } });
+            self.push(InboxMessage::Tell { event: Event::CertsRefused { why: format!("{why}") } });
         }
     }
 
     /// Marks the driver as waiting. Returns false if a request is there already: then it must not wait.
     pub fn may_wait(&self) -> bool {
-        let mut inside = self.lock();
-        inside.asleep = inside.asks.is_empty();
-        inside.asleep
+        let mut state = self.lock();
+        state.asleep = state.messages.is_empty();
+        state.asleep
     }
 
-    /// Notes from now on when messages come.
-    pub(crate) fn time_by(&self, clock: Clock) {
+    /// Records the arrival time of messages from now on.
+    pub(crate) fn set_clock(&self, clock: Clock) {
         self.lock().clock = Some(clock);
     }
 
-    /// Takes all messages, and returns when the first came. `room` is empty, and its memory is used for the next ones.
-    pub(crate) fn take(&self, room: &mut Vec<Ask<R>>) -> Option<Instant> {
-        let mut inside = self.lock();
-        inside.asleep = false;
-        inside.waiting.end();
-        mem::swap(&mut inside.asks, room);
-        inside.since.take()
+    /// Takes all messages, and returns the arrival time of the first. `buffer` must be empty; its memory is reused.
+    pub(crate) fn take(&self, buffer: &mut Vec<InboxMessage<R>>) -> Option<Instant> {
+        let mut state = self.lock();
+        state.asleep = false;
+        state.admission.end();
+        mem::swap(&mut state.messages, buffer);
+        state.first_at.take()
     }
 
     /// Adds the refused requests to the counters.
     pub(crate) fn add_to(&self, metrics: &mut Metrics) {
-        self.lock().waiting.add_to(metrics);
+        self.lock().admission.add_to(metrics);
     }
 
-    /// Refuses all requests, present and future: the node has ended, and no driver will.
-    pub fn end(&self, end: &End) {
+    /// Refuses all requests, present and future: the node has ended.
+    pub fn end(&self, end: &StopReason) {
         for ask in self.close(end.clone()) {
-            if let Ask::Request { reply, .. } = ask {
+            if let InboxMessage::Request { reply, .. } = ask {
                 reply.refuse(end.refusal());
             }
         }
     }
 
-    /// Refuses future requests, and returns the present ones. The first end counts.
-    pub(crate) fn close(&self, end: End) -> Vec<Ask<R>> {
-        let mut inside = self.lock();
-        inside.end.get_or_insert(end);
-        let mut asks = mem::take(&mut inside.asks);
-        asks.append(&mut inside.postponed);
-        asks
+    /// Refuses future requests, and returns the present ones. Only the first reason is kept.
+    pub(crate) fn close(&self, end: StopReason) -> Vec<InboxMessage<R>> {
+        let mut state = self.lock();
+        state.end.get_or_insert(end);
+        let mut messages = mem::take(&mut state.messages);
+        messages.append(&mut state.postponed);
+        messages
     }
 
-    fn put(&self, mut inside: MutexGuard<'_, Inside<R>>, ask: Ask<R>) {
-        if inside.asks.is_empty() {
-            inside.since = inside.clock.as_ref().map(Clock::now);
+    fn put(&self, mut state: MutexGuard<'_, State<R>>, ask: InboxMessage<R>) {
+        if state.messages.is_empty() {
+            state.first_at = state.clock.as_ref().map(Clock::now);
         }
-        inside.asks.push(ask);
-        let asleep = mem::take(&mut inside.asleep);
-        drop(inside);
+        state.messages.push(ask);
+        let asleep = mem::take(&mut state.asleep);
+        drop(state);
         if asleep {
             (self.wake)();
         }
     }
 
-    /// A panic of another thread while it held the lock does no harm: the content is valid at every step.
-    fn lock(&self) -> MutexGuard<'_, Inside<R>> {
-        self.inside.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, State<R>> {
+        lock(&self.state)
     }
 }
 
@@ -241,7 +241,7 @@ impl<R> fmt::Debug for Inbox<R> {
 
 /// Counts the requests that wait for the next turn.
 #[derive(Debug)]
-pub struct Waiting {
+pub struct Admission {
     requests: usize,
     bytes: usize,
     max_requests: usize,
@@ -250,10 +250,10 @@ pub struct Waiting {
     reads_refused: u64,
 }
 
-impl Waiting {
+impl Admission {
     /// Allows as much as the engine accepts in one turn: it would refuse more.
-    pub fn new(limits: &Limits) -> Waiting {
-        Waiting {
+    pub fn new(limits: &Limits) -> Admission {
+        Admission {
             requests: 0,
             bytes: 0,
             max_requests: limits.max_writes.saturating_add(limits.max_reads),
@@ -286,7 +286,7 @@ impl Waiting {
         Ok(())
     }
 
-    /// The engine has taken all requests.
+    /// Resets the counts, after the engine has taken all requests.
     pub fn end(&mut self) {
         (self.requests, self.bytes) = (0, 0);
     }
@@ -337,10 +337,10 @@ mod tests {
         ask(inbox, Request::Write(Command::Set { key: "k".into(), value: vec![0; value].into() }))
     }
 
-    fn taken(inbox: &Inbox<Caller>) -> Vec<Ask<Caller>> {
-        let mut asks = Vec::new();
-        inbox.take(&mut asks);
-        asks
+    fn taken(inbox: &Inbox<Caller>) -> Vec<InboxMessage<Caller>> {
+        let mut messages = Vec::new();
+        inbox.take(&mut messages);
+        messages
     }
 
     #[test]
@@ -377,18 +377,18 @@ mod tests {
     fn after_the_end_everything_is_refused() {
         let (inbox, _) = inbox(&Limits::default());
         let waiting = write(&inbox, 1);
-        inbox.end(&End::Stopped);
+        inbox.end(&StopReason::Stopped);
         assert_eq!(waiting.try_recv(), Ok(Refusal::Stopped));
         assert_eq!(write(&inbox, 1).try_recv(), Ok(Refusal::Stopped));
     }
 
     #[test]
-    fn changes_are_told_as_long_as_anybody_wants_them() {
+    fn changes_are_reported_while_there_is_a_subscriber() {
         let (inbox, _) = inbox(&Limits::default());
         for more in [true, true, false, false, true] {
             inbox.listen(more);
         }
-        let told = taken(&inbox).into_iter().map(|ask| matches!(ask, Ask::Listen { changes: true }));
-        assert!(told.eq([true, false, true]));
+        let sent = taken(&inbox).into_iter().map(|ask| matches!(ask, InboxMessage::Listen { changes: true }));
+        assert!(sent.eq([true, false, true]));
     }
 }

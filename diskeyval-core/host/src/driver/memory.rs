@@ -9,14 +9,14 @@ use diskeyval_proto::internal::MIN_MEMORY;
 /// Returns the limits with the memory of this process, unless they name another amount.
 pub(crate) fn with_memory(limits: &Limits) -> Limits {
     let mut limits = limits.clone();
-    limits.memory_bytes = limits.memory_bytes.or_else(of_process);
+    limits.memory_bytes = limits.memory_bytes.or_else(process_limit);
     limits
 }
 
 /// Returns the least of the limits of cgroups, the resource limits and the memory of the machine, as far as they are known.
-fn of_process() -> Option<usize> {
+fn process_limit() -> Option<usize> {
     let read = |path: &Path| fs::read_to_string(path).ok();
-    let least = of_cgroups(read).into_iter().chain(of_machine(read)).chain(resource_limit()).min()?;
+    let least = cgroup_limit(read).into_iter().chain(machine_memory(read)).chain(resource_limit()).min()?;
     Some(usize::try_from(least).unwrap_or(usize::MAX).max(MIN_MEMORY))
 }
 
@@ -31,7 +31,7 @@ fn resource_limit() -> Option<u64> {
     None
 }
 
-fn of_machine(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
+fn machine_memory(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
     let info = read(Path::new("/proc/meminfo"))?;
     let total = info.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
     total.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
@@ -40,7 +40,7 @@ fn of_machine(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
 /// Returns the least limit of the cgroup of this process and of the groups above it, in version 1 or 2.
 ///
 /// A container may see the path of its group on the host, but has that group mounted as the root.
-fn of_cgroups(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
+fn cgroup_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
     let mut files: Vec<PathBuf> = Vec::new();
     for line in read(Path::new("/proc/self/cgroup"))?.lines() {
         let Some((controllers, group)) = line.split_once(':').and_then(|(_, rest)| rest.split_once(':'))
@@ -78,26 +78,26 @@ mod tests {
             ("/sys/fs/cgroup/system.slice/app.service/memory.high", "3000\n"),
             ("/sys/fs/cgroup/system.slice/memory.max", "2000\n"),
         ];
-        assert_eq!(of_cgroups(files(&service)), Some(2000));
-        assert_eq!(of_cgroups(files(&service[..3])), Some(3000));
-        assert_eq!(of_cgroups(files(&service[..2])), None);
+        assert_eq!(cgroup_limit(files(&service)), Some(2000));
+        assert_eq!(cgroup_limit(files(&service[..3])), Some(3000));
+        assert_eq!(cgroup_limit(files(&service[..2])), None);
     }
 
     #[test]
     fn a_container_has_its_cgroup_at_the_root() {
         let second = [("/proc/self/cgroup", "0::/\n"), ("/sys/fs/cgroup/memory.max", "1073741824\n")];
-        assert_eq!(of_cgroups(files(&second)), Some(1 << 30));
+        assert_eq!(cgroup_limit(files(&second)), Some(1 << 30));
         let first = [
             ("/proc/self/cgroup", "5:cpu,cpuacct:/docker/ab\n4:memory:/docker/ab\n"),
             ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "536870912\n"),
         ];
-        assert_eq!(of_cgroups(files(&first)), Some(512 << 20));
+        assert_eq!(cgroup_limit(files(&first)), Some(512 << 20));
     }
 
     #[test]
     fn the_memory_of_the_machine_is_read_in_kibibytes() {
         let info = [("/proc/meminfo", "MemTotal:        2048 kB\nMemFree:  1 kB\n")];
-        assert_eq!(of_machine(files(&info)), Some(2 << 20));
-        assert_eq!(of_machine(files(&[])), None);
+        assert_eq!(machine_memory(files(&info)), Some(2 << 20));
+        assert_eq!(machine_memory(files(&[])), None);
     }
 }

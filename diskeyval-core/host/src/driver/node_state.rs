@@ -7,27 +7,28 @@ use diskeyval_proto::{Doubt, Error, Fault, Instant, Metrics, NodeId, Refusal, St
 
 use crate::TimeSource;
 
-/// The state that a driver publishes after each turn. Each change returns whether waiting threads must look again.
+/// The state that a driver publishes after each turn. Each method that changes it returns whether waiters must be woken.
+#[doc(alias = "News")]
 #[derive(Clone, Debug, Default)]
-pub struct News {
+pub struct NodeState {
     /// The leader, if one is known.
     pub leader: Option<NodeId>,
     /// Whether this node leads.
     pub is_leader: bool,
     /// Whether this node is a member and serves requests.
     pub is_member: bool,
-    /// Its counters.
+    /// The counters of the node.
     pub metrics: Metrics,
     /// Whether this node has read its directory.
     pub is_open: bool,
     /// Why the node has ended, once everything is closed.
-    pub end: Option<End>,
-    /// Until when each lease of this node is valid, by this clock.
+    pub end: Option<StopReason>,
+    /// The time until which each lease of this node is valid, by `clock`.
     leases: BTreeMap<u64, Instant>,
     clock: TimeSource,
 }
 
-impl News {
+impl NodeState {
     /// Takes the results of a turn.
     pub(crate) fn update(
         &mut self,
@@ -67,11 +68,11 @@ impl News {
         true
     }
 
-    /// Marks the node as ended: it has no leader any more. The first end counts.
-    pub fn end(&mut self, end: End) -> bool {
+    /// Marks the node as ended: it has no leader any more. Only the first reason is kept.
+    pub fn end(&mut self, end: StopReason) -> bool {
         let is_first = self.end.is_none();
         if is_first {
-            *self = News { metrics: self.metrics, end: Some(end), ..News::default() };
+            *self = NodeState { metrics: self.metrics, end: Some(end), ..NodeState::default() };
         }
         is_first
     }
@@ -90,7 +91,7 @@ impl News {
     /// reported by the running node.
     pub fn open_or_end(&self) -> Option<Result<(), StorageFault>> {
         match &self.end {
-            Some(End::Halted(Fault::Storage(fault))) => Some(Err(fault.clone())),
+            Some(StopReason::Halted(Fault::Storage(fault))) => Some(Err(fault.clone())),
             Some(_) => Some(Ok(())),
             None => self.is_open.then_some(Ok(())),
         }
@@ -99,7 +100,7 @@ impl News {
     /// Returns the fault that has halted this node.
     pub fn fault(&self) -> Option<Fault> {
         match &self.end {
-            Some(End::Halted(fault)) => Some(fault.clone()),
+            Some(StopReason::Halted(fault)) => Some(fault.clone()),
             _ => None,
         }
     }
@@ -110,30 +111,31 @@ impl News {
 }
 
 /// Why a node takes no more requests.
+#[doc(alias = "End")]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum End {
-    /// The program stopped it.
+pub enum StopReason {
+    /// The program stopped the node.
     Stopped,
-    /// It halted because of a fault.
+    /// The node halted because of a fault.
     Halted(Fault),
-    /// Its driver was dropped, or panicked because of a bug.
+    /// The driver was dropped, or panicked because of a bug.
     Crashed,
 }
 
-impl End {
+impl StopReason {
     /// Returns the error of a request that had no effect.
     pub fn refusal(&self) -> Refusal {
         match self {
-            End::Stopped | End::Crashed => Refusal::Stopped,
-            End::Halted(fault) => Refusal::Halted(fault.clone()),
+            StopReason::Stopped | StopReason::Crashed => Refusal::Stopped,
+            StopReason::Halted(fault) => Refusal::Halted(fault.clone()),
         }
     }
 
     /// Returns the error of a request that may have taken effect.
     pub fn doubt(&self) -> Doubt {
         match self {
-            End::Stopped | End::Crashed => Doubt::Stopped,
-            End::Halted(fault) => Doubt::Halted(fault.clone()),
+            StopReason::Stopped | StopReason::Crashed => Doubt::Stopped,
+            StopReason::Halted(fault) => Doubt::Halted(fault.clone()),
         }
     }
 }

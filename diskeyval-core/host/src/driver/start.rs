@@ -11,7 +11,7 @@ use std::time::Duration;
 use rustls::crypto::CryptoProvider;
 
 use crate::driver::memory::with_memory;
-use crate::{Directory, Renewal, StartError, in_words};
+use crate::{Directory, Renewal, StartError, io_error_text};
 use diskeyval_proto::identity::{Identity, of_certificate};
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
@@ -22,19 +22,20 @@ use diskeyval_proto::{
 /// (`somaxconn`, 4096 on Linux). The standard library requests 128, which a flood of connections fills
 /// between two turns of a node. TCP then delays all others for seconds, including those of members.
 #[cfg(unix)]
-const WAITING_ROOM: i32 = 4096;
+const PEER_BACKLOG: i32 = 4096;
 
-/// The same at the ports of programs, as in Redis.
+/// The listen backlog of the Redis port and the monitor, as in Redis.
 #[cfg(unix)]
-const PROGRAMS_WAITING: i32 = 511;
+const PORT_BACKLOG: i32 = 511;
 
 /// After this time without a packet, the system asks whether an idle client is still there, as in Redis.
 #[cfg(unix)]
 const KEEPALIVE: Duration = Duration::from_secs(300);
 
-/// What a node needs to run. Everything was checked, and its directory is locked.
+/// Everything that a node needs to run. The configuration was checked, and the directory is locked.
+#[doc(alias = "Ground")]
 #[derive(Debug)]
-pub struct Ground {
+pub struct PreparedNode {
     /// The checked configuration.
     pub settings: Settings,
     /// The TLS settings.
@@ -49,9 +50,10 @@ pub struct Ground {
     pub directory: Option<Directory>,
 }
 
-/// What a client needs to run. Everything was checked.
+/// Everything that a client needs to run. The configuration was checked.
+#[doc(alias = "ClientGround")]
 #[derive(Debug)]
-pub struct ClientGround {
+pub struct PreparedClient {
     /// The checked configuration.
     pub settings: ClientSettings,
     /// The TLS settings.
@@ -66,10 +68,10 @@ pub struct ClientGround {
 ///
 /// # Errors
 /// The configuration is invalid.
-pub fn prepare_client(config: &ClientConfig) -> Result<ClientGround, StartError> {
+pub fn prepare_client(config: &ClientConfig) -> Result<PreparedClient, StartError> {
     let settings = config.validate()?;
-    let (renewal, policy) = Renewal::begin_as_client(config)?;
-    Ok(ClientGround { settings, policy, renewal, seed: seed()? })
+    let (renewal, policy) = Renewal::load_for_client(config)?;
+    Ok(PreparedClient { settings, policy, renewal, seed: seed()? })
 }
 
 /// Returns the name of the client that a certificate (PEM) names.
@@ -105,10 +107,10 @@ pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
 ///
 /// # Errors
 /// The configuration is invalid, or the directory cannot be used.
-pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<Ground, StartError> {
+pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNode, StartError> {
     // The listener works already. If its queue cannot be extended, it stays as it was.
     #[cfg(unix)]
-    let _ = rustix::net::listen(listener, WAITING_ROOM);
+    let _ = rustix::net::listen(listener, PEER_BACKLOG);
     let local_addr =
         listener.local_addr().map_err(|source| StartError::io("ask for the address of a socket", source))?;
     config.port = local_addr.port();
@@ -122,17 +124,17 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<Ground, St
     let seed = seed()?;
     // This is last, since it creates a directory, and everything before can fail without a trace.
     let directory = config.persistence.as_ref().map(|kept| Directory::open(&kept.dir)).transpose()?;
-    Ok(Ground { settings, policy, renewal, seed, local_addr, directory })
+    Ok(PreparedNode { settings, policy, renewal, seed, local_addr, directory })
 }
 
-/// Listens for programs that are no members: hundreds can connect at once, and one whose machine is gone is noticed.
+/// Binds a port for programs that are not members, with a long backlog and TCP keepalive.
 pub(crate) fn listen(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
     let listener = TcpListener::bind(addresses)?;
     #[cfg(unix)]
     {
         use rustix::net::sockopt;
         // Accepted connections inherit this. The port works without it as well.
-        let _ = rustix::net::listen(&listener, PROGRAMS_WAITING);
+        let _ = rustix::net::listen(&listener, PORT_BACKLOG);
         let _ = sockopt::set_socket_keepalive(&listener, true);
         #[cfg(not(target_os = "openbsd"))]
         let _ = sockopt::set_tcp_keepidle(&listener, KEEPALIVE)
@@ -168,7 +170,7 @@ pub fn dial_error(address: &SocketAddr, error: &io::Error) -> DialError {
                 v6.port()
             ))
         }
-        _ => DialError::Other(in_words(error)),
+        _ => DialError::Other(io_error_text(error)),
     }
 }
 
@@ -239,21 +241,21 @@ mod tests {
     use super::*;
 
     /// Opens so many connections that nobody accepts, if the system allows as many.
-    fn crowd(at: SocketAddr, most: usize) -> Vec<TcpStream> {
+    fn fill_backlog(at: SocketAddr, most: usize) -> Vec<TcpStream> {
         let allowed = fs::read_to_string("/proc/sys/net/core/somaxconn").expect("Linux says so");
-        let crowd = allowed.trim().parse().map_or(128, |allowed: usize| allowed.min(most));
+        let fill_backlog = allowed.trim().parse().map_or(128, |allowed: usize| allowed.min(most));
         let connect = |nth| {
             let stream = TcpStream::connect_timeout(&at, Duration::from_secs(5));
             stream.unwrap_or_else(|error| panic!("{nth}: {error}"))
         };
-        (0..crowd).map(connect).collect()
+        (0..fill_backlog).map(connect).collect()
     }
 
     #[test]
     fn hundreds_of_programs_can_connect_at_once_and_are_asked_whether_they_are_there() {
         use rustix::net::sockopt;
         let listener = listen(&["127.0.0.1:0".parse().expect("an address")]).expect("a free port");
-        let _waiting = crowd(listener.local_addr().expect("an address"), 511);
+        let _waiting = fill_backlog(listener.local_addr().expect("an address"), 511);
         let (accepted, _) = listener.accept().expect("they wait");
         assert!(sockopt::socket_keepalive(&accepted).expect("a socket"));
         assert_eq!(sockopt::tcp_keepidle(&accepted).expect("a socket"), KEEPALIVE);
@@ -268,6 +270,6 @@ mod tests {
             prepare(&listener, &mut Config::new("n1").expect("a name").listen("127.0.0.1", at.port()))
                 .is_err()
         );
-        assert!(!crowd(at, 512).is_empty());
+        assert!(!fill_backlog(at, 512).is_empty());
     }
 }

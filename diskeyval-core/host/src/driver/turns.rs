@@ -19,17 +19,17 @@ use tracing::{debug, error, warn};
 
 use crate::driver::clock::since_1970;
 use crate::{
-    Ask, Clock, End, Expiries, Flight, Inbox, Journal, Loopback, News, Recorders, Requester, TimeSource,
-    Unwritten, log,
+    Clock, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
+    PendingRecordings, Recorders, Requester, StopReason, TimeSource, log,
 };
 
 /// How often to check whether a certificate expires soon.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The pause before postponed requests are sent.
-const POSTPONED_FOR: Duration = Duration::from_millis(100);
+const POSTPONE_PAUSE: Duration = Duration::from_millis(100);
 
-/// What an adapter does for its engine, besides waiting: sockets, disk, and answers to the program.
+/// The services of an adapter for its engine: sockets, disk, and answers to the program.
 pub trait Adapter {
     /// Receives the answer to a request of the program.
     type Reply: Requester;
@@ -40,8 +40,7 @@ pub trait Adapter {
     /// The inputs for the next turn, in the order of their arrival.
     fn inputs(&mut self) -> &mut Vec<Input>;
 
-    /// Closes what has timed out at this reading of the clock. It must not receive anything: that would be younger than
-    /// the reading.
+    /// Closes the connections that have timed out at `now`. Must not receive anything, since that input would be newer than `now`.
     fn expire(&mut self, now: Instant) {
         let _ = now;
     }
@@ -75,7 +74,7 @@ pub trait Adapter {
     fn add_to(&self, metrics: &mut Metrics);
 
     /// Changes the published state, and wakes waiting threads or tasks if `change` returns true.
-    fn publish(&self, change: impl FnOnce(&mut News) -> bool);
+    fn publish(&self, change: impl FnOnce(&mut NodeState) -> bool);
 
     /// Delivers events, then answers, to the program: after an answer, its events are always there.
     fn deliver(&mut self, events: &[Event], answers: &mut Vec<Answered<Self::Reply>>);
@@ -87,9 +86,9 @@ pub type Answered<R> = (R, Result<Answer, Error>);
 /// The engine that a driver runs.
 #[derive(Debug)]
 pub enum Driven {
-    /// That of a node.
+    /// The engine of a node.
     Node(Box<Engine>),
-    /// That of a client.
+    /// The engine of a client.
     Client(Box<ClientEngine>),
 }
 
@@ -101,7 +100,7 @@ impl Driven {
         }
     }
 
-    fn of_node(&self) -> Option<&Engine> {
+    fn as_node(&self) -> Option<&Engine> {
         if let Driven::Node(engine) = self { Some(engine) } else { None }
     }
 
@@ -120,12 +119,12 @@ impl Driven {
         }
     }
 
-    fn update(&self, news: &mut News, metrics: Metrics) -> bool {
+    fn update(&self, state: &mut NodeState, metrics: Metrics) -> bool {
         match self {
             Driven::Node(engine) => {
-                news.update(engine.leader(), engine.is_leader(), engine.is_ready(), metrics)
+                state.update(engine.leader(), engine.is_leader(), engine.is_ready(), metrics)
             }
-            Driven::Client(engine) => news.update(None, false, engine.is_connected(), metrics),
+            Driven::Client(engine) => state.update(None, false, engine.is_connected(), metrics),
         }
     }
 }
@@ -149,10 +148,10 @@ pub struct Turns<R> {
     engine: Driven,
     opening: Opening,
     clock: Clock,
-    asks: Vec<Ask<R>>,
+    messages: Vec<InboxMessage<R>>,
     /// Receivers of outstanding answers, and whether the request can change anything.
     tickets: Tickets<(R, bool, Option<Begun>)>,
-    /// The fsyncs that are under way.
+    /// The fsyncs in progress.
     syncs: Vec<(OpId, Begun)>,
     latencies: Latencies,
     /// How long the engine may take to stop.
@@ -163,8 +162,8 @@ pub struct Turns<R> {
     /// Results of the last turn for the program.
     events: Vec<Event>,
     answers: Vec<Answered<R>>,
-    journal: Journal,
-    expiries: Expiries,
+    event_log: EventLog,
+    expiry_warnings: ExpiryWarnings,
     /// When to check next whether a certificate expires soon.
     check_expiry_at: Instant,
     recorders: Recorders,
@@ -173,9 +172,9 @@ pub struct Turns<R> {
 /// Whether the engine is still reading its directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Opening {
-    /// It is, as far as is known.
+    /// The engine was still reading at the last check.
     Reading,
-    /// It just got a result of the disk, and may have finished.
+    /// The engine just got a result of the disk, and may have finished.
     MayBeDone,
     Done,
 }
@@ -192,13 +191,13 @@ impl<R: Requester> Turns<R> {
         election_timeout: Duration,
     ) -> Turns<R> {
         Turns {
-            journal: Journal::new(node.clone()),
+            event_log: EventLog::new(node.clone()),
             recorders: Recorders::none(node.clone()),
             node,
             engine: engine.into(),
             opening: if has_disk { Opening::MayBeDone } else { Opening::Done },
             clock: Clock::new(),
-            asks: Vec::new(),
+            messages: Vec::new(),
             tickets: Tickets::default(),
             syncs: Vec::new(),
             latencies: Latencies::default(),
@@ -208,7 +207,7 @@ impl<R: Requester> Turns<R> {
             resume_at: None,
             events: Vec::new(),
             answers: Vec::new(),
-            expiries: Expiries::default(),
+            expiry_warnings: ExpiryWarnings::default(),
             check_expiry_at: Instant::ZERO,
         }
     }
@@ -220,7 +219,7 @@ impl<R: Requester> Turns<R> {
     }
 
     /// Returns the flight recorder, for [`Link::with_flight`](crate::Link::with_flight).
-    pub fn flight(&self) -> Option<Flight> {
+    pub fn flight(&self) -> Option<FlightHandle> {
         self.recorders.flight()
     }
 
@@ -241,15 +240,15 @@ impl<R: Requester> Turns<R> {
 
     /// Runs one turn of the engine and performs its effects. The adapter has collected everything that arrived.
     /// Returns why the node has ended, once it has.
-    pub fn turn(&mut self, adapter: &mut impl Adapter<Reply = R>) -> Option<End> {
-        let asked = adapter.inbox().take(&mut self.asks);
+    pub fn turn(&mut self, adapter: &mut impl Adapter<Reply = R>) -> Option<StopReason> {
+        let first_request_at = adapter.inbox().take(&mut self.messages);
         // Everything of this turn has been received by now. This is the one place where the engine's
         // time is taken: a reading from before the reception could make an old lease look young.
         let now = self.clock.now();
         adapter.expire(now);
-        let mut recording = self.recorders.begin(now, asked);
+        let mut recording = self.recorders.begin(now, first_request_at);
         let mut turn = self.engine.turn(now);
-        let mut give = |input: Input| {
+        let mut feed = |input: Input| {
             recording.input(&input);
             turn.input(input);
         };
@@ -261,41 +260,41 @@ impl<R: Requester> Turns<R> {
                     .extract_if(.., |(other, _)| other == op)
                     .for_each(|(_, begun)| self.latencies.end(&begun, now));
             }
-            give(input);
+            feed(input);
         }
-        for ask in self.asks.drain(..) {
+        for ask in self.messages.drain(..) {
             let input = match ask {
-                Ask::Certificates { policy } => {
+                InboxMessage::Certificates { policy } => {
                     adapter.renew(&policy);
                     self.check_expiry_at = now;
-                    adapter.inputs().drain(..).for_each(&mut give);
+                    adapter.inputs().drain(..).for_each(&mut feed);
                     continue;
                 }
-                Ask::Tell { event } => {
+                InboxMessage::Tell { event } => {
                     self.events.push(event);
                     continue;
                 }
-                Ask::Listen { changes } => Input::Listen { changes },
-                Ask::Request { request, budget, mut reply } => {
+                InboxMessage::Listen { changes } => Input::Listen { changes },
+                InboxMessage::Request { request, budget, mut reply } => {
                     if matches!(request, Request::Stop) {
                         self.stop_by.get_or_insert(now + self.stop_timeout);
                     }
-                    let acts = request.has_effect();
-                    if acts {
+                    let has_effect = request.has_effect();
+                    if has_effect {
                         reply.doubtful();
                     }
                     Input::Ask {
-                        ticket: self.tickets.issue((reply, acts, request.begin(now))),
+                        ticket: self.tickets.issue((reply, has_effect, request.begin(now))),
                         request,
                         budget,
                     }
                 }
             };
-            give(input);
+            feed(input);
         }
         if self.opening != Opening::Done {
             self.opening = if disk_answered { Opening::MayBeDone } else { Opening::Reading };
-            give(Input::Ask { ticket: Self::OWN, request: Request::Status, budget: Duration::ZERO });
+            feed(Input::Ask { ticket: Self::OWN, request: Request::Status, budget: Duration::ZERO });
         }
         let mut end = None;
         let mut has_watches = false;
@@ -320,7 +319,7 @@ impl<R: Requester> Turns<R> {
                         |standing: &Standing| !matches!(standing, Standing::Opening | Standing::Halted(_));
                     if matches!(&answer, Answer::Status(status) if is_open(&status.standing)) {
                         self.opening = Opening::Done;
-                        adapter.publish(News::open);
+                        adapter.publish(NodeState::open);
                     }
                 }
                 Effect::Answer { ticket, mut answer } => {
@@ -335,7 +334,7 @@ impl<R: Requester> Turns<R> {
                         loopback.add_to(&mut answer);
                     }
                     if matches!(answer, Answer::Stopped) {
-                        end.get_or_insert(End::Stopped);
+                        end.get_or_insert(StopReason::Stopped);
                     }
                     if let Some((reply, _, begun)) = self.tickets.redeem(ticket) {
                         begun.iter().for_each(|begun| self.latencies.end(begun, now));
@@ -346,7 +345,7 @@ impl<R: Requester> Turns<R> {
                 Effect::Event(event) => self.events.push(event),
                 Effect::Lease { handle, valid_until } => {
                     let clock = TimeSource::System(self.clock.clone());
-                    adapter.publish(|news| news.lease(handle, valid_until, &clock));
+                    adapter.publish(|state| state.lease(handle, valid_until, &clock));
                 }
                 Effect::Halt { fault } => {
                     if self.opening == Opening::Done {
@@ -355,17 +354,17 @@ impl<R: Requester> Turns<R> {
                         // The start fails with this fault.
                         debug!(target: log::TURNS, node = %self.node, %fault, "the node cannot be opened");
                     }
-                    end = Some(End::Halted(fault));
+                    end = Some(StopReason::Halted(fault));
                 }
                 _ => unreachable!("the engine has exactly the version of this crate"),
             }
         }
-        recording.end(self.engine.of_node());
+        recording.end(self.engine.as_node());
         // Messages first: peers, and so the program, wait for them.
         adapter.flush();
         if self.check_expiry_at <= now {
             self.check_expiry_at = now + EXPIRY_INTERVAL;
-            self.events.append(&mut self.expiries.due(&adapter.certificates()));
+            self.events.append(&mut self.expiry_warnings.due(&adapter.certificates()));
         }
         if has_watches {
             // When the deletion of a lock's key returns, a holder in the same process knows of the loss already.
@@ -377,12 +376,12 @@ impl<R: Requester> Turns<R> {
         if self.resume_at.take_if(|at| *at <= now).is_some() {
             adapter.inbox().resume();
         } else if self.resume_at.is_none() && adapter.inbox().has_postponed() {
-            self.resume_at = Some(now + POSTPONED_FOR);
+            self.resume_at = Some(now + POSTPONE_PAUSE);
         }
         self.recorders.after_turn(self.opening == Opening::Done);
         if end.is_none() && self.stop_by.is_some_and(|at| at <= now) {
             warn!(target: log::TURNS, node = %self.node, "the engine did not stop in time: closing all the same");
-            end = Some(End::Stopped);
+            end = Some(StopReason::Stopped);
         }
         end
     }
@@ -394,32 +393,32 @@ impl<R: Requester> Turns<R> {
         let mut metrics = engine.metrics();
         adapter.add_to(&mut metrics);
         adapter.inbox().add_to(&mut metrics);
-        adapter.publish(|news| engine.update(news, metrics));
+        adapter.publish(|state| engine.update(state, metrics));
         for event in &self.events {
-            self.journal.note(event);
+            self.event_log.note(event);
         }
         adapter.deliver(&self.events, &mut self.answers);
         self.events.clear();
     }
 
     /// Answers every outstanding request with an error, and refuses later ones.
-    pub fn finish(&mut self, adapter: &mut impl Adapter<Reply = R>, end: &End) {
+    pub fn finish(&mut self, adapter: &mut impl Adapter<Reply = R>, end: &StopReason) {
         // Answers of the last turn go first, if a panic has cut it short.
         let mut answers = mem::take(&mut self.answers);
-        for ask in adapter.inbox().close(end.clone()).into_iter().chain(self.asks.drain(..)) {
-            if let Ask::Request { reply, .. } = ask {
+        for ask in adapter.inbox().close(end.clone()).into_iter().chain(self.messages.drain(..)) {
+            if let InboxMessage::Request { reply, .. } = ask {
                 answers.push((reply, Err(Error::Refused(end.refusal()))));
             }
         }
-        for (reply, acts, _) in self.tickets.all() {
-            let error = if acts { Error::Unknown(end.doubt()) } else { Error::Refused(end.refusal()) };
+        for (reply, has_effect, _) in self.tickets.all() {
+            let error = if has_effect { Error::Unknown(end.doubt()) } else { Error::Refused(end.refusal()) };
             answers.push((reply, Err(error)));
         }
         adapter.deliver(&self.events, &mut answers);
     }
 
     /// Ends the recordings of a node that has ended.
-    pub fn finish_recordings(&mut self, end: &End) -> Unwritten {
+    pub fn finish_recordings(&mut self, end: &StopReason) -> PendingRecordings {
         self.recorders.finish(end, self.opening == Opening::Done)
     }
 }

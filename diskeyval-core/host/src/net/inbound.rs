@@ -7,52 +7,52 @@ use std::time::Duration;
 use diskeyval_proto::{Instant, Limits, Metrics, NodeId};
 use tracing::{debug, warn};
 
-use crate::{Clock, in_words, log};
+use crate::{Clock, io_error_text, log};
 
 /// The minimum time between two log lines of the same kind, so that a flood of connections does not flood the
 /// log.
-const PACE: Duration = Duration::from_secs(5);
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Counters of inbound connections.
 #[derive(Debug)]
-pub struct Visitors {
+pub struct InboundConnections {
     node: NodeId,
     clock: Clock,
     max_connections: usize,
     max_strangers: usize,
     accepted: u64,
-    turned_away: Paced,
-    cut: Paced,
-    late: Paced,
+    rejected: LoggedCounter,
+    cut: LoggedCounter,
+    late: LoggedCounter,
     refused: u64,
     /// The last logged refusal: the log does not repeat it.
     last_refused: Option<(IpAddr, String)>,
     /// Refusals that differ from the last one that was logged.
-    refusals: Paced,
+    refusals: LoggedCounter,
 }
 
 /// A counter that is logged at intervals.
 #[derive(Debug, Default)]
-struct Paced {
+struct LoggedCounter {
     count: u64,
-    told: Option<(Instant, u64)>,
+    logged: Option<(Instant, u64)>,
 }
 
-impl Visitors {
+impl InboundConnections {
     /// Creates the counters for a node with these limits.
-    pub fn new(node: NodeId, limits: &Limits) -> Visitors {
-        Visitors {
+    pub fn new(node: NodeId, limits: &Limits) -> InboundConnections {
+        InboundConnections {
             node,
             clock: Clock::new(),
             max_connections: limits.max_connections,
             max_strangers: limits.max_strangers,
             accepted: 0,
-            turned_away: Paced::default(),
-            cut: Paced::default(),
-            late: Paced::default(),
+            rejected: LoggedCounter::default(),
+            cut: LoggedCounter::default(),
+            late: LoggedCounter::default(),
             refused: 0,
             last_refused: None,
-            refusals: Paced::default(),
+            refusals: LoggedCounter::default(),
         }
     }
 
@@ -73,7 +73,7 @@ impl Visitors {
         let has_room = present < self.max_connections;
         if has_room {
             self.accepted += 1;
-        } else if let Some(others) = self.turned_away.count(self.clock.now()) {
+        } else if let Some(others) = self.rejected.count(self.clock.now()) {
             let (node, limit) = (&self.node, self.max_connections);
             warn!(target: log::INBOUND, %node, %from, limit, others, "connection refused: too many connections (maxConnections)");
         }
@@ -82,8 +82,8 @@ impl Visitors {
 
     /// Counts a connection that was closed because too few file descriptors are left.
     pub fn lacks_files(&mut self, from: SocketAddr, error: &io::Error) {
-        if let Some(others) = self.turned_away.count(self.clock.now()) {
-            let (node, error) = (&self.node, in_words(error));
+        if let Some(others) = self.rejected.count(self.clock.now()) {
+            let (node, error) = (&self.node, io_error_text(error));
             warn!(target: log::INBOUND, %node, %from, error, others, "connection refused");
         }
     }
@@ -130,7 +130,7 @@ impl Visitors {
     /// Adds these counts to the metrics of the engine.
     pub fn add_to(&self, metrics: &mut Metrics) {
         metrics.connections_accepted += self.accepted;
-        metrics.connections_turned_away += self.turned_away.count;
+        metrics.connections_turned_away += self.rejected.count;
         metrics.handshakes_cut += self.cut.count;
         metrics.handshakes_late += self.late.count;
         metrics.handshakes_refused += self.refused;
@@ -139,59 +139,58 @@ impl Visitors {
 
 /// Logs that a port accepts no connections, mostly because there are too few file descriptors left.
 #[derive(Debug)]
-pub struct Jammed {
+pub struct AcceptErrors {
     node: NodeId,
-    /// Who connects there.
+    /// The users of the port, for the log.
     callers: &'static str,
     clock: Clock,
-    failures: Paced,
-    tls_failures: Paced,
+    failures: LoggedCounter,
+    tls_failures: LoggedCounter,
 }
 
-impl Jammed {
-    /// Creates this for the port of a node to which other nodes connect.
-    pub fn new(node: NodeId) -> Jammed {
-        Jammed::of("nodes", node)
+impl AcceptErrors {
+    /// Creates the log for the port of a node to which other nodes connect.
+    pub fn new(node: NodeId) -> AcceptErrors {
+        AcceptErrors::of("nodes", node)
     }
 
-    /// Creates this for another port.
-    pub(crate) fn of(callers: &'static str, node: NodeId) -> Jammed {
-        Jammed {
+    /// Creates the log for another port.
+    pub(crate) fn of(callers: &'static str, node: NodeId) -> AcceptErrors {
+        AcceptErrors {
             node,
             callers,
             clock: Clock::new(),
-            failures: Paced::default(),
-            tls_failures: Paced::default(),
+            failures: LoggedCounter::default(),
+            tls_failures: LoggedCounter::default(),
         }
     }
 
-    /// Reports that a connection was not accepted. The next ones will mostly end in the same way.
+    /// Logs that a connection was not accepted, at most once in five seconds.
     pub fn tell(&mut self, error: &io::Error) {
         if let Some(others) = self.failures.count(self.clock.now()) {
-            let (error, callers) = (in_words(error), self.callers);
+            let (error, callers) = (io_error_text(error), self.callers);
             warn!(target: log::INBOUND, node = %self.node, error, others, "cannot accept connections of {callers} for now");
         }
     }
 
     /// Reports that a caller and the port do not agree on TLS.
-    pub(crate) fn tell_of_tls(&mut self, error: &io::Error) {
+    pub(crate) fn log_tls_error(&mut self, error: &io::Error) {
         if let Some(others) = self.tls_failures.count(self.clock.now()) {
             warn!(target: log::INBOUND, node = %self.node, %error, others, "TLS fails with one of the {}", self.callers);
         }
     }
 }
 
-impl Paced {
-    /// Counts one more. Returns the number of those that were not logged since the last one, if this one has
-    /// to be logged.
+impl LoggedCounter {
+    /// Counts an occurrence. If it has to be logged, returns the number of occurrences that were skipped since the last log line.
     fn count(&mut self, now: Instant) -> Option<u64> {
         self.count += 1;
-        let others = match self.told {
-            Some((at, _)) if now.since(at) < PACE => return None,
-            Some((_, told)) => self.count - told - 1,
+        let others = match self.logged {
+            Some((at, _)) if now.since(at) < LOG_INTERVAL => return None,
+            Some((_, logged)) => self.count - logged - 1,
             None => 0,
         };
-        self.told = Some((now, self.count));
+        self.logged = Some((now, self.count));
         Some(others)
     }
 }
@@ -202,15 +201,15 @@ mod tests {
 
     #[test]
     fn a_flood_of_connections_is_logged_at_intervals_with_the_total() {
-        let mut paced = Paced::default();
+        let mut counter = LoggedCounter::default();
         let at = |millis| Instant::ZERO + Duration::from_millis(millis);
-        assert_eq!(paced.count(at(10)), Some(0), "the first is told at once");
+        assert_eq!(counter.count(at(10)), Some(0), "the first is told at once");
         for millis in 11..5_010 {
-            assert_eq!(paced.count(at(millis)), None);
+            assert_eq!(counter.count(at(millis)), None);
         }
-        assert_eq!(paced.count(at(5_010)), Some(4_999), "and with it how many were not");
-        assert_eq!(paced.count(at(5_011)), None);
-        assert_eq!(paced.count(at(60_000)), Some(1));
-        assert_eq!(paced.count, 5_003);
+        assert_eq!(counter.count(at(5_010)), Some(4_999), "and with it how many were not");
+        assert_eq!(counter.count(at(5_011)), None);
+        assert_eq!(counter.count(at(60_000)), Some(1));
+        assert_eq!(counter.count, 5_003);
     }
 }

@@ -1,4 +1,4 @@
-//! Renewal of certificates while a node runs: what is in use, what its files contain, and what expires soon.
+//! Renewal of certificates while a node runs: polling their files, and warnings before they expire.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,11 +15,11 @@ use crate::disk::text_files::{read_pem, shown};
 use crate::driver::start::{no_tls, policy};
 
 /// A warning is given when fewer days than these are left.
-const DAYS: [i64; 4] = [0, 1, 7, 30];
+const WARNING_DAYS: [i64; 4] = [0, 1, 7, 30];
 
 /// The number of warnings that are remembered. There are more only if someone issues many certificates on
 /// purpose.
-const MAX_TOLD: usize = 1024;
+const MAX_WARNINGS: usize = 1024;
 
 /// The certificates that a node uses, and the files that it checks for new ones.
 #[derive(Debug)]
@@ -27,11 +27,11 @@ pub struct Renewal {
     own: Identity,
     files: Option<TlsFiles>,
     /// A hash of the certificates in use.
-    in_force: u128,
+    hash_in_use: u128,
     /// A hash of the content of the files that was used last.
     found: u128,
     /// The error of the last check of the files, and how many checks in a row had it.
-    trouble: Option<(String, u32)>,
+    last_error: Option<(String, u32)>,
 }
 
 impl Renewal {
@@ -41,16 +41,16 @@ impl Renewal {
     /// [`ConfigError::BadTls`], which names the invalid part and the remedy.
     pub fn begin(config: &Config) -> Result<(Renewal, Policy), ConfigError> {
         let own = Identity::Node(config.node_id.clone());
-        Renewal::begin_as(own, config.tls.as_ref(), config.tls_files.as_ref())
+        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref())
     }
 
-    /// The same for a client.
-    pub(crate) fn begin_as_client(config: &ClientConfig) -> Result<(Renewal, Policy), ConfigError> {
+    /// Loads the certificates of a client, like [`begin`](Renewal::begin).
+    pub(crate) fn load_for_client(config: &ClientConfig) -> Result<(Renewal, Policy), ConfigError> {
         let own = Identity::Client(config.name.clone());
-        Renewal::begin_as(own, config.tls.as_ref(), config.tls_files.as_ref())
+        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref())
     }
 
-    fn begin_as(
+    fn load(
         own: Identity,
         tls: Option<&Tls>,
         files: Option<&TlsFiles>,
@@ -62,7 +62,7 @@ impl Renewal {
         };
         let policy = policy(&tls, &own).map_err(|error| in_file(error, files))?;
         let files = files.cloned();
-        Ok((Renewal { own, files, in_force: hash(&tls), found: hash(&tls), trouble: None }, policy))
+        Ok((Renewal { own, files, hash_in_use: hash(&tls), found: hash(&tls), last_error: None }, policy))
     }
 
     /// Returns how often to call [`look`](Renewal::look), or `None` if the node has no certificate files.
@@ -78,8 +78,8 @@ impl Renewal {
     /// [`ConfigError::BadTls`], which names the invalid part and the remedy.
     pub fn take(&mut self, tls: &Tls) -> Result<Policy, ConfigError> {
         let policy = policy(tls, &self.own)?;
-        self.in_force = hash(tls);
-        self.trouble = None;
+        self.hash_in_use = hash(tls);
+        self.last_error = None;
         Ok(policy)
     }
 
@@ -91,8 +91,8 @@ impl Renewal {
     /// - [`RenewalError::Bad`]: the files are invalid, perhaps because only some of them have been replaced yet. The
     ///   old certificates stay in use.
     pub fn reload(&mut self) -> Result<Option<Policy>, RenewalError> {
-        let in_force = self.in_force;
-        self.take_files(in_force)
+        let hash_in_use = self.hash_in_use;
+        self.load_files_if_changed(hash_in_use)
     }
 
     /// Checks the certificate files, as [`reload`](Renewal::reload) does, but for periodic calls: uses their content
@@ -102,23 +102,23 @@ impl Renewal {
     /// As [`reload`](Renewal::reload), but only if two checks in a row have the same error, because files are replaced
     /// one after the other. The same error is returned once.
     pub fn look(&mut self) -> Result<Option<Policy>, RenewalError> {
-        let found = self.take_files(self.found);
+        let found = self.load_files_if_changed(self.found);
         let Err(error) = &found else { return found };
         let text = error.to_string();
-        match &mut self.trouble {
+        match &mut self.last_error {
             Some((last, times)) if *last == text => *times = times.saturating_add(1),
-            _ => self.trouble = Some((text, 1)),
+            _ => self.last_error = Some((text, 1)),
         }
-        if matches!(self.trouble, Some((_, 2))) { found } else { Ok(None) }
+        if matches!(self.last_error, Some((_, 2))) { found } else { Ok(None) }
     }
 
-    fn take_files(&mut self, known: u128) -> Result<Option<Policy>, RenewalError> {
+    fn load_files_if_changed(&mut self, known: u128) -> Result<Option<Policy>, RenewalError> {
         let tls = read(self.files.as_ref().ok_or(RenewalError::NoFiles)?)?;
         let is_known = hash(&tls) == known;
         let taken = if is_known { Ok(None) } else { self.take(&tls).map(Some) };
         let policy = taken.map_err(|error| in_file(error, self.files.as_ref()))?;
         self.found = hash(&tls);
-        self.trouble = None;
+        self.last_error = None;
         Ok(policy)
     }
 }
@@ -166,12 +166,12 @@ fn hash(tls: &Tls) -> u128 {
 
 /// Remembers which warnings about expiring certificates were given.
 #[derive(Debug, Default)]
-pub struct Expiries {
+pub struct ExpiryWarnings {
     /// By name and expiry of a certificate: the last threshold in days at which a warning was given.
-    told: BTreeMap<(String, u64), i64>,
+    warned: BTreeMap<(String, u64), i64>,
 }
 
-impl Expiries {
+impl ExpiryWarnings {
     /// Returns the warnings that are due ([`Event::CertExpires`]): for each certificate one when less than 30 days, 7
     /// days and 1 day are left, and one when it has expired.
     pub fn due(&mut self, certificates: &Certificates) -> Vec<Event> {
@@ -181,12 +181,12 @@ impl Expiries {
         let cas = certificates.ca.iter().map(|one| (format!("CA {}", one.name), one));
         for (whose, one) in nodes.chain(cas) {
             let days_left = one.days_left;
-            let Some(within) = DAYS.into_iter().find(|days| days_left < *days) else { continue };
-            if self.told.len() > MAX_TOLD {
-                self.told.clear();
+            let Some(within) = WARNING_DAYS.into_iter().find(|days| days_left < *days) else { continue };
+            if self.warned.len() > MAX_WARNINGS {
+                self.warned.clear();
             }
-            let told = self.told.insert((whose.clone(), one.not_after), within);
-            if told.is_none_or(|told| within < told) {
+            let warned = self.warned.insert((whose.clone(), one.not_after), within);
+            if warned.is_none_or(|warned| within < warned) {
                 due.push(Event::CertExpires { whose, days_left });
             }
         }
@@ -258,8 +258,8 @@ mod tests {
 
     #[test]
     fn expiry_is_reported_30_7_and_1_days_before_and_at_the_end() {
-        let mut expiries = Expiries::default();
-        let told: Vec<i64> = (-3..40)
+        let mut expiries = ExpiryWarnings::default();
+        let warned: Vec<i64> = (-3..40)
             .rev()
             .flat_map(|days| expiries.due(&certificates(days, 400, 400)))
             .map(|event| match event {
@@ -267,25 +267,25 @@ mod tests {
                 other => panic!("{other:?}"),
             })
             .collect();
-        assert_eq!(told, [29, 6, 0, -1]);
+        assert_eq!(warned, [29, 6, 0, -1]);
         // A certificate that is first seen late gets only the warning that applies now.
-        let mut late = Expiries::default();
+        let mut late = ExpiryWarnings::default();
         assert_eq!(late.due(&certificates(400, 400, 3)).len(), 1);
         assert_eq!(late.due(&certificates(400, 400, 3)), []);
     }
 
     #[test]
     fn each_certificate_is_reported_once_even_if_it_disappears_meanwhile() {
-        let mut expiries = Expiries::default();
+        let mut expiries = ExpiryWarnings::default();
         let soon = certificates(400, 5, 5);
-        let told = |whose: &str| Event::CertExpires { whose: whose.into(), days_left: 5 };
-        assert_eq!(expiries.due(&soon), [told("n2"), told("CA CN=ca")]);
+        let warned = |whose: &str| Event::CertExpires { whose: whose.into(), days_left: 5 };
+        assert_eq!(expiries.due(&soon), [warned("n2"), warned("CA CN=ca")]);
         let gone = Certificates { peers: Vec::new(), ..soon.clone() };
         assert_eq!(expiries.due(&gone), []);
         assert_eq!(expiries.due(&soon), []);
         let mut other = soon;
         other.peers[0].not_after += 1;
-        assert_eq!(expiries.due(&other), [told("n2")]);
+        assert_eq!(expiries.due(&other), [warned("n2")]);
     }
 
     #[cfg(all(feature = "dev-certs", any(feature = "ring", feature = "aws-lc-rs")))]

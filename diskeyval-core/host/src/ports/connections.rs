@@ -1,20 +1,21 @@
-//! The accepted connections of a port that serves each of them on a thread of its own. Their number is limited, and one whose
-//! client does nothing makes room for the next.
+//! The accepted connections of a port that serves each of them on a thread of its own. Their number is limited, and an idle
+//! connection is closed to make room for a new one.
 
 use std::io::{self, Read};
 use std::net::{Shutdown, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread;
 use std::time::Duration;
 
-use crate::{Visitor, in_words, leaves_enough};
+use crate::sync::lock;
+use crate::{ConnectionKind, check_file_limit, io_error_text};
 
 /// A stream that another thread can shut down.
 pub(crate) trait Stream {
     fn shut_down(&self, how: Shutdown) -> io::Result<()>;
-    /// Checks that file descriptors are left for what matters more.
-    fn leaves_enough(&self) -> io::Result<()>;
+    /// Checks that enough file descriptors are left for more important connections.
+    fn check_file_limit(&self) -> io::Result<()>;
 }
 
 impl Stream for TcpStream {
@@ -22,8 +23,8 @@ impl Stream for TcpStream {
         self.shutdown(how)
     }
 
-    fn leaves_enough(&self) -> io::Result<()> {
-        leaves_enough(self, Visitor::Operator)
+    fn check_file_limit(&self) -> io::Result<()> {
+        check_file_limit(self, ConnectionKind::Operator)
     }
 }
 
@@ -33,42 +34,42 @@ impl Stream for std::os::unix::net::UnixStream {
         self.shutdown(how)
     }
 
-    fn leaves_enough(&self) -> io::Result<()> {
-        leaves_enough(self, Visitor::Operator)
+    fn check_file_limit(&self) -> io::Result<()> {
+        check_file_limit(self, ConnectionKind::Operator)
     }
 }
 
-/// The largest number of connections that only hold a lock, or wait for it. They keep no others out.
-const MOST_WITH_LOCKS: usize = 1000;
+/// The largest number of connections that only hold a lock, or wait for it. These connections do not count against the limit of the port.
+const MAX_WITH_LOCKS: usize = 1000;
 
-/// The connections.
+/// The open connections of a port.
 #[derive(Debug)]
 pub(crate) struct Connections<S> {
-    most: usize,
-    open: Mutex<Open<S>>,
+    max: usize,
+    open: Mutex<Slots<S>>,
     changed: Condvar,
 }
 
 #[derive(Debug)]
-struct Open<S> {
+struct Slots<S> {
     /// The oldest is the first.
-    places: Vec<Arc<Place<S>>>,
-    with_locks: Vec<Arc<Place<S>>>,
+    slots: Vec<Arc<Slot<S>>>,
+    with_locks: Vec<Arc<Slot<S>>>,
     is_closed: bool,
 }
 
 #[derive(Debug)]
-struct Place<S> {
+struct Slot<S> {
     stream: S,
     /// A request of the client is being answered.
     is_busy: AtomicBool,
 }
 
 impl<S: Stream> Connections<S> {
-    /// Creates this for so many connections at once.
-    pub(crate) fn new(most: usize) -> Arc<Connections<S>> {
-        let open = Mutex::new(Open { places: Vec::new(), with_locks: Vec::new(), is_closed: false });
-        Arc::new(Connections { most, open, changed: Condvar::new() })
+    /// Creates an empty set for at most `max` connections.
+    pub(crate) fn new(max: usize) -> Arc<Connections<S>> {
+        let open = Mutex::new(Slots { slots: Vec::new(), with_locks: Vec::new(), is_closed: false });
+        Arc::new(Connections { max, open, changed: Condvar::new() })
     }
 
     /// Answers a client on a thread of its own, or refuses it with a reason.
@@ -80,21 +81,21 @@ impl<S: Stream> Connections<S> {
         stream: S,
         thread: &str,
         refuse: fn(&S, &str),
-        answer: impl FnOnce(&Connected<S>) + Send + 'static,
+        answer: impl FnOnce(&Connection<S>) + Send + 'static,
     ) -> io::Result<()>
     where
         S: Send + Sync + 'static,
     {
-        if let Err(error) = stream.leaves_enough() {
-            refuse(&stream, &in_words(&error));
+        if let Err(error) = stream.check_file_limit() {
+            refuse(&stream, &io_error_text(&error));
             return Err(error);
         }
         match self.add(stream) {
-            Ok(connected) => {
-                thread::Builder::new().name(thread.into()).spawn(move || answer(&connected)).map(drop)
+            Ok(connection) => {
+                thread::Builder::new().name(thread.into()).spawn(move || answer(&connection)).map(drop)
             }
             Err(stream) => {
-                refuse(&stream, &format!("{} requests are being answered already", self.most));
+                refuse(&stream, &format!("{} requests are being answered already", self.max));
                 Ok(())
             }
         }
@@ -102,20 +103,20 @@ impl<S: Stream> Connections<S> {
 
     /// Adds a connection. It is removed when the returned value is dropped. If there are too many, the oldest one without a
     /// request is closed. If each has one, the new connection is returned as the error.
-    fn add(self: &Arc<Connections<S>>, stream: S) -> Result<Connected<S>, S> {
+    fn add(self: &Arc<Connections<S>>, stream: S) -> Result<Connection<S>, S> {
         let mut open = self.lock();
-        if open.places.len() >= self.most
-            && let Some(idle) = open.places.iter().position(|place| !place.is_busy.load(Ordering::Relaxed))
+        if open.slots.len() >= self.max
+            && let Some(idle) = open.slots.iter().position(|slot| !slot.is_busy.load(Ordering::Relaxed))
         {
             // This fails if the other end is closed.
-            let _ = open.places.remove(idle).stream.shut_down(Shutdown::Both);
+            let _ = open.slots.remove(idle).stream.shut_down(Shutdown::Both);
         }
-        if open.is_closed || open.places.len() >= self.most {
+        if open.is_closed || open.slots.len() >= self.max {
             return Err(stream);
         }
-        let place = Arc::new(Place { stream, is_busy: AtomicBool::new(false) });
-        open.places.push(place.clone());
-        Ok(Connected { connections: self.clone(), place })
+        let slot = Arc::new(Slot { stream, is_busy: AtomicBool::new(false) });
+        open.slots.push(slot.clone());
+        Ok(Connection { connections: self.clone(), slot })
     }
 
     /// Accepts no more requests. Answers can still be sent.
@@ -123,8 +124,8 @@ impl<S: Stream> Connections<S> {
     pub(crate) fn close(&self) {
         let mut open = self.lock();
         open.is_closed = true;
-        for place in open.places.iter().chain(&open.with_locks) {
-            let _ = place.stream.shut_down(Shutdown::Read);
+        for slot in open.slots.iter().chain(&open.with_locks) {
+            let _ = slot.stream.shut_down(Shutdown::Read);
         }
     }
 
@@ -132,43 +133,43 @@ impl<S: Stream> Connections<S> {
     #[cfg_attr(not(unix), expect(dead_code, reason = "only the control socket ends so"))]
     pub(crate) fn wait_idle(&self, span: Duration) {
         let open = self.lock();
-        let _guard = self.changed.wait_timeout_while(open, span, |open| !open.places.is_empty());
+        let _guard = self.changed.wait_timeout_while(open, span, |open| !open.slots.is_empty());
     }
 
-    fn lock(&self) -> MutexGuard<'_, Open<S>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Slots<S>> {
+        lock(&self.open)
     }
 }
 
 /// A connection in use.
-pub(crate) struct Connected<S: Stream> {
+pub(crate) struct Connection<S: Stream> {
     connections: Arc<Connections<S>>,
-    place: Arc<Place<S>>,
+    slot: Arc<Slot<S>>,
 }
 
-impl<S: Stream> Connected<S> {
+impl<S: Stream> Connection<S> {
     pub(crate) fn stream(&self) -> &S {
-        &self.place.stream
+        &self.slot.stream
     }
 
-    /// Notes whether a request is being answered. Otherwise this waits for its client, and may be closed.
+    /// Notes whether a request is being answered. Otherwise the connection is idle, and may be closed.
     pub(crate) fn set_busy(&self, is_busy: bool) {
-        self.place.is_busy.store(is_busy, Ordering::Relaxed);
+        self.slot.is_busy.store(is_busy, Ordering::Relaxed);
     }
 
-    /// Makes room for another connection, since this one is for a lock from now on.
+    /// Stops counting this connection against the limit: from now on it only holds a lock, or waits for one.
     #[cfg_attr(not(unix), expect(dead_code, reason = "only the control socket has locks"))]
-    pub(crate) fn has_lock(&self) {
+    pub(crate) fn set_holds_lock(&self) {
         let mut open = self.connections.lock();
-        if open.with_locks.len() < MOST_WITH_LOCKS {
-            open.places.retain(|place| !Arc::ptr_eq(place, &self.place));
-            open.with_locks.push(self.place.clone());
+        if open.with_locks.len() < MAX_WITH_LOCKS {
+            open.slots.retain(|slot| !Arc::ptr_eq(slot, &self.slot));
+            open.with_locks.push(self.slot.clone());
         }
     }
 }
 
 /// Reads the next request. Until there is one, this connection may be closed.
-impl<S: Stream> Read for &Connected<S>
+impl<S: Stream> Read for &Connection<S>
 where
     for<'s> &'s S: Read,
 {
@@ -180,13 +181,13 @@ where
     }
 }
 
-impl<S: Stream> Drop for Connected<S> {
+impl<S: Stream> Drop for Connection<S> {
     fn drop(&mut self) {
         // The list may still have the stream, which keeps the connection open.
-        let _ = self.place.stream.shut_down(Shutdown::Both);
+        let _ = self.slot.stream.shut_down(Shutdown::Both);
         let mut open = self.connections.lock();
-        open.places.retain(|place| !Arc::ptr_eq(place, &self.place));
-        open.with_locks.retain(|place| !Arc::ptr_eq(place, &self.place));
+        open.slots.retain(|slot| !Arc::ptr_eq(slot, &self.slot));
+        open.with_locks.retain(|slot| !Arc::ptr_eq(slot, &self.slot));
         drop(open);
         self.connections.changed.notify_all();
     }

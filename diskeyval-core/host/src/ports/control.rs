@@ -14,8 +14,8 @@ use diskeyval_proto::{Config, NodeId};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::command::{self, Operate};
-use crate::ports::connections::{Connected, Connections};
-use crate::{Jammed, StartError};
+use crate::ports::connections::{Connection, Connections};
+use crate::{AcceptErrors, StartError};
 use caller::Caller;
 use socket::Socket;
 pub use socket::connect;
@@ -51,12 +51,12 @@ impl Control {
         Ok(Some(Control {
             socket,
             listener,
-            connections: Connections::new(MOST),
+            connections: Connections::new(MAX_CONNECTIONS),
             stop,
             stopped,
             node: config.node_id.clone(),
             name: format!("dkv-{}-control", config.node_id),
-            longest: command::longest(&config.limits),
+            longest: command::max_line_len(&config.limits),
         }))
     }
 
@@ -72,17 +72,17 @@ impl Control {
         let listener = self.listener.try_clone().map_err(failed)?;
         let stopped = self.stopped.try_clone().map_err(failed)?;
         let (connections, name, longest) = (self.connections.clone(), self.name.clone(), self.longest);
-        let mut jammed = Jammed::of("`diskeyval ctl`", self.node.clone());
+        let mut accept_errors = AcceptErrors::of("`diskeyval ctl`", self.node.clone());
         let node = Arc::new(node);
         let accept = move || {
             while wait(&[&listener, &stopped], None) == Some(0) {
                 let node = node.clone();
-                let answer = move |connected: &Connected<_>| answer(connected, &*node, longest);
+                let answer = move |connection: &Connection<_>| answer(connection, &*node, longest);
                 let accepted = listener.accept();
                 let accepted =
                     accepted.and_then(|(stream, _)| connections.serve(stream, &name, refuse, answer));
                 if let Err(error) = accepted {
-                    jammed.tell(&error);
+                    accept_errors.tell(&error);
                     // A new attempt would fail at once.
                     wait(&[&stopped], Some(Duration::from_millis(100)));
                 }
@@ -95,7 +95,7 @@ impl Control {
     /// when the node has ended.
     pub fn close(&self) {
         self.stop();
-        self.connections.wait_idle(LAST_ANSWERS);
+        self.connections.wait_idle(CLOSE_TIMEOUT);
     }
 
     fn stop(&self) {
@@ -113,19 +113,19 @@ impl Drop for Control {
 }
 
 /// How long to wait until clients have read their last answers.
-const LAST_ANSWERS: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The largest number of connections. Each may have a command of the largest size in memory.
-const MOST: usize = 16;
+const MAX_CONNECTIONS: usize = 16;
 
-fn answer<N: Operate>(connected: &Connected<UnixStream>, node: &impl Fn() -> Option<N>, longest: usize) {
+fn answer<N: Operate>(connection: &Connection<UnixStream>, node: &impl Fn() -> Option<N>, longest: usize) {
     // The client may have closed the connection.
-    let _ = Caller::new(connected, longest).serve(node);
+    let _ = Caller::new(connection, longest).serve(node);
 }
 
 fn refuse(mut stream: &UnixStream, why: &str) {
     // The client may have left.
-    let _ = writeln!(stream, "{}", command::mistake(&format!("{why}: try again later")));
+    let _ = writeln!(stream, "{}", command::error_reply(&format!("{why}: try again later")));
 }
 
 /// Waits until one of these can be read or is shut down, and returns its index. Returns `None` after the

@@ -10,15 +10,16 @@ mod page;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use diskeyval_proto::{Config, Error, Instant, Metrics, NodeId, Refusal, Status};
 
 use crate::driver::start::listen;
-use crate::ports::connections::{Connected, Connections};
-use crate::{Clock, Jammed, StartError, resolve};
+use crate::ports::connections::{Connection, Connections};
+use crate::sync::lock;
+use crate::{AcceptErrors, Clock, StartError, resolve};
 use http::{Answer, Request, Target};
 pub use openmetrics::openmetrics;
 
@@ -51,7 +52,7 @@ pub struct Monitor {
     /// The name of its threads.
     name: String,
     /// The time for a request, and again for its answer.
-    patience: Duration,
+    io_timeout: Duration,
 }
 
 #[derive(Debug)]
@@ -63,16 +64,16 @@ enum State {
 }
 
 /// The largest number of connections.
-const MOST: usize = 8;
+const MAX_CONNECTIONS: usize = 8;
 
 /// The time for a request, and again for its answer.
-const PATIENCE: Duration = Duration::from_secs(5);
+const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The time in which a working node returns its status.
-const NODE_ANSWERS: Duration = Duration::from_secs(10);
+/// The time limit for the status of the node.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The time in which a node that serves answers a read.
-const READ_WITHIN: Duration = Duration::from_secs(1);
+/// The time limit for the read of `/ready`.
+const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time for a client to read its answer and close the connection.
 const LINGER: Duration = Duration::from_secs(1);
@@ -93,7 +94,7 @@ impl Monitor {
             is_closed: Arc::default(),
             node: config.node_id.clone(),
             name: format!("dkv-{}-monitor", config.node_id),
-            patience: PATIENCE,
+            io_timeout: IO_TIMEOUT,
         }))
     }
 
@@ -110,11 +111,12 @@ impl Monitor {
         &self,
         node: impl Fn() -> Option<N> + Send + Sync + 'static,
     ) -> Result<(), StartError> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         if let State::Bound(listener) = std::mem::replace(&mut *state, State::Closed) {
-            let (name, patience, is_closed) = (self.name.clone(), self.patience, self.is_closed.clone());
-            let jammed = Jammed::of("monitoring", self.node.clone());
-            let accept = move || accept(&listener, &name, patience, &is_closed, jammed, &Arc::new(node));
+            let (name, io_timeout, is_closed) = (self.name.clone(), self.io_timeout, self.is_closed.clone());
+            let accept_errors = AcceptErrors::of("monitoring", self.node.clone());
+            let accept =
+                move || accept(&listener, &name, io_timeout, &is_closed, accept_errors, &Arc::new(node));
             let thread = thread::Builder::new().name(self.name.clone()).spawn(accept);
             *state = State::Serving(thread.map_err(|source| StartError::io("serve the monitor", source))?);
         }
@@ -132,7 +134,7 @@ impl Monitor {
 
     /// Returns the thread that accepts connections, if it is about to end.
     fn stop(&self) -> Option<JoinHandle<()>> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         let State::Serving(thread) = std::mem::replace(&mut *state, State::Closed) else { return None };
         self.is_closed.store(true, Ordering::Release);
         // The thread waits for a connection, and the standard library has no other way to wake it.
@@ -160,67 +162,71 @@ fn reachable(mut address: SocketAddr) -> SocketAddr {
 fn accept<N: Observe>(
     listener: &TcpListener,
     name: &str,
-    patience: Duration,
+    io_timeout: Duration,
     is_closed: &AtomicBool,
-    mut jammed: Jammed,
+    mut accept_errors: AcceptErrors,
     node: &Arc<impl Fn() -> Option<N> + Send + Sync + 'static>,
 ) {
-    let connections = Connections::new(MOST);
+    let connections = Connections::new(MAX_CONNECTIONS);
     loop {
         let accepted = listener.accept();
         if is_closed.load(Ordering::Acquire) {
             return;
         }
         let node = node.clone();
-        let answer = move |connected: &Connected<_>| answer(connected, patience, &*node);
+        let answer = move |connection: &Connection<_>| answer(connection, io_timeout, &*node);
         let served = accepted.and_then(|(stream, _)| connections.serve(stream, name, refuse, answer));
         if let Err(error) = served {
-            jammed.tell(&error);
+            accept_errors.tell(&error);
             // A new attempt would fail at once.
             thread::sleep(Duration::from_millis(100));
         }
     }
 }
 
-/// Answers one more client than there may be, without waiting for it.
+/// Refuses a client above the limit of connections. Does not block.
 fn refuse(mut stream: &TcpStream, why: &str) {
     if stream.set_nonblocking(true).is_ok() {
         // Closing a connection with unread data would discard the answer. The request may not be here yet.
-        let _ = stream.read(&mut [0; http::MOST_BYTES]);
+        let _ = stream.read(&mut [0; http::MAX_BYTES]);
         // The client may have left.
         let _ = Answer::unavailable(&format!("{why}: try again later")).send(&mut stream, false);
         let _ = stream.shutdown(Shutdown::Write);
     }
 }
 
-fn answer<N: Observe>(connected: &Connected<TcpStream>, patience: Duration, node: &impl Fn() -> Option<N>) {
-    let stream = connected.stream();
-    let (answer, is_head) = match http::read(&mut Timed::new(stream, patience)) {
+fn answer<N: Observe>(
+    connection: &Connection<TcpStream>,
+    io_timeout: Duration,
+    node: &impl Fn() -> Option<N>,
+) {
+    let stream = connection.stream();
+    let (answer, is_head) = match http::read(&mut DeadlineStream::new(stream, io_timeout)) {
         Ok(Some(Request { target: Some(target), is_head })) => {
-            connected.set_busy(true);
+            connection.set_busy(true);
             let answer = respond(target, node());
-            connected.set_busy(false);
+            connection.set_busy(false);
             (answer, is_head)
         }
         Ok(Some(Request { target: None, is_head })) => (Answer::not_found(), is_head),
         Ok(None) => return,
         Err(refusal) => (refusal, false),
     };
-    let sent = answer.send(&mut Timed::new(stream, patience), is_head);
+    let sent = answer.send(&mut DeadlineStream::new(stream, io_timeout), is_head);
     if sent.and_then(|()| stream.shutdown(Shutdown::Write)).is_ok() {
         // Closing a connection with unread data would discard the answer on its way. The client may still send a
         // request that was refused.
-        let _ = io::copy(&mut Timed::new(stream, LINGER).take(64 << 10), &mut io::sink());
+        let _ = io::copy(&mut DeadlineStream::new(stream, LINGER).take(64 << 10), &mut io::sink());
     }
 }
 
 fn respond(target: Target, node: Option<impl Observe>) -> Answer {
     let known = match &node {
         None => Err("the node has ended".into()),
-        Some(node) => match node.status_within(NODE_ANSWERS) {
+        Some(node) => match node.status_within(STATUS_TIMEOUT) {
             Some(Ok(status)) => Ok((node, status)),
             Some(Err(error)) => Err(error.to_string()),
-            None => Err(format!("the node did not answer within {} s", NODE_ANSWERS.as_secs())),
+            None => Err(format!("the node did not answer within {} s", STATUS_TIMEOUT.as_secs())),
         },
     };
     match (target, known) {
@@ -229,27 +235,27 @@ fn respond(target: Target, node: Option<impl Observe>) -> Answer {
         (Target::Metrics(format), Ok((node, status))) => {
             Answer::metrics(format, openmetrics::text(&status, &node.metrics(), format))
         }
-        (Target::Ready, Ok((node, _))) => match node.wait_serving(READ_WITHIN) {
-            Ok(()) => Answer::fine("ready"),
+        (Target::Ready, Ok((node, _))) => match node.wait_serving(READ_TIMEOUT) {
+            Ok(()) => Answer::ok("ready"),
             Err(error) => Answer::unavailable(&error.to_string()),
         },
-        (Target::Live, Ok(_)) => Answer::fine("live"),
+        (Target::Live, Ok(_)) => Answer::ok("live"),
         (_, Err(why)) => Answer::unavailable(&why),
     }
 }
 
 /// A connection that is used until a deadline, however slowly the client sends or reads.
-struct Timed<'s> {
+struct DeadlineStream<'s> {
     stream: &'s TcpStream,
     clock: Clock,
     end: Instant,
 }
 
-impl Timed<'_> {
-    fn new(stream: &TcpStream, span: Duration) -> Timed<'_> {
+impl DeadlineStream<'_> {
+    fn new(stream: &TcpStream, span: Duration) -> DeadlineStream<'_> {
         let clock = Clock::new();
         let end = clock.now() + span;
-        Timed { stream, clock, end }
+        DeadlineStream { stream, clock, end }
     }
 
     fn left(&self) -> io::Result<Option<Duration>> {
@@ -260,14 +266,14 @@ impl Timed<'_> {
     }
 }
 
-impl Read for Timed<'_> {
+impl Read for DeadlineStream<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.stream.set_read_timeout(self.left()?)?;
         self.stream.read(buffer)
     }
 }
 
-impl Write for Timed<'_> {
+impl Write for DeadlineStream<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.stream.set_write_timeout(self.left()?)?;
         self.stream.write(bytes)

@@ -19,13 +19,14 @@ use diskeyval_proto::{
 };
 use diskeyval_redis::{SCRIPT_STACK, Server, Settings};
 
-use crate::api::handle::lock;
+use crate::driver::clock::since_1970;
 use crate::driver::start::listen;
-use crate::{Clock, Handle, Jammed, Renewal, StartError, resolve};
+use crate::sync::lock;
+use crate::{AcceptErrors, Clock, Handle, Renewal, StartError, resolve};
 use credentials::Credentials;
 #[cfg(feature = "inspect")]
 pub use diskeyval_redis::LocalRedis;
-use listener::{Alarm, Listener, Socket, register, since_1970};
+use listener::{Listener, Socket, Wakeup, register};
 #[cfg(feature = "inspect")]
 pub use simulated::SimulatedRedis;
 
@@ -44,9 +45,9 @@ pub trait ServeRedis {
 pub struct RedisPort {
     local_addr: SocketAddr,
     name: String,
-    alarm: Arc<Alarm>,
+    wakeup: Arc<Wakeup>,
     state: Mutex<State>,
-    /// Until a handle takes them.
+    /// The credential files, until [`reload_with`](RedisPort::reload_with) passes them to a handle.
     files: Mutex<Option<RedisFiles>>,
 }
 
@@ -55,28 +56,28 @@ pub(crate) struct RedisFiles {
     redis: Redis,
     /// The certificates of the node, if the port has TLS.
     policy: Option<Policy>,
-    alarm: Weak<Alarm>,
+    wakeup: Weak<Wakeup>,
 }
 
 impl RedisFiles {
-    /// Returns `true` if there is anything to read.
-    pub(crate) fn exist(&self) -> bool {
+    /// Returns `true` if the port has a file of passwords or certificates.
+    pub(crate) fn has_files(&self) -> bool {
         let Redis { password_file, users_file, tls, .. } = &self.redis;
         password_file.is_some()
             || users_file.is_some()
             || tls.as_ref().is_some_and(|tls| *tls != RedisTls::default())
     }
 
-    /// Reads the files again. This may block. Whatever arrives afterwards is checked by their content.
+    /// Reads the files again. May block. Later requests are checked against the new content.
     pub(crate) fn reload(&self) -> Result<(), ConfigError> {
         let credentials = Credentials::read(&self.redis, self.policy.as_ref())?;
-        if let Some(alarm) = self.alarm.upgrade() {
-            alarm.renew(credentials);
+        if let Some(wakeup) = self.wakeup.upgrade() {
+            wakeup.renew(credentials);
         }
         Ok(())
     }
 
-    /// Follows the node to new certificates.
+    /// Switches to the new certificates of the node.
     pub(crate) fn renew(&mut self, policy: &Policy) -> Result<(), ConfigError> {
         let Some(own) = &mut self.policy else { return Ok(()) };
         own.clone_from(policy);
@@ -91,7 +92,7 @@ fn script_clock() -> Instant {
 }
 
 enum State {
-    Bound { socket: Socket, server: Box<Server>, jammed: Jammed },
+    Bound { socket: Socket, server: Box<Server>, accept_errors: AcceptErrors },
     Serving(JoinHandle<()>),
     Closed,
 }
@@ -130,18 +131,18 @@ impl RedisPort {
         };
         let now = since_1970();
         // Cursors are no secrets: any start will do.
-        let server = Server::new(settings, millis(config.proposal_timeout), now, now);
+        let server = Server::new(settings, config.proposal_timeout, now, millis(now));
         socket.2.renew(credentials);
-        let files = RedisFiles { redis: redis.clone(), policy, alarm: Arc::downgrade(&socket.2) };
+        let files = RedisFiles { redis: redis.clone(), policy, wakeup: Arc::downgrade(&socket.2) };
         Ok(Some(RedisPort {
             files: Mutex::new(Some(files)),
             local_addr,
             name: format!("dkv-{}-redis", config.node_id),
-            alarm: socket.2.clone(),
+            wakeup: socket.2.clone(),
             state: Mutex::new(State::Bound {
                 socket,
                 server: Box::new(server),
-                jammed: Jammed::of("Redis clients", config.node_id.clone()),
+                accept_errors: AcceptErrors::of("Redis clients", config.node_id.clone()),
             }),
         }))
     }
@@ -165,8 +166,9 @@ impl RedisPort {
         node: impl Fn() -> Option<N> + Send + 'static,
     ) -> Result<(), StartError> {
         let mut state = lock(&self.state);
-        if let State::Bound { socket, server, jammed } = std::mem::replace(&mut *state, State::Closed) {
-            let listener = Listener::new(socket, *server, jammed, node);
+        if let State::Bound { socket, server, accept_errors } = std::mem::replace(&mut *state, State::Closed)
+        {
+            let listener = Listener::new(socket, *server, accept_errors, node);
             let thread = thread::Builder::new()
                 .name(self.name.clone())
                 .stack_size(SCRIPT_STACK)
@@ -188,7 +190,7 @@ impl RedisPort {
     fn stop(&self) -> Option<JoinHandle<()>> {
         let mut state = lock(&self.state);
         let State::Serving(thread) = std::mem::replace(&mut *state, State::Closed) else { return None };
-        self.alarm.close();
+        self.wakeup.close();
         Some(thread)
     }
 }

@@ -31,7 +31,7 @@ enum Item<'p> {
     Again(usize),
     Balanced(u8, u8),
     Frontier(&'p [u8]),
-    End,
+    ScriptOutcome,
 }
 
 fn malformed(why: &str) -> Error {
@@ -118,7 +118,7 @@ impl<'s> Search<'s> {
                     (Item::Mark(2 * self.captures.len() - 2), 1)
                 }
                 [b')', ..] => (Item::Mark(2 * open.pop().ok_or_else(|| malformed("missing '('"))? + 1), 1),
-                b"$" => (Item::End, 1),
+                b"$" => (Item::ScriptOutcome, 1),
                 [b'%', b'b', opens, closes, ..] => (Item::Balanced(*opens, *closes), 4),
                 [b'%', b'f', b'[', ..] => {
                     pattern = &pattern[2..];
@@ -207,7 +207,7 @@ impl<'s> Search<'s> {
                     [self.text[..at].last(), rest.first()].map(|byte| fits(set, *byte.unwrap_or(&0)));
                 (after && !before).then_some(at)
             }
-            (Item::End, None) => rest.is_empty().then_some(at),
+            (Item::ScriptOutcome, None) => rest.is_empty().then_some(at),
         })
     }
 
@@ -274,7 +274,7 @@ mod tests {
     use proptest::prelude::*;
     use proptest::{collection, sample};
 
-    use super::super::sandbox::{End, Sandbox};
+    use super::super::sandbox::{Sandbox, ScriptOutcome};
     use super::super::{Limits, values};
     use super::*;
 
@@ -301,8 +301,8 @@ mod tests {
             let mut sandbox = Sandbox::new().expect("it starts");
             let ours = sandbox.compile("", SCRIPT.as_bytes()).expect("it compiles");
             match sandbox.run(&ours, (&[], &words.map(Into::into)), (Limits::LONG, None, 1), |_| Err("none".into())) {
-                End::Returned(found) => prop_assert_eq!(found, expected),
-                End::Failed(why) | End::Exceeded(why) => panic!("{why}"),
+                ScriptOutcome::Returned(found) => prop_assert_eq!(found, expected),
+                ScriptOutcome::Failed(why) | ScriptOutcome::Exceeded(why) => panic!("{why}"),
             }
         }
     }

@@ -37,7 +37,7 @@ pub(super) struct Sandbox {
     compiled: BTreeMap<String, Function>,
 }
 
-pub(super) enum End {
+pub(super) enum ScriptOutcome {
     Returned(Reply),
     Failed(String),
     /// It has exceeded this limit.
@@ -128,7 +128,7 @@ impl Sandbox {
         (keys, arguments): (&[Bytes], &[Bytes]),
         (limits, clock, seed): (Limits, Option<Clock>, u64),
         mut call: impl FnMut(&[Bytes]) -> Result<Reply, Failure>,
-    ) -> End {
+    ) -> ScriptOutcome {
         let lua = &self.lua;
         budget::begin(lua, limits, clock);
         let command = |lua: &Lua, words: Variadic<Value>| {
@@ -145,12 +145,12 @@ impl Sandbox {
                 .and_then(|keys| self.run.call((script, command, keys, list(arguments)?, seed >> 34)));
             lua.set_memory_limit(0)?;
             match ended? {
-                (true, value) => values::reply(lua, &value, 0).map(End::Returned),
-                (false, Value::String(why)) => Ok(End::Failed(why.to_string_lossy())),
+                (true, value) => values::reply(lua, &value, 0).map(ScriptOutcome::Returned),
+                (false, Value::String(why)) => Ok(ScriptOutcome::Failed(why.to_string_lossy())),
                 (false, _) => Err(Error::runtime("the script has failed")),
             }
         });
-        let end = end.unwrap_or_else(|error| End::Failed(format!("ERR {}", in_words(lua, &error))));
-        budget::end(lua).map_or(end, End::Exceeded)
+        let end = end.unwrap_or_else(|error| ScriptOutcome::Failed(format!("ERR {}", in_words(lua, &error))));
+        budget::end(lua).map_or(end, ScriptOutcome::Exceeded)
     }
 }

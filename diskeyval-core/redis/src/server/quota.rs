@@ -3,6 +3,8 @@
 //! The leader refuses a batch as a whole. The requests in it that do not grow the state are sent again without the others, so that
 //! a `DEL` succeeds beside any number of failing `SET`s.
 
+use core::time::Duration;
+
 use diskeyval_proto::internal::{Action, OpExt, ViewExt};
 use diskeyval_proto::{Batch, Error, Op, Read, View};
 
@@ -11,18 +13,18 @@ use super::super::reply::Reply;
 use super::super::round::Writes;
 use super::{Ask, Server, UnderWay};
 
-/// For how many milliseconds after a refusal the next one is expected.
-const FULL_FOR: u64 = 60_000;
+/// For how long after a refusal the next one is expected.
+const FULL_FOR: Duration = Duration::from_secs(60);
 
 impl Server {
     /// Returns `true` if a batch was refused for the quota lately.
     pub(super) fn is_memory_full(&self) -> bool {
-        self.clock < self.full_until
+        self.now < self.full_until
     }
 
     /// Handles the refusal of writes that needed no view.
     pub(super) fn over_quota(&mut self, mut writes: Writes, error: Error) {
-        self.full_until = self.clock + FULL_FOR;
+        self.full_until = self.now + FULL_FOR;
         writes.refusals += 1;
         match writes.refusals {
             _ if writes.parts.len() == 1 => self.written(writes, Err(error), None),

@@ -24,8 +24,9 @@ use super::super::reply::Reply;
 use super::super::round::OPERATION;
 use super::super::transaction::{Keys, Transaction};
 use super::{Ask, Server, UnderWay};
+use crate::ClientId;
 
-/// The clients of a lane share a view. Each lane has one under way.
+/// The clients of a lane share a view. Each lane has one view request in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lane {
     /// Readers, by the consistency that they want.
@@ -72,14 +73,14 @@ impl Lane {
 #[derive(Debug)]
 pub(super) struct Commit {
     lane: Lane,
-    portions: Vec<(u64, Portion)>,
+    portions: Vec<(ClientId, Portion)>,
     keys: KeySet,
     /// When the keys expire that it sets, since 1970.
     ends: Vec<(Bytes, u64)>,
 }
 
 impl Server {
-    pub(super) fn wait_for_view(&mut self, id: u64, lane: Lane) {
+    pub(super) fn wait_for_view(&mut self, id: ClientId, lane: Lane) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.busy = Busy::Alone;
             self.gathered.lanes[lane as usize].push(id);
@@ -89,7 +90,7 @@ impl Server {
     pub(super) fn ask_views(&mut self) {
         for lane in [Lane::Linearizable, Lane::Lease, Lane::Local, Lane::Update, Lane::Long] {
             let looks_again =
-                lane == Lane::Update && !self.claims.waiting.is_empty() && self.claims.again_at <= self.clock;
+                lane == Lane::Update && !self.claims.waiting.is_empty() && self.claims.again_at <= self.now;
             let is_wanted = looks_again || !self.gathered.lanes[lane as usize].is_empty();
             if !is_wanted || self.under_way.values().any(|under_way| lane.waits_for(under_way)) {
                 continue;
@@ -101,7 +102,8 @@ impl Server {
                 continue;
             }
             let waiting = &mut self.gathered.lanes[lane as usize];
-            let ids: Vec<u64> = waiting.drain(..if lane == Lane::Long { 1 } else { waiting.len() }).collect();
+            let ids: Vec<ClientId> =
+                waiting.drain(..if lane == Lane::Long { 1 } else { waiting.len() }).collect();
             for id in &ids {
                 self.clients
                     .get_mut(id)
@@ -122,12 +124,12 @@ impl Server {
     }
 
     /// Carries out the requests that have waited for a view.
-    pub(super) fn viewed(&mut self, lane: Lane, mut ids: Vec<u64>, view: Result<View, Error>) {
-        let taken = view.as_ref().map(|view| self.claims.look(view, self.clock)).unwrap_or_default();
+    pub(super) fn viewed(&mut self, lane: Lane, mut ids: Vec<ClientId>, view: Result<View, Error>) {
+        let taken = view.as_ref().map(|view| self.claims.read(view, self.now)).unwrap_or_default();
         let has_turn = lane == Lane::Update
-            && view.as_ref().map_or(true, |view| self.claims.has_turn(view, &taken, self.clock));
+            && view.as_ref().map_or(true, |view| self.claims.has_turn(view, &taken, self.now));
         if has_turn {
-            ids.splice(..0, self.claims.release(self.clock));
+            ids.splice(..0, self.claims.release(self.now));
         }
         let view = match view {
             Ok(view) => view,
@@ -135,7 +137,8 @@ impl Server {
         };
         self.common.settings.quota = view.usage().quota;
         let mut alone = Vec::new();
-        let commits_alone = |id: &mut u64| self.clients.get(id).is_some_and(|client| client.commits_alone);
+        let commits_alone =
+            |id: &mut ClientId| self.clients.get(id).is_some_and(|client| client.commits_alone);
         for id in ids.extract_if(.., commits_alone).collect::<Vec<_>>() {
             let mut own = Groups::default();
             self.carry_out(id, lane, &view, &mut own);
@@ -146,7 +149,7 @@ impl Server {
             view.touch(ids.iter().filter_map(|id| self.clients.get(id)?.next_key()));
             ids.iter().for_each(|id| self.carry_out(*id, lane, &view, &mut groups));
         }
-        // The claim ends with the first group, so it stays if that loses again.
+        // The claim ends with the first group, so a conflict keeps the claim.
         let mut end = self.claims.end().filter(|_| has_turn);
         for group in alone.into_iter().chain(groups.finish()) {
             let keys = KeySet::of(group.keys.keys());
@@ -167,14 +170,14 @@ impl Server {
         }
     }
 
-    fn refuse(&mut self, id: u64, lane: Lane, error: &Error) {
+    fn refuse(&mut self, id: ClientId, lane: Lane, error: &Error) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         let mut portion = Portion::new(client, lane == Lane::Local);
         portion.refuse(client, self.common.settings.max_batch(), &in_words(error));
         self.collect(id, portion, Keys::new(), &mut Groups::default());
     }
 
-    fn carry_out(&mut self, id: u64, lane: Lane, view: &View, groups: &mut Groups) {
+    fn carry_out(&mut self, id: ClientId, lane: Lane, view: &View, groups: &mut Groups) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         let room = self.common.settings.buffer_bytes().saturating_sub(self.held);
         if lane == Lane::Long {
@@ -200,7 +203,7 @@ impl Server {
     }
 
     /// Passes on what a client has done on a view: answers to the client, and changes to their group.
-    fn collect(&mut self, id: u64, portion: Portion, keys: Keys, groups: &mut Groups) {
+    fn collect(&mut self, id: ClientId, portion: Portion, keys: Keys, groups: &mut Groups) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         self.common.requests += portion.answered;
         if portion.answered > 0 {
@@ -218,7 +221,7 @@ impl Server {
         self.measure(id);
     }
 
-    pub(super) fn job_done(&mut self, id: u64, done: Option<Box<Done>>) {
+    pub(super) fn job_done(&mut self, id: ClientId, done: Option<Box<Done>>) {
         let Some(Done(copy, portion, keys)) = done.map(|done| *done) else {
             return self
                 .finish(id, &Reply::Error("TRYAGAIN the node has no thread for a long script".into()));
@@ -232,7 +235,7 @@ impl Server {
     }
 
     /// Deletes the next keys, or answers after the last.
-    pub(super) fn flush(&mut self, id: u64, mut flush: Flush) {
+    pub(super) fn flush(&mut self, id: ClientId, mut flush: Flush) {
         match flush.next(self.common.settings.max_batch()) {
             ops if ops.is_empty() => self.finish(id, &Reply::OK),
             ops => self.ask(Ask::Batch(ops.into()), UnderWay::Flush(id, flush)),
@@ -242,7 +245,7 @@ impl Server {
     /// Sends the batch of a group, which may make or end a claim, too.
     fn commit(&mut self, lane: Lane, group: Group, keys: KeySet, claim: Option<Op>) {
         let ends = group.keys.iter().filter_map(|(key, known)| {
-            known.ttl().map(|ttl| (compact(&[key]), self.common.now.saturating_add(millis(ttl))))
+            known.ttl().map(|ttl| (compact(&[key]), self.common.unix_ms.saturating_add(millis(ttl))))
         });
         let commit = Commit { lane, ends: ends.collect(), portions: group.portions, keys };
         let ops: Vec<Op> =
@@ -251,12 +254,12 @@ impl Server {
     }
 
     /// Lets requests begin again: with the next view, or when this node has its turn with these keys.
-    fn repeat(&mut self, id: u64, portion: Portion, keys: Option<&KeySet>) {
+    fn repeat(&mut self, id: ClientId, portion: Portion, keys: Option<&KeySet>) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         client.session.space.database = portion.database;
         portion.requests.into_iter().rev().for_each(|next| client.next.push_front(next));
         match keys {
-            Some(keys) => self.claims.wait(id, keys, self.clock),
+            Some(keys) => self.claims.wait(id, keys, self.now),
             None => self.wait_for_view(id, Lane::Update),
         }
     }
@@ -284,8 +287,8 @@ impl Server {
                     client.unread.extend_from_slice(&portion.replies);
                     client.portion = (2 * client.portion).min(MAX_OPERATIONS);
                 }
-                Ok(_) if count > 1 || until.is_none_or(|until| self.clock < until) => {
-                    client.tries_until = until.or(Some(self.clock + self.budget));
+                Ok(_) if count > 1 || until.is_none_or(|until| self.now < until) => {
+                    client.tries_until = until.or(Some(self.now + self.budget));
                     client.portion = (count / 2).max(1);
                     self.repeat(id, portion, Some(&commit.keys));
                     continue;

@@ -7,14 +7,14 @@ use super::*;
 #[test]
 fn the_clients_of_a_node_commit_together() {
     let mut local = spacious();
-    for id in 101..=250 {
+    for id in (101..=250).map(ClientId) {
         local.server.connect(id, String::new(), String::new());
         local.server.receive(id, &request("APPEND hot x"));
     }
     local.work();
     assert_eq!(local.asked, 2, "a view and a batch");
-    for id in 101..=250 {
-        assert_eq!(local.server.unread(id), format!(":{}\r\n", id - 100).as_bytes());
+    for id in (101..=250).map(ClientId) {
+        assert_eq!(local.server.unread(id), format!(":{}\r\n", id.0 - 100).as_bytes());
     }
 }
 
@@ -25,7 +25,7 @@ fn a_slow_node_gets_its_turn() {
         let mut local = spacious();
         let settings =
             Settings { node: "slow".into(), max_key: 100, max_value: 100_000, ..Settings::default() };
-        let mut other = Server::new(settings, 1000, 0, 1);
+        let mut other = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
         other.connect(CLIENT, String::new(), String::new());
         other.receive(CLIENT, &request("APPEND hot y").repeat(3));
         for clock in 0..400 {
@@ -35,7 +35,7 @@ fn a_slow_node_gets_its_turn() {
             } else {
                 local.server.receive(CLIENT, &request(line));
             }
-            local.server.set_time(clock, clock);
+            local.server.set_time(Instant::ZERO + Duration::from_millis(clock), Duration::from_millis(clock));
             local.server.work().into_iter().for_each(|(number, ask)| local.answer(number, ask));
             if is_slow {
                 core::mem::swap(&mut local.server, &mut other);

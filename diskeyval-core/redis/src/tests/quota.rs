@@ -8,7 +8,7 @@ use super::*;
 
 /// Sends one request or pipeline for each client at once, to a node that refuses every batch that grows the state.
 fn at_the_quota(local: &mut LocalRedis, sent: &[&[&str]]) -> Vec<String> {
-    let ids = 100..100 + sent.len() as u64;
+    let ids = (100..100 + sent.len() as u64).map(ClientId);
     for (id, lines) in ids.clone().zip(sent) {
         local.server.disconnect(id);
         local.server.connect(id, String::new(), String::new());
@@ -66,8 +66,9 @@ fn open_transactions_count_for_the_buffers() {
         buffer_bytes: Some(200_000),
         ..Default::default()
     };
-    let mut server = super::super::server::Server::new(settings, 1000, 0, 1);
+    let mut server = super::super::server::Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
     let replies: Vec<String> = (1..=4)
+        .map(ClientId)
         .map(|id| {
             server.connect(id, String::new(), String::new());
             server.receive(id, &[request("MULTI"), set("k", 90_000)].concat());

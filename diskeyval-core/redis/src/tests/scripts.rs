@@ -56,7 +56,7 @@ fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {
 
 #[test]
 fn others_are_served_while_a_long_script_runs_and_it_sees_their_changes() {
-    let (mut local, other) = (LocalRedis::default(), CLIENT + 1);
+    let (mut local, other) = (LocalRedis::default(), ClientId(CLIENT.0 + 1));
     local.server.connect(other, String::new(), String::new());
     local.server.receive(CLIENT, &eval("local n = redis.call('incr', 'n') for i = 1, 1e6 do end return n"));
     let (number, job) = loop {

@@ -8,8 +8,8 @@ use std::process;
 
 use clap::error::ErrorKind;
 use clap::{Parser, Subcommand, ValueEnum};
-use diskeyval_core::host::look_alike;
-use diskeyval_mio::command::peer::peer;
+use diskeyval_host::command::peer::peer;
+use diskeyval_host::describe_lookalike;
 use diskeyval_mio::{Address, ClientAccess, ConfigError, NodeId, Peer};
 
 use crate::bench::BenchArgs;
@@ -549,7 +549,7 @@ fn summary(rendered: &str) -> String {
     let said = rendered.strip_prefix("error: ").unwrap_or(rendered);
     let end = ["\n\nUsage:", "\n\nFor more information"].iter().filter_map(|mark| said.find(mark)).min();
     let said = said[..end.unwrap_or(said.len())].replace("\n\n", "; ");
-    let strange = said.chars().find_map(look_alike).map(|what| format!("; there is {what}"));
+    let strange = said.chars().find_map(describe_lookalike).map(|what| format!("; there is {what}"));
     let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
     format!("{said}{}; `--help` shows what can be given", strange.unwrap_or_default())
 }

@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use diskeyval_core::host::{client_name, read_pem};
-use diskeyval_mio::command::line::{Line, read_line};
-use diskeyval_mio::command::request::Request;
-use diskeyval_mio::command::{Reply, reply, update_line};
+use diskeyval_host::command::line::{Line, read_line};
+use diskeyval_host::command::request::Request;
+use diskeyval_host::command::{Reply, reply, update_line};
+use diskeyval_host::{client_name, read_pem};
 use diskeyval_mio::{Client, ClientConfig, KeyRange, WatchEvent};
 
 use crate::args::ClientArgs;
@@ -46,7 +46,7 @@ pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
 /// Runs a command while this client holds a lock.
 #[cfg(unix)]
 fn with_lock(args: &ClientArgs, job: &crate::locked::Job<'_>) -> Result<(), Failure> {
-    use diskeyval_mio::command::{COMMAND_LOCK_TTL, Operate};
+    use diskeyval_host::command::{COMMAND_LOCK_TTL, Operate};
 
     let client = config(args).and_then(|config| Client::connect(config).map_err(explain));
     let client = client.map_err(Failure::without_lock)?;

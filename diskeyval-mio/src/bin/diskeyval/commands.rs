@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::io::{self, Write};
 
-use diskeyval_mio::command::{all_commands, text};
+use diskeyval_host::command::{all_commands, text};
 
 use crate::exit::{Answered, Failure};
 

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_core::host::{look_alike, read_pem, read_text};
+use diskeyval_host::{describe_lookalike, read_pem, read_text};
 use diskeyval_mio::{Config, NodeId, Persistence, Redis, StartError, StorageFault, TlsFiles};
 use jsonc_parser::ParseOptions;
 use serde_json::{Map, Value};
@@ -209,7 +209,8 @@ fn from_file(path: &Path, id: Option<&NodeId>) -> Result<Config, Failure> {
     }
     let parsed = jsonc_parser::parse_to_serde_value(&text, &ParseOptions::default());
     let mut options: Map<String, Value> = parsed.map_err(|error| {
-        let strange = text.get(error.range().start..).and_then(|rest| look_alike(rest.chars().next()?));
+        let strange =
+            text.get(error.range().start..).and_then(|rest| describe_lookalike(rest.chars().next()?));
         bad(&match strange {
             Some(what) => format!("{error}: there is {what}"),
             None => format!("{error}"),

@@ -7,10 +7,10 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 
-use diskeyval_core::host::connect;
-use diskeyval_mio::command::line::{Line, read_line};
-use diskeyval_mio::command::request::Request;
-use diskeyval_mio::command::text;
+use diskeyval_host::command::line::{Line, read_line};
+use diskeyval_host::command::request::Request;
+use diskeyval_host::command::text;
+use diskeyval_host::connect;
 use serde::{Deserialize, Serialize};
 
 use crate::args::CtlArgs;

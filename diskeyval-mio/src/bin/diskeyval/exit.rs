@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use diskeyval_mio::command::text;
+use diskeyval_host::command::text;
 use diskeyval_mio::{BackupError, Fault};
 
 /// The operation has failed.

@@ -4,10 +4,9 @@ use std::char::DecodeUtf16;
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read, Write};
 
+use diskeyval_host::command::line::read_line;
+use diskeyval_host::command::{Command, Reply, reply};
 use diskeyval_mio::Node;
-use diskeyval_mio::command::line::read_line;
-use diskeyval_mio::command::request::Request;
-use diskeyval_mio::command::{Reply, reply};
 
 use crate::session::Session;
 
@@ -52,7 +51,7 @@ pub(crate) fn decoded(mut input: impl BufRead + 'static) -> io::Result<Box<dyn B
 
 /// Whether there is no line feed, and a command after a carriage return. Otherwise that may belong to a value.
 fn ends_lines_by_carriage_returns(chunk: &[u8]) -> bool {
-    let is_command = |line: &[u8]| matches!(Request::parse(line), Ok(Some(_)));
+    let is_command = |line: &[u8]| matches!(Command::parse(line), Ok(Some(_)));
     !chunk.contains(&b'\n') && chunk.split(|byte| *byte == b'\r').skip(1).any(is_command)
 }
 

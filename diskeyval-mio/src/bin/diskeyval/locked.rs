@@ -8,9 +8,9 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use diskeyval_core::Instant;
-use diskeyval_core::host::Clock;
-use diskeyval_mio::command::request::Request;
-use diskeyval_mio::command::{COMMAND_GRACE, Held, not_free, text};
+use diskeyval_host::Clock;
+use diskeyval_host::command::request::Request;
+use diskeyval_host::command::{COMMAND_GRACE, Held, lock_busy_reply, text};
 use diskeyval_mio::{Error, Refusal};
 use signal_hook::consts::SIGINT;
 
@@ -89,7 +89,7 @@ impl Job<'_> {
 
     /// Returns the answer of a node if the lock was not free in time.
     pub(crate) fn not_free(&self) -> String {
-        not_free(&self.name)
+        lock_busy_reply(&self.name)
     }
 
     /// Runs the command, and releases the lock. If that cannot be kept, the command is ended before.

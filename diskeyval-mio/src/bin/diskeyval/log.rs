@@ -5,7 +5,7 @@ use std::io;
 use tracing_subscriber::filter::LevelFilter;
 
 use crate::args::LogLevel;
-use diskeyval_mio::command::text;
+use diskeyval_host::command::text;
 
 use crate::terminal;
 

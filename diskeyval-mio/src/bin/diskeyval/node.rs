@@ -7,17 +7,14 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
-use diskeyval_mio::command::{BYE, Operate, longest};
+use diskeyval_host::command::{BYE, Operate, max_line_len};
 use diskeyval_mio::{Address, Config, Driver, Event, Member, Node, NodeId, StartError, Term};
 use tracing::warn;
 
 use crate::args::NodeArgs;
-use crate::config;
 use crate::exit::Failure;
-use crate::lines;
-use crate::prompt;
 use crate::session::{self, Ending, Hangups, Session};
-use crate::terminal;
+use crate::{config, lines, prompt, terminal};
 
 /// The name of the control socket in the directory of a node.
 pub(crate) const CONTROL_SOCKET: &str = "control.sock";
@@ -98,7 +95,7 @@ struct Starting {
 
 impl Starting {
     fn start(&self, config: Config, hangups: Hangups) -> Result<(), Failure> {
-        let (id, longest) = (config.node_id.clone(), longest(&config.limits));
+        let (id, longest) = (config.node_id.clone(), max_line_len(&config.limits));
         let (host, advertised) = (config.host.clone(), config.advertise.clone());
         let refused = |error| config::explain(error);
         let no_thread = |error| cannot("start a thread", &error);

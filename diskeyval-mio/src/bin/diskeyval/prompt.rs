@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use diskeyval_mio::command::request::Request;
-use diskeyval_mio::command::{Operate, answer, mistake, report, update_line};
+use diskeyval_host::command::request::Request;
+use diskeyval_host::command::{Command, Operate, error_reply, update_line};
 use diskeyval_mio::{Error, KeyRange, WatchEvent, Watcher};
 use rustyline::error::ReadlineError;
 use rustyline::{Config, DefaultEditor};
@@ -51,13 +51,13 @@ pub(crate) fn serve(
             Err(error) => return Err(error),
         };
         let _busy = session.busy();
-        match Request::parse(line.as_bytes()) {
+        match Command::parse(line.as_bytes()) {
             Ok(None) => {}
-            Ok(Some(Request::Quit)) => return Ok(()),
-            Ok(Some(Request::Help)) => help(&mut out)?,
-            Ok(Some(Request::Watch { range })) => watch(begin_watch(range), &mut editor)?,
-            Ok(Some(request)) => writeln!(out, "{}", answer(node, request))?,
-            Err(why) => writeln!(out, "{}", report(node, line.as_bytes()).unwrap_or_else(|| mistake(&why)))?,
+            Ok(Some(Command::Request(Request::Quit))) => return Ok(()),
+            Ok(Some(Command::Request(Request::Help))) => help(&mut out)?,
+            Ok(Some(Command::Request(Request::Watch { range }))) => watch(begin_watch(range), &mut editor)?,
+            Ok(Some(command)) => writeln!(out, "{}", command.answer(node))?,
+            Err(why) => writeln!(out, "{}", error_reply(&why))?,
         }
     }
     Ok(())

@@ -7,8 +7,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use diskeyval_core::host::{in_words, text_of};
 use diskeyval_core::record::{BadRecording, Replay, Step, to_script};
+use diskeyval_host::{io_error_text, panic_message};
 
 use crate::exit::Failure;
 use crate::timeline::{files, unreadable};
@@ -62,7 +62,7 @@ pub(crate) fn run(args: &ReplayArgs) -> Result<(), Failure> {
     let last = ended.turns - u64::from(ended.has_panicked);
     let text = with_replay(file, |replay| to_script(replay, last, args.turns))?;
     fs::write(script, text).map_err(|error| {
-        Failure::failed(format!("cannot write {}: {}", script.display(), in_words(&error)))
+        Failure::failed(format!("cannot write {}: {}", script.display(), io_error_text(&error)))
     })?;
     let _ = writeln!(io::stdout(), "the script is in {}", script.display());
     verdict(usize::from(!ended.matches), 1)
@@ -109,7 +109,7 @@ fn replay(file: &Path, out: &mut impl Write) -> Result<Ended, Failure> {
             Ended { turns, matches: matches!(last, Ok(Ok(Step::Over { .. }))), has_panicked: last.is_err() };
         let mut line = match last {
             Ok(Err(why)) => return Err(why),
-            Err(panic) => format!("{at} panics: {}", text_of(&*panic)),
+            Err(panic) => format!("{at} panics: {}", panic_message(&*panic)),
             Ok(Ok(Step::Broken(broken))) => format!("{at} breaks {broken}"),
             Ok(Ok(Step::Differs(parts))) => format!("{at} differs in its {}", parts.join(", and in its ")),
             Ok(Ok(over)) => {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::time::Duration;
 
-use diskeyval_core::host::in_words;
+use diskeyval_host::io_error_text;
 use diskeyval_mio::FlightRecording;
 use diskeyval_sim::timeline::Timeline;
 
@@ -117,7 +117,10 @@ pub(crate) fn read(paths: &[PathBuf]) -> Result<Timeline, Failure> {
 pub(crate) fn write_page(timeline: &Timeline, at: Option<Duration>, path: &Path) -> Result<(), Failure> {
     let shown = path.display();
     let cannot = |error| {
-        Failure::failed(format!("cannot write {shown}: {}; name another file with --html", in_words(&error)))
+        Failure::failed(format!(
+            "cannot write {shown}: {}; name another file with --html",
+            io_error_text(&error)
+        ))
     };
     if path.extension().is_some_and(|ending| ending == "flight" || ending == "full") {
         return Err(Failure::input(format!(
@@ -156,7 +159,7 @@ pub(crate) fn unreadable(path: &Path, error: &io::Error) -> Failure {
     Failure::input(format!(
         "cannot read {}: {}; check the path, and which user owns it",
         path.display(),
-        in_words(error)
+        io_error_text(error)
     ))
 }
 

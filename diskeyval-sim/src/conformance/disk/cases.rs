@@ -3,7 +3,7 @@
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::host::{DiskReport, Perform};
+use diskeyval_core::host::{DiskBackend, DiskReport};
 use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, NodeId, OpId};
 
 use super::{Disk, Scripted};
@@ -23,7 +23,7 @@ fn write() -> DiskOp {
     DiskOp::Write { file: SEGMENT, at: 0, parts: Vec::new() }
 }
 
-fn start<D: Disk>(performer: impl Perform) -> D {
+fn start<D: Disk>(performer: impl DiskBackend) -> D {
     D::start(NodeId::new("n1").expect("a good name"), performer)
 }
 
@@ -87,7 +87,7 @@ pub fn a_disk_that_hangs_does_not_block_the_end<D: Disk>() {
 
 pub fn a_panic_fails_only_one_operation<D: Disk>() {
     struct Panicking;
-    impl Perform for Panicking {
+    impl DiskBackend for Panicking {
         fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
             assert!(what != DiskOp::List, "on purpose");
             DONE

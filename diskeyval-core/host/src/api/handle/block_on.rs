@@ -13,8 +13,8 @@ use super::{Runtime, Sleep};
 
 thread_local! {
     /// When the future that this thread waits for must be polled at the latest.
-    static DUE: Cell<Option<Instant>> = const { Cell::new(None) };
-    /// Kept for the next wait, since most are short.
+    static DEADLINE: Cell<Option<Instant>> = const { Cell::new(None) };
+    /// The waker of this thread. It is reused, since most waits are short.
     static PARKED: Cell<Option<(Arc<Parked>, Waker)>> = const { Cell::new(None) };
 }
 
@@ -36,28 +36,28 @@ impl Wake for Parked {
     }
 }
 
-/// Blocks this thread until the future is ready. It can be called within such a future, for example by a function of the program.
+/// Blocks this thread until the future is ready. Calls can be nested: a callback of the program may call `wait` again.
 pub fn wait<T>(future: impl Future<Output = T>) -> T {
     let (parked, waker) = PARKED.take().unwrap_or_else(|| {
         let parked = Arc::new(Parked { thread: thread::current(), is_woken: AtomicBool::new(false) });
         (parked.clone(), parked.into())
     });
-    let outer = DUE.take();
+    let outer = DEADLINE.take();
     let found = wait_with(&parked, &waker, pin!(future));
-    DUE.set(outer);
+    DEADLINE.set(outer);
     PARKED.set(Some((parked, waker)));
     found
 }
 
 fn wait_with<T>(parked: &Parked, waker: &Waker, mut future: Pin<&mut impl Future<Output = T>>) -> T {
     loop {
-        DUE.set(None);
+        DEADLINE.set(None);
         if let Poll::Ready(found) = future.as_mut().poll(&mut Context::from_waker(waker)) {
             return found;
         }
-        let due = DUE.take();
+        let deadline = DEADLINE.take();
         while !parked.is_woken.swap(false, Ordering::Acquire) {
-            match due.map(|due| due.saturating_duration_since(Instant::now())) {
+            match deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())) {
                 None => thread::park(),
                 Some(Duration::ZERO) => break,
                 Some(left) => thread::park_timeout(left),
@@ -66,13 +66,13 @@ fn wait_with<T>(parked: &Parked, waker: &Waker, mut future: Pin<&mut impl Future
     }
 }
 
-/// Lets procedures pause on the thread that [waits](wait) for them.
+/// A [`Runtime`] whose timers block the thread that [waits](wait) for them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Blocking;
 
 impl Runtime for Blocking {
     fn sleep(&self, span: Duration) -> Sleep {
-        // A span too long for the clock is one without an end.
+        // A span that overflows the clock never ends.
         Box::pin(Pause { until: Instant::now().checked_add(span) })
     }
 }
@@ -89,7 +89,7 @@ impl Future for Pause {
         if until <= Instant::now() {
             return Poll::Ready(());
         }
-        DUE.set(Some(DUE.get().map_or(until, |due| due.min(until))));
+        DEADLINE.set(Some(DEADLINE.get().map_or(until, |deadline| deadline.min(until))));
         Poll::Pending
     }
 }

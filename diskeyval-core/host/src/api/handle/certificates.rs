@@ -6,26 +6,27 @@ use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{Answer, Request, Tls};
 
 use super::{Handle, Link, Pending, Promise, lock};
-use crate::{Ask, Renewal, RenewalError, log};
+use crate::{InboxMessage, Renewal, RenewalError, log};
 
 impl Handle {
     /// Uses these certificates from now on. The answer arrives when all connections use them.
     ///
     /// # Errors
-    /// They cannot be used.
+    /// The certificates cannot be used.
     pub fn reload_tls(&self, tls: &Tls) -> Result<Pending<()>, RenewalError> {
         let renewed = self.link.renew(self.budget, |renewal| Ok(Some(renewal.take(tls)?)))?;
         renewed.ok_or(RenewalError::NoFiles)
     }
 
-    /// Reads the certificate files again, and those of the Redis port. This may block. Returns `None` if the former are unchanged.
+    /// Reads the certificate files of the node and the files of the Redis port again. May block. Returns `None` if the certificates of
+    /// the node are unchanged.
     ///
     /// # Errors
     /// There are no files, or they cannot be used.
     pub fn reload(&self) -> Result<Option<Pending<()>>, RenewalError> {
         let renewed = self.link.renew(self.budget, Renewal::reload);
         let redis = lock(&self.link.redis);
-        let Some(files) = redis.as_ref().filter(|files| files.exist()) else { return renewed };
+        let Some(files) = redis.as_ref().filter(|files| files.has_files()) else { return renewed };
         files
             .reload()
             .map_err(RenewalError::from)
@@ -35,12 +36,12 @@ impl Handle {
 }
 
 impl Link {
-    /// Returns how often to look whether certificate files have changed, if there are any.
+    /// Returns the interval at which to poll the certificate files, or `None` if there are no files.
     pub fn look_every(&self) -> Option<Duration> {
         lock(self.renewal.as_ref()?).look_every()
     }
 
-    /// Uses certificate files that have changed. This may block.
+    /// Polls the certificate files, and uses their content if it has changed. May block.
     pub fn look_at_files(&self, budget: Duration) {
         // The answer arrives later, and is not needed. An error is reported as an event.
         drop(self.renew(budget, Renewal::look));
@@ -52,7 +53,7 @@ impl Link {
         take: impl FnOnce(&mut Renewal) -> Result<Option<Policy>, RenewalError>,
     ) -> Result<Option<Pending<()>>, RenewalError> {
         let Some(renewal) = &self.renewal else { return Ok(None) };
-        // Locked until they are queued: the driver must get the newest ones last.
+        // Hold the lock until the certificates are queued, so that the driver gets the newest ones last.
         let mut renewal = lock(renewal);
         match take(&mut renewal) {
             Ok(None) => Ok(None),
@@ -60,7 +61,7 @@ impl Link {
                 if let Some(Err(error)) = lock(&self.redis).as_mut().map(|files| files.renew(&policy)) {
                     tracing::warn!(target: log::HANDLE, "{}", RenewalError::from(error));
                 }
-                self.inbox.push(Ask::Certificates { policy: Box::new(policy) });
+                self.inbox.push(InboxMessage::Certificates { policy: Box::new(policy) });
                 let (promise, pending) =
                     Promise::new(|answer| matches!(answer, Answer::LinksRenewed).then_some(Ok(())));
                 self.inbox.ask(Request::RenewLinks, budget, promise);

@@ -1,4 +1,5 @@
-//! Serves commands, the monitor and Redis clients by a handle. Their calls come from threads that may wait.
+//! Implements the traits of the control socket, the monitor and the Redis port for a handle. The first two call from threads that
+//! may block.
 
 use std::future::Future;
 use std::time::Duration;
@@ -14,8 +15,8 @@ use super::{Handle, Lock, lock, wait};
 use crate::command::{Awaited, COMMAND_GRACE, Held, Operate, not_for_clients};
 use crate::{Observe, RenewalError, ServeRedis};
 
-/// How long one request for updates waits for them.
-const WATCH: Duration = Duration::from_secs(30);
+/// The time limit of one request for updates.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl<N: AsRef<Handle>> ServeRedis for N {
     fn submit_view(&self, read: Read) -> impl Future<Output = Result<View, Error>> + Send + 'static {
@@ -30,7 +31,7 @@ impl<N: AsRef<Handle>> ServeRedis for N {
     }
 
     fn submit_watch(&self, after: Position) -> impl Future<Output = Result<Watched, Error>> + Send + 'static {
-        self.as_ref().with_timeout(WATCH).watched(KeyRange::all(), after)
+        self.as_ref().with_timeout(WATCH_TIMEOUT).watched(KeyRange::all(), after)
     }
 }
 
@@ -71,8 +72,8 @@ impl Held for Lock {
 }
 
 impl Handle {
-    /// Returns this handle, if it is that of a node.
-    fn of_node(&self) -> Result<&Handle, Error> {
+    /// Returns this handle, or an error if it belongs to a client.
+    fn require_node(&self) -> Result<&Handle, Error> {
         if self.is_client() { Err(not_for_clients()) } else { Ok(self) }
     }
 }
@@ -98,11 +99,16 @@ impl<N: AsRef<Handle>> Operate for N {
         self.lock_while(name, ttl, &|| true)
     }
 
-    fn lock_while(&self, name: &[u8], ttl: Duration, is_awaited: Awaited<'_>) -> Result<Option<u64>, Error> {
+    fn lock_while(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<Option<u64>, Error> {
         let handle = self.as_ref();
-        let taken = wait(handle.wait_for_lock(name, ttl, Some(handle.now() + ttl), is_awaited))?;
-        let token = taken.as_ref().map(Lock::token);
-        taken.into_iter().for_each(|taken| drop(lock(&handle.link.locks).insert(name.to_vec(), taken)));
+        let held = wait(handle.wait_for_lock(name, ttl, Some(handle.now() + ttl), is_caller_waiting))?;
+        let token = held.as_ref().map(Lock::token);
+        held.into_iter().for_each(|held| drop(lock(&handle.link.locks).insert(name.to_vec(), held)));
         Ok(token)
     }
 
@@ -111,17 +117,17 @@ impl<N: AsRef<Handle>> Operate for N {
         name: &[u8],
         ttl: Duration,
         timeout: Duration,
-        is_awaited: Awaited<'_>,
+        is_caller_waiting: Awaited<'_>,
     ) -> Result<Option<Box<dyn Held>>, Error> {
         let handle = self.as_ref();
-        let taken = wait(handle.wait_for_lock(name, ttl, Some(handle.now() + timeout), is_awaited))?;
-        Ok(taken.map(|taken| Box::new(taken) as Box<dyn Held>))
+        let held = wait(handle.wait_for_lock(name, ttl, Some(handle.now() + timeout), is_caller_waiting))?;
+        Ok(held.map(|held| Box::new(held) as Box<dyn Held>))
     }
 
     fn unlock(&self, name: &[u8]) -> Result<Option<u64>, Error> {
-        let Some(taken) = lock(&self.as_ref().link.locks).remove(name) else { return Ok(None) };
-        let token = taken.token();
-        wait(taken.unlock()).map(|()| Some(token))
+        let Some(held) = lock(&self.as_ref().link.locks).remove(name) else { return Ok(None) };
+        let token = held.token();
+        wait(held.unlock()).map(|()| Some(token))
     }
 
     fn get_with(&self, key: Bytes, read: Read) -> Result<Option<Versioned>, Error> {
@@ -129,11 +135,11 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn view(&self) -> Result<View, Error> {
-        wait(self.as_ref().of_node()?.view())
+        wait(self.as_ref().require_node()?.view())
     }
 
     fn view_with(&self, read: Read) -> Result<View, Error> {
-        wait(self.as_ref().of_node()?.view_with(read))
+        wait(self.as_ref().require_node()?.view_with(read))
     }
 
     fn scan(&self, scan: Scan) -> Result<Page, Error> {
@@ -149,7 +155,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn backup(&self) -> Result<BackupStream, Error> {
-        wait(self.as_ref().of_node()?.backup(Read::Linearizable))
+        wait(self.as_ref().require_node()?.backup(Read::Linearizable))
     }
 
     fn record(&self) -> Option<FlightRecording> {
@@ -161,7 +167,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn members(&self) -> Result<Vec<MemberStatus>, Error> {
-        wait(self.as_ref().of_node()?.members())
+        wait(self.as_ref().require_node()?.members())
     }
 
     fn leader_id(&self) -> Option<NodeId> {
@@ -169,7 +175,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn status(&self) -> Result<Status, Error> {
-        wait(self.as_ref().of_node()?.status())
+        wait(self.as_ref().require_node()?.status())
     }
 
     fn metrics(&self) -> Metrics {
@@ -177,19 +183,20 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn snapshot(&self) -> Result<u64, Error> {
-        wait(self.as_ref().of_node()?.snapshot())
+        wait(self.as_ref().require_node()?.snapshot())
     }
 
     fn transfer_leadership(&self, to: Option<&NodeId>, timeout: Duration) -> Result<(), Error> {
-        wait(self.as_ref().of_node()?.with_timeout(timeout).transfer_leadership(to))
+        wait(self.as_ref().require_node()?.with_timeout(timeout).transfer_leadership(to))
     }
 
     fn submit_change(&self, change: MemberChange, timeout: Duration) -> Result<u64, Error> {
-        wait(self.as_ref().of_node()?.with_timeout(timeout).change(change))
+        wait(self.as_ref().require_node()?.with_timeout(timeout).change(change))
     }
 
     fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error> {
-        let recovery = wait(self.as_ref().of_node()?.with_timeout(timeout).recover_accepting_data_loss())?;
+        let recovery =
+            wait(self.as_ref().require_node()?.with_timeout(timeout).recover_accepting_data_loss())?;
         Ok(recovery.revision)
     }
 

@@ -4,7 +4,7 @@
 //!    the next request.
 //! 2. All callers that watch a key share one request. So callers that give up leave one request at most, which ends with the key.
 //! 3. A node takes a limited number of requests from a client, which needs some to renew its leases. So the keys beyond
-//!    [`MOST_SEPARATE`] share one request for the queues of all locks.
+//!    [`MAX_SEPARATE`] share one request for the queues of all locks.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
@@ -15,17 +15,17 @@ use diskeyval_proto::{Answer, Error, KeyRange, Position, Read, Request, Update, 
 use event_listener::Event;
 
 use super::{Handle, Link, Promise, lock};
-use crate::Ask;
+use crate::InboxMessage;
 use crate::api::lock_queue::QUEUES;
 
 /// The largest number of keys that have a request of their own.
-const MOST_SEPARATE: usize = 256;
+const MAX_SEPARATE: usize = 256;
 
 /// How long one request waits for a change.
-const WAIT: Duration = Duration::from_secs(60);
+const WATCH_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The time limit of the other requests.
-const BUDGET: Duration = Duration::from_secs(5);
+/// The time limit of all other requests.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The watch of one key at one revision.
 #[derive(Debug, Default)]
@@ -88,7 +88,7 @@ enum Scope {
 }
 
 /// The request that comes next.
-enum Step {
+enum NextRequest {
     /// Waits for updates after a position.
     Watch(Position),
     /// Reads the keys.
@@ -97,7 +97,7 @@ enum Step {
     ReadLater,
 }
 
-/// What has become of a key.
+/// How a watched key has changed.
 #[derive(Clone)]
 enum KeyChange {
     Deleted,
@@ -105,11 +105,11 @@ enum KeyChange {
     Unknown(Error),
 }
 
-/// What an answer causes. This is done outside the mutex, since a request can be refused at once.
+/// The consequences of an answer. They are carried out after the mutex is released, since a request can be refused at once.
 #[derive(Default)]
 struct Actions {
     ended: Vec<(Bytes, Entry, KeyChange)>,
-    requests: Vec<(Scope, Step)>,
+    requests: Vec<(Scope, NextRequest)>,
 }
 
 impl Handle {
@@ -136,19 +136,19 @@ impl State {
         }
         let watch = Arc::<KeyWatch>::default();
         let entry = Entry { watch: watch.clone(), lease };
-        if self.separate.len() < MOST_SEPARATE || self.is_sharing_refused {
+        if self.separate.len() < MAX_SEPARATE || self.is_sharing_refused {
             self.separate.insert(version.clone(), entry);
-            actions.requests.push((Scope::Separate(version), Step::Watch(seen)));
+            actions.requests.push((Scope::Separate(version), NextRequest::Watch(seen)));
             return watch;
         }
         self.shared.insert(version.clone(), entry);
         match self.shared_up_to {
             None => {
                 self.shared_up_to = Some(seen.revision());
-                actions.requests.push((Scope::Shared, Step::Watch(seen)));
+                actions.requests.push((Scope::Shared, NextRequest::Watch(seen)));
             }
             Some(up_to) if up_to > seen.revision() => {
-                actions.requests.push((Scope::Joining(version), Step::Read));
+                actions.requests.push((Scope::Joining(version), NextRequest::Read));
             }
             Some(_) => {}
         }
@@ -162,7 +162,7 @@ impl State {
         }
     }
 
-    /// Ends the watches of a scope for which `change` returns something, and drops those that no caller has any more.
+    /// Ends the watches of a scope whose keys have changed, and drops the watches that have no caller any more.
     fn end_if(
         &mut self,
         scope: &Scope,
@@ -183,7 +183,7 @@ impl State {
         }
     }
 
-    fn take_updates(&mut self, scope: &Scope, updates: Vec<Update>, actions: &mut Actions) {
+    fn apply_updates(&mut self, scope: &Scope, updates: Vec<Update>, actions: &mut Actions) {
         if updates.is_empty() {
             return self.end_if(scope, actions, |_| None);
         }
@@ -194,7 +194,7 @@ impl State {
         }
     }
 
-    fn take_view(&mut self, scope: &Scope, view: &View, actions: &mut Actions) {
+    fn apply_view(&mut self, scope: &Scope, view: &View, actions: &mut Actions) {
         self.end_if(scope, actions, |(key, revision)| match view.get(key) {
             _ if view.revision() < *revision => None,
             Some(found) => (found.revision != *revision).then_some(KeyChange::Overwritten),
@@ -202,33 +202,35 @@ impl State {
         });
     }
 
-    fn take_answer(&mut self, scope: Scope, answer: Result<Watched, Error>, actions: &mut Actions) {
+    fn apply_answer(&mut self, scope: Scope, answer: Result<Watched, Error>, actions: &mut Actions) {
         let next = match answer {
             Ok(Watched::Updates { updates, position }) => {
-                self.take_updates(&scope, updates, actions);
-                Step::Watch(position)
+                self.apply_updates(&scope, updates, actions);
+                NextRequest::Watch(position)
             }
             Ok(Watched::Gap { view }) => {
-                self.take_view(&scope, &view, actions);
-                Step::Watch(view.position())
+                self.apply_view(&scope, &view, actions);
+                NextRequest::Watch(view.position())
             }
-            Err(error) if error.is_retryable() => Step::ReadLater,
+            Err(error) if error.is_retryable() => NextRequest::ReadLater,
             Err(_) if matches!(scope, Scope::Shared) => return self.stop_sharing(actions),
             Err(error) => return self.end_if(&scope, actions, |_| Some(KeyChange::Unknown(error.clone()))),
         };
         let is_needed = match (&scope, &next) {
             (Scope::Separate(version), _) => self.separate.contains_key(version),
-            (Scope::Joining(_), Step::Watch(_)) => false,
-            (Scope::Joining(version), Step::Read | Step::ReadLater) => self.shared.contains_key(version),
+            (Scope::Joining(_), NextRequest::Watch(_)) => false,
+            (Scope::Joining(version), NextRequest::Read | NextRequest::ReadLater) => {
+                self.shared.contains_key(version)
+            }
             (Scope::Shared, _) if self.shared.is_empty() => {
                 self.shared_up_to = None;
                 false
             }
-            (Scope::Shared, Step::Watch(position)) => {
+            (Scope::Shared, NextRequest::Watch(position)) => {
                 self.shared_up_to = Some(position.revision());
                 true
             }
-            (Scope::Shared, Step::Read | Step::ReadLater) => true,
+            (Scope::Shared, NextRequest::Read | NextRequest::ReadLater) => true,
         };
         actions.requests.extend(is_needed.then_some((scope, next)));
     }
@@ -236,7 +238,8 @@ impl State {
     /// Gives each key a request of its own.
     fn stop_sharing(&mut self, actions: &mut Actions) {
         (self.is_sharing_refused, self.shared_up_to) = (true, None);
-        let requests = self.shared.keys().map(|version| (Scope::Separate(version.clone()), Step::Read));
+        let requests =
+            self.shared.keys().map(|version| (Scope::Separate(version.clone()), NextRequest::Read));
         actions.requests.extend(requests);
         self.separate.append(&mut self.shared);
     }
@@ -250,9 +253,9 @@ impl Actions {
             watch.ended.notify(usize::MAX);
             let Some(number) = lease else { continue };
             // Wakes `wait_lost`.
-            link.published.change(|news| !news.lease_left(number).is_zero());
-            // Nobody waits for these answers: a lease that is not renewed ends by itself.
-            let handle = Handle::new(link.clone(), BUDGET);
+            link.published.change(|state| !state.lease_left(number).is_zero());
+            // The answers are not needed: a lease that is not renewed expires.
+            let handle = Handle::new(link.clone(), REQUEST_TIMEOUT);
             drop(handle.end_lease(number));
             if matches!(change, KeyChange::Overwritten) {
                 // The key may have left its lease, and would block the lock for ever.
@@ -265,32 +268,36 @@ impl Actions {
     }
 }
 
-fn send(link: &Arc<Link>, scope: Scope, step: &Step) {
+fn send(link: &Arc<Link>, scope: Scope, step: &NextRequest) {
     let range = match &scope {
         Scope::Separate((key, _)) | Scope::Joining((key, _)) => KeyRange::one(key.clone()),
         Scope::Shared => KeyRange::prefix(QUEUES),
     };
     let (request, budget) = match step {
-        Step::Watch(after) => (Request::Watch { range, after: *after, with_keys: true }, WAIT),
-        Step::Read | Step::ReadLater => (Request::ViewOf { range, read: Read::Local }, BUDGET),
+        NextRequest::Watch(after) => {
+            (Request::Watch { range, after: *after, with_keys: true }, WATCH_TIMEOUT)
+        }
+        NextRequest::Read | NextRequest::ReadLater => {
+            (Request::ViewOf { range, read: Read::Local }, REQUEST_TIMEOUT)
+        }
     };
     // The link owns its waiting requests.
     let weak = Arc::downgrade(link);
-    let reply = Promise::calling(move |answer| answered(&weak, scope, answer));
+    let reply = Promise::with_callback(move |answer| handle_answer(&weak, scope, answer));
     match step {
-        Step::Watch(_) | Step::Read => link.inbox.ask(request, budget, reply),
-        Step::ReadLater => link.inbox.postpone(Ask::Request { request, budget, reply }),
+        NextRequest::Watch(_) | NextRequest::Read => link.inbox.ask(request, budget, reply),
+        NextRequest::ReadLater => link.inbox.postpone(InboxMessage::Request { request, budget, reply }),
     }
 }
 
-fn answered(link: &Weak<Link>, scope: Scope, answer: Result<Answer, Error>) {
+fn handle_answer(link: &Weak<Link>, scope: Scope, answer: Result<Answer, Error>) {
     let Some(link) = link.upgrade() else { return };
     let answer = answer.and_then(|answer| match answer {
         Answer::Watched(watched) => watched,
         Answer::Viewed(view) => view.map(|view| Watched::Gap { view }),
-        _ => Err(super::pending::mismatch()),
+        _ => Err(super::pending::mismatched_answer()),
     });
     let mut actions = Actions::default();
-    lock(&link.key_watches.0).take_answer(scope, answer, &mut actions);
+    lock(&link.key_watches.0).apply_answer(scope, answer, &mut actions);
     actions.perform(&link);
 }

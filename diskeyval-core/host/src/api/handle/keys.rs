@@ -8,7 +8,7 @@ use diskeyval_proto::{
 };
 
 use super::{Handle, Pending, answered};
-use crate::api::typed::holds_no;
+use crate::api::typed::wrong_type;
 use crate::{Added, Commit, Deleted, Encoding, Swap};
 
 type Batched = Result<BatchResult, Error>;
@@ -53,7 +53,7 @@ impl Handle {
         let found = self.get_with(key.clone(), Read::Linearizable).await?;
         found
             .map_or(Some(0), |found| diskeyval_proto::internal::counter(&found.value))
-            .ok_or_else(|| holds_no(&key, "counter", "it is no decimal number"))
+            .ok_or_else(|| wrong_type(&key, "counter", "it is no decimal number"))
     }
 
     /// Sets the value of a key, and lets the key expire.
@@ -81,7 +81,7 @@ impl Handle {
         self.ask(Request::Batch(batch), answered!(Batched, |result: Batched| result.map(Swap::from)))
     }
 
-    /// Sets the value of a key if the key is as expected. It keeps the time at which it expires.
+    /// Sets the value of a key if the key is as expected. The key keeps its expiry.
     pub async fn compare_and_set(
         &self,
         key: impl IntoBytes,
@@ -99,7 +99,7 @@ impl Handle {
         }
     }
 
-    /// Replaces the value of a key by what `change` makes of it, until nobody else has changed it meanwhile.
+    /// Replaces the value of a key by the result of `change`. Retries if another process has changed the key meanwhile.
     pub async fn update<V: IntoBytes>(
         &self,
         key: impl IntoBytes,

@@ -10,7 +10,7 @@ use diskeyval_proto::{Error, Expiry, LeaseId, Read, Refusal, Request};
 use super::key_watches::KeyWatch;
 use super::{Handle, Pending, answered};
 
-/// A lease, which the node keeps alive until this is dropped.
+/// A lease. The node renews it until this value is dropped.
 #[derive(Debug)]
 #[must_use = "the lease ends when it is dropped"]
 pub struct Lease {
@@ -38,7 +38,7 @@ struct Guard {
 
 impl Drop for Guard {
     fn drop(&mut self) {
-        // Nobody waits for the answer: without one, the lease ends by itself.
+        // The answer is not needed: a lease that is not renewed expires.
         drop(self.handle.end_lease(self.number));
     }
 }
@@ -69,7 +69,7 @@ impl Lease {
         if self.has_lost_key() {
             return Duration::ZERO;
         }
-        self.guard.handle.link.published.read(|news| news.lease_left(self.guard.number))
+        self.guard.handle.link.published.read(|state| state.lease_left(self.guard.number))
     }
 
     /// Returns `true` if the lease may have ended. Does not wait.
@@ -88,8 +88,8 @@ impl Lease {
                 return remaining.is_zero();
             }
             // The node reports only that a lease has ended, not that its time passes without a renewal.
-            let lost = handle.link.published.wait(|news| {
-                (self.has_lost_key() || news.lease_left(self.guard.number).is_zero()).then_some(())
+            let lost = handle.link.published.wait(|state| {
+                (self.has_lost_key() || state.lease_left(self.guard.number).is_zero()).then_some(())
             });
             handle.within(left.min(remaining), lost).await;
         }
@@ -113,7 +113,7 @@ impl Lease {
         if is_changed { Err(Refusal::LeaseEnded.into()) } else { ended }
     }
 
-    /// Lets the lease be lost when this key, which has just been set with it, is deleted or overwritten.
+    /// Marks the lease as lost as soon as this key is deleted or overwritten. The key has just been set with the lease.
     pub(super) fn depend_on(&mut self, key: &Bytes, revision: u64) -> Arc<KeyWatch> {
         let Guard { handle, number } = &self.guard;
         let watch = match is(Mutant::DeletedLockIsKept) {

@@ -15,26 +15,26 @@ use super::{Handle, Lease, Lock};
 use crate::LockPlace;
 use crate::command::Awaited;
 
-/// How often to look whether the caller of a command has left. That takes no request.
-const LOOK: Duration = Duration::from_secs(1);
+/// The interval at which to check whether the caller of a command has disconnected. The check needs no request.
+const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How often a process queues again. Nothing pauses it so often: the time to live is shorter than a request takes.
-const TRIES: u32 = 100;
+/// How often a process that has lost its lease queues again. Reaching this limit means that the time to live is too short.
+const MAX_REQUEUES: u32 = 100;
 
 /// The pause before a candidate tries again.
-const PAUSE: Duration = Duration::from_millis(200);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// How long a caller waits for a lock.
 #[derive(Clone, Copy, Default)]
-struct Patience<'a> {
+struct WaitLimit<'a> {
     end: Option<Instant>,
     /// `None`: the caller cannot leave, except by dropping the future.
-    is_awaited: Option<Awaited<'a>>,
+    is_caller_waiting: Option<Awaited<'a>>,
 }
 
-impl Patience<'_> {
+impl WaitLimit<'_> {
     fn has_left(&self) -> bool {
-        self.is_awaited.is_some_and(|is_awaited| !is_awaited())
+        self.is_caller_waiting.is_some_and(|is_caller_waiting| !is_caller_waiting())
     }
 }
 
@@ -43,7 +43,7 @@ impl Handle {
     pub async fn lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Lock, Error> {
         let name = name.into_bytes();
         loop {
-            if let Some(lock) = self.queue_up(&name, ttl, Patience::default()).await? {
+            if let Some(lock) = self.enqueue(&name, ttl, WaitLimit::default()).await? {
                 return Ok(lock);
             }
         }
@@ -57,7 +57,7 @@ impl Handle {
         timeout: Duration,
     ) -> Result<Option<Lock>, Error> {
         let name = name.into_bytes();
-        self.queue_up(&name, ttl, Patience { end: Some(self.now() + timeout), is_awaited: None }).await
+        self.enqueue(&name, ttl, WaitLimit { end: Some(self.now() + timeout), is_caller_waiting: None }).await
     }
 
     /// Takes a lock if no process holds it or waits for it.
@@ -76,7 +76,7 @@ impl Handle {
         }
     }
 
-    /// Waits for a lock until `end`. When it is the turn of a caller who does not wait any more, the next one has it.
+    /// Waits for a lock until `end`. If the caller has left by its turn, the lock passes to the next process.
     ///
     /// A process that was cut off or paused for longer than `ttl` has lost its place, and queues again.
     pub async fn wait_for_lock(
@@ -84,23 +84,18 @@ impl Handle {
         name: &[u8],
         ttl: Duration,
         end: Option<Instant>,
-        is_awaited: Awaited<'_>,
+        is_caller_waiting: Awaited<'_>,
     ) -> Result<Option<Lock>, Error> {
-        self.queue_up(name, ttl, Patience { end, is_awaited: Some(is_awaited) }).await
+        self.enqueue(name, ttl, WaitLimit { end, is_caller_waiting: Some(is_caller_waiting) }).await
     }
 
-    async fn queue_up(
-        &self,
-        name: &[u8],
-        ttl: Duration,
-        patience: Patience<'_>,
-    ) -> Result<Option<Lock>, Error> {
-        for _ in 0..TRIES {
+    async fn enqueue(&self, name: &[u8], ttl: Duration, limit: WaitLimit<'_>) -> Result<Option<Lock>, Error> {
+        for _ in 0..MAX_REQUEUES {
             let mut lease = self.lease(ttl).await?;
             let place = LockPlace::new(name, lease.id());
             let entered = self.batch(place.enter(self.id(), false)).await?;
             LockPlace::has_entered(&entered.results)?;
-            match self.wait_in_queue(&mut lease, &place, entered.revision, patience).await {
+            match self.wait_in_queue(&mut lease, &place, entered.revision, limit).await {
                 Ok(holds) => return Ok(holds.then(|| Lock::new(lease, entered.revision))),
                 Err(Error::Refused(Refusal::LeaseEnded)) => {}
                 Err(error) => return Err(error),
@@ -115,7 +110,7 @@ impl Handle {
         lease: &mut Lease,
         place: &LockPlace,
         revision: u64,
-        patience: Patience<'_>,
+        limit: WaitLimit<'_>,
     ) -> Result<bool, Error> {
         let own = lease.depend_on(place.key(), revision);
         let mut search = Search::new(place, revision);
@@ -129,11 +124,11 @@ impl Handle {
                 // A node that was cut off does not know that others have the lock.
                 return match lease.is_lost() && !is(Mutant::LossUnnoticed) {
                     true => Err(Refusal::LeaseEnded.into()),
-                    false => Ok(!patience.has_left()),
+                    false => Ok(!limit.has_left()),
                 };
             };
             let before = self.watch_key((predecessor.key, predecessor.revision), predecessor.seen, None);
-            if !self.wait_for_change(lease, [&before, &own], patience).await? {
+            if !self.wait_for_change(lease, [&before, &own], limit).await? {
                 return Ok(false);
             }
         }
@@ -144,20 +139,22 @@ impl Handle {
         &self,
         lease: &Lease,
         [one, other]: [&KeyWatch; 2],
-        patience: Patience<'_>,
+        limit: WaitLimit<'_>,
     ) -> Result<bool, Error> {
         let (mut one, mut other) = (pin!(one.wait()), pin!(other.wait()));
         loop {
-            let left = patience.end.map_or(Duration::MAX, |end| end.since(self.now()));
-            if left.is_zero() || patience.has_left() {
+            let left = limit.end.map_or(Duration::MAX, |end| end.since(self.now()));
+            if left.is_zero() || limit.has_left() {
                 return Ok(false);
             }
             let remaining = match lease.remaining() {
-                Duration::ZERO if is(Mutant::LossUnnoticed) => LOOK,
+                Duration::ZERO if is(Mutant::LossUnnoticed) => CALLER_POLL_INTERVAL,
                 Duration::ZERO => return Err(Refusal::LeaseEnded.into()),
                 remaining => remaining,
             };
-            let span = left.min(remaining).min(patience.is_awaited.map_or(Duration::MAX, |_| LOOK));
+            let span = left
+                .min(remaining)
+                .min(limit.is_caller_waiting.map_or(Duration::MAX, |_| CALLER_POLL_INTERVAL));
             let changed = poll_fn(|context| match one.as_mut().poll(context) {
                 Poll::Pending => other.as_mut().poll(context),
                 ready => ready,
@@ -191,13 +188,15 @@ impl Campaign {
             match self.handle.lock(self.name.clone(), self.ttl).await {
                 Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return None,
                 // An attempt that fails has released the lock, so another one is safe.
-                Err(error) if error.is_retryable() || is_over(&error) => self.handle.sleep(PAUSE).await,
+                Err(error) if error.is_retryable() || is_lost_attempt(&error) => {
+                    self.handle.sleep(RETRY_PAUSE).await
+                }
                 result => return Some(result),
             }
         }
     }
 }
 
-fn is_over(error: &Error) -> bool {
+fn is_lost_attempt(error: &Error) -> bool {
     matches!(error, Error::Unknown(_) | Error::Refused(Refusal::LeaseEnded))
 }

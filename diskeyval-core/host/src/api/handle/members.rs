@@ -1,4 +1,4 @@
-//! The state of a node, its members, and what an operator asks of it.
+//! Calls about the state of a node and its members, and the requests of operators.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use diskeyval_proto::{
 };
 
 use super::{Handle, Pending, answered};
-use crate::{News, log};
+use crate::{NodeState, log};
 
 /// The time limit for a change of the members or the leader, or a recovery: a node may have to receive or write a large state.
-const CHANGE_WITHIN: Duration = Duration::from_secs(60);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The time limit for a snapshot: one that is under way has to end first, and the disk serves the log as well.
-const SNAPSHOT_WITHIN: Duration = Duration::from_secs(600);
+/// The time limit for a snapshot: a snapshot in progress has to end first, and the disk serves the log as well.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// # State
 impl Handle {
@@ -26,50 +26,50 @@ impl Handle {
 
     /// Returns the counters since the start. Does not wait.
     pub fn metrics(&self) -> Metrics {
-        self.link.published.read(|news| news.metrics)
+        self.link.published.read(|state| state.metrics)
     }
 
     /// Returns the leader, if one is known. Does not wait.
     pub fn leader_id(&self) -> Option<NodeId> {
-        self.link.published.read(|news| news.leader.clone())
+        self.link.published.read(|state| state.leader.clone())
     }
 
     /// Returns whether the node is an admitted member and knows of no membership change in progress, or whether a node serves the
     /// client. Does not wait.
     pub fn ready(&self) -> bool {
-        self.link.published.read(|news| news.is_member)
+        self.link.published.read(|state| state.is_member)
     }
 
     /// Waits until the node has read its directory.
     pub async fn wait_open(&self) -> Result<(), StorageFault> {
-        self.link.published.wait(News::open_or_end).await
+        self.link.published.wait(NodeState::open_or_end).await
     }
 
     /// Waits until a leader is known.
     pub async fn wait_leader(&self, timeout: Duration) -> Result<NodeId, Error> {
-        match self.within(timeout, self.link.published.wait(News::leader_or_end)).await {
+        match self.within(timeout, self.link.published.wait(NodeState::leader_or_end)).await {
             Some(known) => known,
-            None => Err(Refusal::NoQuorum { why: self.obstacles().await }.into()),
+            None => Err(Refusal::NoQuorum { why: self.explain_status().await }.into()),
         }
     }
 
     /// Waits until the node is [ready](Handle::ready).
     pub async fn wait_ready(&self, timeout: Duration) -> Result<(), Error> {
-        match self.within(timeout, self.link.published.wait(News::member_or_end)).await {
+        match self.within(timeout, self.link.published.wait(NodeState::member_or_end)).await {
             Some(ready) => ready,
-            None => Err(Refusal::NotAdmitted { why: self.obstacles().await }.into()),
+            None => Err(Refusal::NotAdmitted { why: self.explain_status().await }.into()),
         }
     }
 
     /// Waits until a linearizable read is answered.
     pub async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
-        // A read of any key does, and nobody needs the value.
+        // Any key serves; the value is not needed.
         self.with_timeout(timeout).get_with(Bytes::new(), Read::Lease).await.map(drop)
     }
 
     /// Waits until everything is closed.
     pub async fn wait_end(&self) {
-        self.link.published.wait(|news| news.end.as_ref().map(drop)).await;
+        self.link.published.wait(|state| state.end.as_ref().map(drop)).await;
     }
 }
 
@@ -77,7 +77,8 @@ impl Handle {
 impl Handle {
     /// Changes the members. Returns the revision at which the change is in force.
     pub fn change(&self, change: MemberChange) -> Pending<u64> {
-        self.allowing(CHANGE_WITHIN).ask(Request::ChangeMembers { change }, answered!(MembersChanged))
+        self.with_default_timeout(CHANGE_TIMEOUT)
+            .ask(Request::ChangeMembers { change }, answered!(MembersChanged))
     }
 
     /// Returns the members.
@@ -93,13 +94,14 @@ impl Handle {
 
     /// Transfers leadership to a node, or to the most up-to-date one.
     pub fn transfer_leadership(&self, to: Option<&NodeId>) -> Pending<()> {
-        self.allowing(CHANGE_WITHIN)
+        self.with_default_timeout(CHANGE_TIMEOUT)
             .ask(Request::TransferLeadership { to: to.cloned() }, answered!(Transferred))
     }
 
     /// Forces a new cluster from this node.
     pub async fn recover_accepting_data_loss(&self) -> Result<Recovery, Error> {
-        let recovery = self.allowing(CHANGE_WITHIN).ask(Request::Recover, answered!(Recovered)).await?;
+        let recovery =
+            self.with_default_timeout(CHANGE_TIMEOUT).ask(Request::Recover, answered!(Recovered)).await?;
         let Recovery { node, former, cluster, kept, .. } = &recovery;
         tracing::warn!(target: log::HANDLE, %node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
         Ok(recovery)
@@ -107,6 +109,6 @@ impl Handle {
 
     /// Writes a snapshot, and returns its revision.
     pub fn snapshot(&self) -> Pending<u64> {
-        self.allowing(SNAPSHOT_WITHIN).ask(Request::Snapshot, answered!(Snapshot))
+        self.with_default_timeout(SNAPSHOT_TIMEOUT).ask(Request::Snapshot, answered!(Snapshot))
     }
 }

@@ -4,14 +4,15 @@ use std::fmt;
 use std::future::Future;
 use std::mem;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
 
 use diskeyval_proto::{Answer, Doubt, Error, Refusal};
 
-use crate::{Requester, log, wake};
+use crate::sync::lock;
+use crate::{Requester, log, wake_task};
 
-/// Takes the result of a request out of an answer; `None` if the two do not match, which only a bug can cause.
+/// Extracts the result of a request from an answer; `None` if the two do not match, which only a bug can cause.
 pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;
 
 /// The pending answer to a request that was sent. It always arrives, and is returned once.
@@ -27,30 +28,30 @@ impl<T> Pending<T> {
     /// Returns the answer if it has arrived and was not returned before. Does not wait.
     pub fn try_take(&mut self) -> Option<Result<T, Error>> {
         let answer = self.slot.take()?;
-        Some(self.understood(answer))
+        Some(self.decode(answer))
     }
 
-    /// Polls for the answer. If it was returned before, there will be no other.
+    /// Polls for the answer. After the answer was returned, this stays pending.
     pub fn poll_answer(&mut self, context: &mut Context<'_>) -> Poll<Result<T, Error>> {
-        self.slot.poll(context).map(|answer| self.understood(answer))
+        self.slot.poll(context).map(|answer| self.decode(answer))
     }
 
     /// Checks that the answer was not returned before: a caller would wait for it forever.
     ///
     /// # Panics
-    /// If it was.
+    /// If the answer was returned before.
     pub fn check_not_taken(&self) {
         let is_taken = matches!(*self.slot.lock(), State::Taken);
         assert!(!is_taken, "the answer to this request was given out already");
     }
 
-    fn understood(&self, answer: Result<Answer, Error>) -> Result<T, Error> {
-        (self.read)(answer?).unwrap_or_else(|| Err(mismatch()))
+    fn decode(&self, answer: Result<Answer, Error>) -> Result<T, Error> {
+        (self.read)(answer?).unwrap_or_else(|| Err(mismatched_answer()))
     }
 }
 
 /// Logs that an answer does not fit its request, and returns the error for the caller.
-pub(super) fn mismatch() -> Error {
+pub(super) fn mismatched_answer() -> Error {
     tracing::error!(target: log::HANDLE, "an answer does not fit its request");
     Error::Unknown(Doubt::Stopped)
 }
@@ -75,7 +76,7 @@ impl<T> fmt::Debug for Pending<T> {
 pub struct Promise {
     slot: Option<Arc<Slot>>,
     /// Whether the request may have had an effect by now.
-    doubtful: bool,
+    may_have_effect: bool,
 }
 
 impl Promise {
@@ -83,13 +84,13 @@ impl Promise {
     pub fn new<T>(read: ReadAnswer<T>) -> (Promise, Pending<T>) {
         let slot = Arc::new(Slot(Mutex::new(State::Open(None))));
         let pending = Pending { slot: slot.clone(), read };
-        (Promise { slot: Some(slot), doubtful: false }, pending)
+        (Promise { slot: Some(slot), may_have_effect: false }, pending)
     }
 
     /// Creates a promise that passes its answer to a function, on the thread that gives the answer. The function must not block.
-    pub(super) fn calling(function: impl FnOnce(Result<Answer, Error>) + Send + 'static) -> Promise {
-        let slot = Arc::new(Slot(Mutex::new(State::Calls(Box::new(function)))));
-        Promise { slot: Some(slot), doubtful: false }
+    pub(super) fn with_callback(function: impl FnOnce(Result<Answer, Error>) + Send + 'static) -> Promise {
+        let slot = Arc::new(Slot(Mutex::new(State::Callback(Box::new(function)))));
+        Promise { slot: Some(slot), may_have_effect: false }
     }
 
     /// Sends the answer.
@@ -102,7 +103,7 @@ impl Promise {
 
 impl Requester for Promise {
     fn doubtful(&mut self) {
-        self.doubtful = true;
+        self.may_have_effect = true;
     }
 
     fn refuse(self, why: Refusal) {
@@ -113,24 +114,25 @@ impl Requester for Promise {
 impl Drop for Promise {
     fn drop(&mut self) {
         let Some(slot) = self.slot.take() else { return };
-        let error = if self.doubtful { Error::Unknown(Doubt::Stopped) } else { Refusal::Stopped.into() };
+        let error =
+            if self.may_have_effect { Error::Unknown(Doubt::Stopped) } else { Refusal::Stopped.into() };
         slot.settle(Err(error));
     }
 }
 
 impl fmt::Debug for Promise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Promise").field("doubtful", &self.doubtful).finish_non_exhaustive()
+        f.debug_struct("Promise").field("may_have_effect", &self.may_have_effect).finish_non_exhaustive()
     }
 }
 
-/// What both ends share: the only allocation of a pending request.
+/// The state that both ends share: the only allocation of a pending request.
 struct Slot(Mutex<State>);
 
 enum State {
     Open(Option<Waker>),
     /// There is no [`Pending`].
-    Calls(Box<dyn FnOnce(Result<Answer, Error>) + Send>),
+    Callback(Box<dyn FnOnce(Result<Answer, Error>) + Send>),
     Settled(Result<Answer, Error>),
     Taken,
 }
@@ -152,7 +154,7 @@ impl Slot {
         match mem::replace(&mut *state, State::Taken) {
             State::Settled(answer) => return Poll::Ready(answer),
             State::Open(_) => *state = State::Open(Some(context.waker().clone())),
-            State::Calls(_) | State::Taken => {}
+            State::Callback(_) | State::Taken => {}
         }
         Poll::Pending
     }
@@ -162,11 +164,11 @@ impl Slot {
         match mem::replace(&mut *state, State::Taken) {
             State::Open(waker) => {
                 *state = State::Settled(answer);
-                // Woken outside the lock, or the woken thread would only run into it.
+                // Wake after the unlock, so that the woken thread does not block on the mutex.
                 drop(state);
-                waker.into_iter().for_each(wake);
+                waker.into_iter().for_each(wake_task);
             }
-            State::Calls(function) => {
+            State::Callback(function) => {
                 drop(state);
                 function(answer);
             }
@@ -174,9 +176,8 @@ impl Slot {
         }
     }
 
-    /// A panic of another thread while it held the lock does no harm: the content is valid at every step.
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 
@@ -209,7 +210,7 @@ mod tests {
     /// Otherwise the caller would wait forever.
     #[test]
     #[should_panic(expected = "given out already")]
-    fn who_awaits_an_answer_that_it_has_is_told() {
+    fn awaiting_an_answer_twice_panics() {
         let (promise, mut pending) = pair();
         promise.keep(Ok(Answer::Snapshot(Ok(7))));
         assert_eq!(pending.try_take(), Some(Ok(7)));
@@ -217,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_that_is_dropped_ends_as_an_honest_error() {
+    fn a_dropped_promise_is_refused_or_unknown() {
         let (promise, pending) = pair();
         drop(promise);
         assert_eq!(polled(pending), Poll::Ready(Err(Error::Refused(Refusal::Stopped))));

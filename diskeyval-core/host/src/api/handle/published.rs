@@ -1,22 +1,23 @@
 //! The state that a driver publishes after each turn, so that reading it needs no request to the driver.
 
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use event_listener::Event;
 
-use crate::News;
+use crate::NodeState;
+use crate::sync::lock;
 
 /// The published state.
 #[derive(Default)]
 pub struct Published {
-    news: Mutex<News>,
+    state: Mutex<NodeState>,
     changed: Event,
 }
 
 impl Published {
-    /// Changes the state, and wakes whatever waits for it if `change` returns `true`.
-    pub fn change(&self, change: impl FnOnce(&mut News) -> bool) {
+    /// Changes the state, and wakes all waiters if `change` returns `true`.
+    pub fn change(&self, change: impl FnOnce(&mut NodeState) -> bool) {
         let is_new = change(&mut self.lock());
         if is_new {
             self.changed.notify(usize::MAX);
@@ -24,25 +25,24 @@ impl Published {
     }
 
     /// Reads the state.
-    pub fn read<T>(&self, look: impl FnOnce(&News) -> T) -> T {
-        look(&self.lock())
+    pub fn read<T>(&self, read_state: impl FnOnce(&NodeState) -> T) -> T {
+        read_state(&self.lock())
     }
 
-    /// Waits until `look` returns a value. The future can be dropped.
-    pub async fn wait<T>(&self, look: impl Fn(&News) -> Option<T>) -> T {
+    /// Waits until `read_state` returns a value. The future can be dropped.
+    pub async fn wait<T>(&self, read_state: impl Fn(&NodeState) -> Option<T>) -> T {
         loop {
-            // It listens before it reads, so that it misses no change.
+            // Listen before reading, so that no change is missed.
             let changed = self.changed.listen();
-            if let Some(found) = self.read(&look) {
+            if let Some(found) = self.read(&read_state) {
                 return found;
             }
             changed.await;
         }
     }
 
-    /// A panic of another thread while it held the lock does no harm: the content is valid at every step.
-    fn lock(&self) -> MutexGuard<'_, News> {
-        self.news.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, NodeState> {
+        lock(&self.state)
     }
 }
 

@@ -10,7 +10,7 @@ use diskeyval_proto::{
 
 use super::{Handle, Pending, Watcher, answered};
 use crate::driver::clock::since_1970;
-use crate::{Feed, Watch};
+use crate::{Watch, WatchState};
 
 impl Handle {
     /// Returns all keys and values as this node has applied them.
@@ -67,7 +67,7 @@ impl Handle {
             return Err(Refusal::ReversedRange.into());
         }
         let view = self.ask(watch.first_request(), answered!(Viewed)).await?;
-        Ok(Watcher::new(Feed::new(watch, view), self))
+        Ok(Watcher::new(WatchState::new(watch, view), self))
     }
 
     /// Reports the present keys with a prefix, then every update of them.

@@ -7,17 +7,17 @@ use std::task::{Context, Poll, Waker};
 use diskeyval_proto::{Event, Metrics};
 
 use super::{Handle, Link, lock};
-use crate::{Backlog, Notice, TooManyWatchers, wake};
+use crate::{Backlog, Notice, TooManyWatchers, wake_task};
 
 /// All subscribers of a node.
 #[derive(Debug)]
 pub struct Subscribers {
     limit: usize,
-    inside: Mutex<Inside>,
+    state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
-struct Inside {
+struct State {
     queues: BTreeMap<u64, (Option<Backlog>, Option<Waker>)>,
     last: u64,
     refused: u64,
@@ -26,12 +26,12 @@ struct Inside {
 
 impl Subscribers {
     pub(super) fn new(limit: usize) -> Subscribers {
-        Subscribers { limit, inside: Mutex::default() }
+        Subscribers { limit, state: Mutex::default() }
     }
 
     /// Adds the refused subscriptions to the counters.
     pub fn add_to(&self, metrics: &mut Metrics) {
-        metrics.watchers_refused += lock(&self.inside).refused;
+        metrics.watchers_refused += lock(&self.state).refused;
     }
 
     /// Queues the events of a turn.
@@ -42,19 +42,19 @@ impl Subscribers {
     }
 
     pub(super) fn close(&self) {
-        lock(&self.inside).is_closed = true;
+        lock(&self.state).is_closed = true;
         self.wake_if(|_| true);
     }
 
-    fn wake_if(&self, has_news: impl Fn(&mut Backlog) -> bool) {
+    fn wake_if(&self, has_events: impl Fn(&mut Backlog) -> bool) {
         let mut readers: Vec<Waker> = Vec::new();
-        for (backlog, reader) in lock(&self.inside).queues.values_mut() {
-            if backlog.as_mut().is_some_and(&has_news) {
+        for (backlog, reader) in lock(&self.state).queues.values_mut() {
+            if backlog.as_mut().is_some_and(&has_events) {
                 readers.extend(reader.take());
             }
         }
         // No lock is held: an executor may drop the task at this moment, and with it the subscription.
-        readers.into_iter().for_each(wake);
+        readers.into_iter().for_each(wake_task);
     }
 }
 
@@ -73,15 +73,15 @@ impl Handle {
     /// The node has the maximum number of subscribers.
     pub fn subscribe(&self, backlog: Option<Backlog>) -> Result<Subscription, TooManyWatchers> {
         let has_changes = backlog.as_ref().is_none_or(Backlog::has_changes);
-        let (limit, mut inside) = (self.link.subscribers.limit, lock(&self.link.subscribers.inside));
-        if inside.queues.len() >= limit && !inside.is_closed {
-            inside.refused += 1;
+        let (limit, mut state) = (self.link.subscribers.limit, lock(&self.link.subscribers.state));
+        if state.queues.len() >= limit && !state.is_closed {
+            state.refused += 1;
             return Err(TooManyWatchers { limit });
         }
-        inside.last += 1;
-        let number = inside.last;
-        inside.queues.insert(number, (backlog, None));
-        drop(inside);
+        state.last += 1;
+        let number = state.last;
+        state.queues.insert(number, (backlog, None));
+        drop(state);
         if has_changes {
             self.link.inbox.listen(true);
         }
@@ -92,7 +92,7 @@ impl Handle {
 impl Subscription {
     /// Polls for the next event. Returns `None` when the node has stopped.
     pub fn poll(&self, context: &Context<'_>) -> Poll<Option<Notice>> {
-        let Inside { queues, is_closed, .. } = &mut *lock(&self.link.subscribers.inside);
+        let State { queues, is_closed, .. } = &mut *lock(&self.link.subscribers.state);
         let Some((Some(backlog), reader)) = queues.get_mut(&self.number) else { return Poll::Ready(None) };
         if backlog.is_empty() && !*is_closed {
             *reader = Some(context.waker().clone());
@@ -103,20 +103,20 @@ impl Subscription {
 
     /// Returns the next event if one is waiting.
     pub fn try_next(&self) -> Option<Notice> {
-        lock(&self.link.subscribers.inside).queues.get_mut(&self.number)?.0.as_mut()?.pop()
+        lock(&self.link.subscribers.state).queues.get_mut(&self.number)?.0.as_mut()?.pop()
     }
 
     /// Returns `true` if the node has stopped and all its events were read.
     pub fn is_over(&self) -> bool {
-        let inside = lock(&self.link.subscribers.inside);
-        inside.is_closed && inside.queues[&self.number].0.as_ref().is_none_or(Backlog::is_empty)
+        let state = lock(&self.link.subscribers.state);
+        state.is_closed && state.queues[&self.number].0.as_ref().is_none_or(Backlog::is_empty)
     }
 }
 
 impl Drop for Subscription {
     fn drop(&mut self) {
-        // Dropped after the lock: its waker may own another subscription.
-        let _queue = lock(&self.link.subscribers.inside).queues.remove(&self.number);
+        // Drop the queue after the unlock: its waker may own another subscription.
+        let _queue = lock(&self.link.subscribers.state).queues.remove(&self.number);
         if self.has_changes {
             self.link.inbox.listen(false);
         }
@@ -126,7 +126,7 @@ impl Drop for Subscription {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{About, Blocking, End};
+    use crate::{Blocking, NodeInfo, StopReason};
     use diskeyval_proto::Limits;
 
     /// An executor that has ended drops the task instead of running it, together with what the task waits for.
@@ -139,7 +139,7 @@ mod tests {
                 panic!("there is no executor any more");
             }
         }
-        let about = About::client(diskeyval_proto::testkit::id("c"));
+        let about = NodeInfo::client(diskeyval_proto::testkit::id("c"));
         let link = Arc::new(Link::new(about, &Limits::default(), None, Blocking, || ()));
         let handle = Handle::new(link.clone(), std::time::Duration::ZERO);
         let [first, other] = [(); 2].map(|()| handle.subscribe(Some(Backlog::default())).expect("room"));
@@ -147,8 +147,8 @@ mod tests {
         assert!(first.poll(&Context::from_waker(&gone.clone().into())).is_pending());
         *lock(&gone.0) = Some(first);
         link.subscribers.publish(&[Event::Admitted]);
-        assert_eq!(lock(&link.subscribers.inside).queues.len(), 1);
-        link.end(&End::Stopped);
+        assert_eq!(lock(&link.subscribers.state).queues.len(), 1);
+        link.end(&StopReason::Stopped);
         assert!(!other.is_over());
         assert_eq!((other.try_next(), other.is_over()), (Some(Event::Admitted.into()), true));
     }

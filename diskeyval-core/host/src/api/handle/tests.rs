@@ -85,7 +85,7 @@ impl World {
     }
 
     fn process(&mut self) -> Handle {
-        let about = About::client(NodeId::new("web").expect("a good name"));
+        let about = NodeInfo::client(NodeId::new("web").expect("a good name"));
         let runtime = Simulated(TimeSource::Simulated(self.time.clone()));
         let handle =
             Handle::new(Arc::new(Link::new(about, &Limits::default(), None, runtime, || ())), BUDGET);

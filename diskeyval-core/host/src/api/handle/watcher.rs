@@ -9,47 +9,47 @@ use std::time::Duration;
 use diskeyval_proto::{Error, Position, Watched};
 
 use super::{Handle, Pending, Sleep, answered};
-use crate::{Feed, WatchEvent};
+use crate::{WatchEvent, WatchState};
 
 /// How long one request to the node waits for an update.
-const WAIT: Duration = Duration::from_secs(10);
+const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The pause before the node is asked again, if it could not answer.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The updates of a range of keys, each once and in order.
 pub struct Watcher {
-    feed: Feed,
+    state: WatchState,
     handle: Handle,
-    waits_for: WaitsFor,
+    waiting: Waiting,
 }
 
-/// What has to happen before there can be another event.
-enum WaitsFor {
-    /// Nothing: the node is to be asked.
+/// What a watcher without events waits for.
+enum Waiting {
+    /// The next request can be sent.
     Nothing,
     Answer(Pending<Watched>),
     Pause(Sleep),
 }
 
 impl Watcher {
-    pub(super) fn new(feed: Feed, handle: &Handle) -> Watcher {
-        Watcher { feed, handle: handle.with_timeout(WAIT), waits_for: WaitsFor::Nothing }
+    pub(super) fn new(state: WatchState, handle: &Handle) -> Watcher {
+        Watcher { state, handle: handle.with_timeout(WATCH_TIMEOUT), waiting: Waiting::Nothing }
     }
 
     /// Returns the position after the last event that was returned.
     pub fn position(&self) -> Position {
-        self.feed.position()
+        self.state.position()
     }
 
     /// Returns `false` while there are present keys that were not returned yet.
     pub fn is_complete(&self) -> bool {
-        self.feed.is_complete()
+        self.state.is_complete()
     }
 
     /// Returns why the watch has ended, or `None` while it goes on.
     pub fn end(&self) -> Option<&Error> {
-        self.feed.end()
+        self.state.end()
     }
 
     /// Waits for the next event. Returns `None` when the watch has ended.
@@ -66,25 +66,25 @@ impl Watcher {
     /// Polls for the next event. `None` means that the watch has ended.
     pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<WatchEvent>> {
         loop {
-            if let Some(event) = self.feed.next_event() {
+            if let Some(event) = self.state.next_event() {
                 return Poll::Ready(Some(event));
             }
-            if self.feed.end().is_some() {
+            if self.state.end().is_some() {
                 return Poll::Ready(None);
             }
-            self.waits_for = match &mut self.waits_for {
-                WaitsFor::Nothing => {
-                    WaitsFor::Answer(self.handle.ask(self.feed.request(), answered!(Watched)))
+            self.waiting = match &mut self.waiting {
+                Waiting::Nothing => {
+                    Waiting::Answer(self.handle.ask(self.state.request(), answered!(Watched)))
                 }
-                WaitsFor::Answer(pending) => {
-                    match self.feed.answered(ready!(Pin::new(pending).poll(context))) {
-                        true => WaitsFor::Nothing,
-                        false => WaitsFor::Pause(self.handle.sleep(PAUSE)),
+                Waiting::Answer(pending) => {
+                    match self.state.answered(ready!(Pin::new(pending).poll(context))) {
+                        true => Waiting::Nothing,
+                        false => Waiting::Pause(self.handle.sleep(RETRY_PAUSE)),
                     }
                 }
-                WaitsFor::Pause(pause) => {
+                Waiting::Pause(pause) => {
                     ready!(pause.as_mut().poll(context));
-                    WaitsFor::Nothing
+                    Waiting::Nothing
                 }
             };
         }
@@ -93,6 +93,6 @@ impl Watcher {
 
 impl fmt::Debug for Watcher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Watcher").field("position", &self.feed.position()).finish_non_exhaustive()
+        f.debug_struct("Watcher").field("position", &self.state.position()).finish_non_exhaustive()
     }
 }

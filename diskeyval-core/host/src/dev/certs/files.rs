@@ -57,12 +57,11 @@ pub fn write_new(dir: &Path, nodes: &[NodeId], clients: &[String]) -> Result<Wri
     }
     refuse_collisions(&wanted, &ca_cert, &ca_key)?;
     fs::create_dir_all(dir).map_err(|error| io_error("make the directory", dir, error))?;
-    if let Some(path) = wanted.iter().flat_map(|files| [&files.cert, &files.key]).find(|path| is_there(path))
-    {
+    if let Some(path) = wanted.iter().flat_map(|files| [&files.cert, &files.key]).find(|path| exists(path)) {
         return Err(CertsError::Exists { path: path.clone() });
     }
 
-    let (authority, new_ca) = match (is_there(&ca_cert), is_there(&ca_key)) {
+    let (authority, new_ca) = match (exists(&ca_cert), exists(&ca_key)) {
         (true, true) => {
             let authority = Authority::from_pem(&read(&ca_cert)?, &read(&ca_key)?);
             (authority.map_err(|error| in_file(error, &ca_cert, &ca_key))?, false)
@@ -78,12 +77,12 @@ pub fn write_new(dir: &Path, nodes: &[NodeId], clients: &[String]) -> Result<Wri
     let issued: Vec<Issued> = wanted.iter().map(issue).collect::<Result<_, _>>()?;
 
     if new_ca {
-        write_file(&ca_key, &authority.key_pem(), Secrecy::Owner)?;
-        write_file(&ca_cert, authority.cert_pem(), Secrecy::Anyone)?;
+        write_file(&ca_key, &authority.key_pem(), Readers::Owner)?;
+        write_file(&ca_cert, authority.cert_pem(), Readers::Anyone)?;
     }
     for (files, issued) in wanted.iter().zip(&issued) {
-        write_file(&files.key, &issued.key_pem, Secrecy::Owner)?;
-        write_file(&files.cert, &issued.cert_pem, Secrecy::Anyone)?;
+        write_file(&files.key, &issued.key_pem, Readers::Owner)?;
+        write_file(&files.cert, &issued.cert_pem, Readers::Anyone)?;
     }
     Ok(Written { ca: ca_cert, new_ca, issued: wanted })
 }
@@ -103,7 +102,7 @@ fn refuse_collisions(wanted: &[Files], ca_cert: &Path, ca_key: &Path) -> Result<
 }
 
 /// Returns whether a path is in use, even by a broken link.
-fn is_there(path: &Path) -> bool {
+fn exists(path: &Path) -> bool {
     path.symlink_metadata().is_ok()
 }
 
@@ -123,22 +122,22 @@ fn read(path: &Path) -> Result<String, CertsError> {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum Secrecy {
+enum Readers {
     Owner,
     Anyone,
 }
 
-fn write_file(path: &Path, text: &str, secrecy: Secrecy) -> Result<(), CertsError> {
+fn write_file(path: &Path, text: &str, readers: Readers) -> Result<(), CertsError> {
     let mut options = OpenOptions::new();
     options.write(true).create_new(true);
     #[cfg(unix)]
-    if secrecy == Secrecy::Owner {
+    if readers == Readers::Owner {
         // The permissions are set when the file is created. If they were set later, others could read it for
         // a moment.
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     }
     #[cfg(not(unix))]
-    let _ = secrecy;
+    let _ = readers;
     let mut file = options.open(path).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => CertsError::Exists { path: path.to_owned() },
         _ => io_error("create", path, error),

@@ -38,18 +38,23 @@ fn receive(recorders: &mut Recorders, bytes: usize) {
 fn a_disk_that_does_not_keep_up_ends_the_recording_and_holds_up_no_turn() {
     let (_stalled, disk) = sync_channel(0);
     let mut recorders = recording_to(Disk(disk));
-    receive(&mut recorders, PIECE);
-    recorders.writer.as_ref().expect("it goes on").waiting.fetch_add(MOST_WAITING, Ordering::Relaxed);
-    receive(&mut recorders, PIECE);
-    assert!(recorders.full.is_none() && !recorders.finish(&End::Stopped, true).is_written());
+    receive(&mut recorders, CHUNK_BYTES);
+    recorders
+        .writer
+        .as_ref()
+        .expect("it goes on")
+        .queued_bytes
+        .fetch_add(MAX_QUEUED_BYTES, Ordering::Relaxed);
+    receive(&mut recorders, CHUNK_BYTES);
+    assert!(recorders.full.is_none() && !recorders.finish(&StopReason::Stopped, true).is_written());
 }
 
 #[test]
 fn a_full_disk_ends_the_recording() {
     let mut recorders = recording_to(Disk(sync_channel(0).1));
-    receive(&mut recorders, PIECE);
+    receive(&mut recorders, CHUNK_BYTES);
     assert!(recorders.threads.take().0.recv().is_err(), "the thread ends");
-    receive(&mut recorders, PIECE);
+    receive(&mut recorders, CHUNK_BYTES);
     assert!(recorders.full.is_none() && recorders.writer.is_none());
 }
 
@@ -61,7 +66,7 @@ fn a_node_keeps_five_flight_recordings_at_least_an_hour_apart_and_leaves_other_f
     let written = (0..=14).map(|half_hours| {
         let recording =
             recorder.recording("a test", Instant::ZERO, Duration::from_secs(86_400 + half_hours * 1800));
-        keep(dir.path(), &recording).expect("it is written").is_some()
+        save_flight_file(dir.path(), &recording).expect("it is written").is_some()
     });
     assert!(written.eq((0..=14).map(|half_hours| half_hours % 2 == 0)));
     let names =
@@ -74,7 +79,8 @@ fn a_node_keeps_five_flight_recordings_at_least_an_hour_apart_and_leaves_other_f
 
 #[test]
 fn a_halt_leaves_a_flight_recording_in_a_directory_that_was_opened() {
-    for (end, is_open, files) in [(End::Crashed, true, 1), (End::Crashed, false, 0), (End::Stopped, true, 0)]
+    for (end, is_open, files) in
+        [(StopReason::Crashed, true, 1), (StopReason::Crashed, false, 0), (StopReason::Stopped, true, 0)]
     {
         let dir = tempfile::tempdir().expect("a directory");
         let config = Config::new("n1").expect("a name").persist(dir.path().to_str().expect("text"));

@@ -1,4 +1,4 @@
-//! One connection of the control socket: its commands, and what belongs to it.
+//! One connection of the control socket: its commands, and the lock or backup that depends on it.
 //!
 //! `diskeyval ctl` sends these commands with the word `attached` before them, which need the connection:
 //!
@@ -22,79 +22,84 @@ use super::wait;
 use crate::command::line::{Line, read_line};
 use crate::command::request::Request;
 use crate::command::{
-    Awaited, COMMAND_LOCK_TTL, Held, Operate, answer_line, lost, mistake, not_free, text, wait_for_start,
+    Awaited, COMMAND_LOCK_TTL, Held, Operate, answer_line, error_reply, lock_busy_reply, lock_lost_reply,
+    text, wait_for_start,
 };
-use crate::ports::connections::Connected;
-use crate::{BackupError, Visitor, leaves_enough};
+use crate::ports::connections::Connection;
+use crate::{BackupError, ConnectionKind, check_file_limit};
 
-/// How often to look whether a lock can be kept.
-const LOOK: Duration = Duration::from_millis(200);
+/// The interval at which to check whether a lock is about to be lost.
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The other end of a connection.
 pub(super) struct Caller<'s> {
     stream: &'s UnixStream,
-    input: BufReader<&'s Connected<UnixStream>>,
+    input: BufReader<&'s Connection<UnixStream>>,
     /// The longest command, in bytes.
     longest: usize,
-    connected: &'s Connected<UnixStream>,
+    connection: &'s Connection<UnixStream>,
 }
 
 impl<'s> Caller<'s> {
-    pub(super) fn new(connected: &'s Connected<UnixStream>, longest: usize) -> Caller<'s> {
-        Caller { stream: connected.stream(), input: BufReader::new(connected), longest, connected }
+    pub(super) fn new(connection: &'s Connection<UnixStream>, longest: usize) -> Caller<'s> {
+        Caller { stream: connection.stream(), input: BufReader::new(connection), longest, connection }
     }
 
     /// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns `None`.
     pub(super) fn serve<N: Operate>(mut self, node: &impl Fn() -> Option<N>) -> io::Result<()> {
         let mut stream = self.stream;
-        let is_there = || !has_left(stream);
+        let is_connected = || !has_left(stream);
         loop {
             let line = read_line(&mut self.input, self.longest)?;
             let Some(node) = node() else { return Ok(()) };
             if let Line::Whole(line) = &line
                 && let Some(command) = line.strip_prefix(b"attached ")
             {
-                self.attached(node, command, &is_there)?;
-            } else if answer_line(&node, &line, self.longest, &mut stream, &is_there)?.is_break() {
+                self.attached(node, command, &is_connected)?;
+            } else if answer_line(&node, &line, self.longest, &mut stream, &is_connected)?.is_break() {
                 return Ok(());
             }
         }
     }
 
     /// Carries out a command that needs this connection. The node may end meanwhile.
-    fn attached(&mut self, node: impl Operate, command: &[u8], is_there: Awaited<'_>) -> io::Result<()> {
+    fn attached(&mut self, node: impl Operate, command: &[u8], is_connected: Awaited<'_>) -> io::Result<()> {
         if command.trim_ascii() == b"record" {
             let recording = node.record();
             drop(node);
             return match recording.map(|recording| recording.to_bytes()) {
                 Some(bytes) => {
-                    self.send_chunk(&bytes).and_then(|()| self.say(&format!("ok {}", bytes.len())))
+                    self.send_chunk(&bytes).and_then(|()| self.send_line(&format!("ok {}", bytes.len())))
                 }
-                None => self.say("refused: this node has no flight recorder: `limits.flightBytes` is 0"),
+                None => {
+                    self.send_line("refused: this node has no flight recorder: `limits.flightBytes` is 0")
+                }
             };
         }
         let timed = command.strip_prefix(b"timed ");
         let request = match Request::parse(timed.unwrap_or(command)) {
             Ok(Some(request @ (Request::Lock { .. } | Request::Backup { .. }))) => request,
-            Ok(_) => return self.say(&mistake("only `lock`, `backup` and `record` can be attached")),
-            Err(why) => return self.say(&mistake(&why)),
+            Ok(_) => {
+                return self.send_line(&error_reply("only `lock`, `backup` and `record` can be attached"));
+            }
+            Err(why) => return self.send_line(&error_reply(&why)),
         };
-        if !wait_for_start(&node, &request, is_there) {
+        if !wait_for_start(&node, &request, is_connected) {
             return Ok(());
         }
         let failed = |error: Error| text::one_line(&format!("{error}"));
         match request {
             Request::Lock { name, ttl: wait } => {
-                if leaves_enough(self.stream, Visitor::Program).is_ok() {
-                    self.connected.has_lock();
+                if check_file_limit(self.stream, ConnectionKind::Program).is_ok() {
+                    self.connection.set_holds_lock();
                 }
-                match node.hold(&name, COMMAND_LOCK_TTL, wait, is_there) {
+                match node.hold(&name, COMMAND_LOCK_TTL, wait, is_connected) {
                     Ok(Some(lock)) => {
                         drop(node);
                         self.hold(&name, lock, timed.is_some())
                     }
-                    Ok(None) => self.say(&not_free(&name)),
-                    Err(error) => self.say(&failed(error)),
+                    Ok(None) => self.send_line(&lock_busy_reply(&name)),
+                    Err(error) => self.send_line(&failed(error)),
                 }
             }
             _ => match node.backup() {
@@ -102,7 +107,7 @@ impl<'s> Caller<'s> {
                     drop(node);
                     self.send(backup)
                 }
-                Err(error) => self.say(&failed(error)),
+                Err(error) => self.send_line(&failed(error)),
             },
         }
     }
@@ -110,15 +115,15 @@ impl<'s> Caller<'s> {
     /// Holds a lock until the caller releases it, or leaves.
     fn hold(&mut self, name: &[u8], lock: Box<dyn Held>, is_timed: bool) -> io::Result<()> {
         let token = lock.token();
-        self.say(&format!("ok {token}"))?;
+        self.send_line(&format!("ok {token}"))?;
         let line = if is_timed { self.report_remaining(&*lock)? } else { self.report_loss(name, &*lock)? };
         if line == Line::End {
             return Ok(());
         }
         match lock.unlock() {
-            Ok(()) => self.say(&format!("ok {token}")),
-            Err(Error::Refused(Refusal::LeaseEnded)) => self.say(&lost(name)),
-            Err(error) => self.say(&text::one_line(&format!("{error}"))),
+            Ok(()) => self.send_line(&format!("ok {token}")),
+            Err(Error::Refused(Refusal::LeaseEnded)) => self.send_line(&lock_lost_reply(name)),
+            Err(error) => self.send_line(&text::one_line(&format!("{error}"))),
         }
     }
 
@@ -131,21 +136,21 @@ impl<'s> Caller<'s> {
             }
             match read_line(&mut self.input, self.longest)? {
                 Line::Whole(line) if line == b"remaining" => match lock.remaining() {
-                    Some(remaining) => self.say(&format!("ok {}", remaining.as_millis()))?,
-                    None => self.say(if lock.is_ending() { "ok 0" } else { "ok" })?,
+                    Some(remaining) => self.send_line(&format!("ok {}", remaining.as_millis()))?,
+                    None => self.send_line(if lock.is_ending() { "ok 0" } else { "ok" })?,
                 },
                 line => return Ok(line),
             }
         }
     }
 
-    /// Returns the next line. Until then, says so if the lock cannot be kept.
+    /// Returns the next line. Until it arrives, reports if the lock is about to be lost.
     fn report_loss(&mut self, name: &[u8], lock: &dyn Held) -> io::Result<Line> {
-        let mut is_told = false;
-        while self.input.buffer().is_empty() && wait(&[self.stream], Some(LOOK)).is_none() {
-            if !is_told && lock.is_ending() {
-                is_told = true;
-                self.say(&lost(name))?;
+        let mut is_reported = false;
+        while self.input.buffer().is_empty() && wait(&[self.stream], Some(LOCK_POLL_INTERVAL)).is_none() {
+            if !is_reported && lock.is_ending() {
+                is_reported = true;
+                self.send_line(&lock_lost_reply(name))?;
             }
         }
         read_line(&mut self.input, self.longest)
@@ -153,24 +158,24 @@ impl<'s> Caller<'s> {
 
     fn send(&mut self, backup: BackupStream) -> io::Result<()> {
         let revision = backup.revision();
-        for piece in backup {
-            match piece {
+        for chunk in backup {
+            match chunk {
                 Ok(bytes) => self.send_chunk(&bytes)?,
                 Err(fault) => {
                     let why = format!("refused: {}", BackupError::Memory(fault));
-                    return self.say(&text::one_line(&why));
+                    return self.send_line(&text::one_line(&why));
                 }
             }
         }
-        self.say(&format!("ok {revision}"))
+        self.send_line(&format!("ok {revision}"))
     }
 
     fn send_chunk(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.say(&format!("{}", bytes.len()))?;
+        self.send_line(&format!("{}", bytes.len()))?;
         self.stream.write_all(bytes)
     }
 
-    fn say(&mut self, line: &str) -> io::Result<()> {
+    fn send_line(&mut self, line: &str) -> io::Result<()> {
         writeln!(self.stream, "{line}")
     }
 }

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use super::openmetrics::Format;
 
 /// The largest request, in bytes.
-pub(super) const MOST_BYTES: usize = 8 << 10;
+pub(super) const MAX_BYTES: usize = 8 << 10;
 
 pub(super) const OK: &str = "200 OK";
 pub(super) const UNAVAILABLE: &str = "503 Service Unavailable";
@@ -47,7 +47,7 @@ impl Answer {
         Answer { status, kind: TEXT, headers: "", body: format!("{text}\n") }
     }
 
-    pub(super) fn fine(text: &str) -> Answer {
+    pub(super) fn ok(text: &str) -> Answer {
         Answer::text(OK, text)
     }
 
@@ -88,13 +88,13 @@ impl Answer {
 /// # Errors
 /// The answer to an invalid request.
 pub(super) fn read(from: &mut impl Read) -> Result<Option<Request>, Answer> {
-    let mut bytes = [0; MOST_BYTES];
+    let mut bytes = [0; MAX_BYTES];
     let mut len = 0;
     loop {
         let refusal = match from.read(&mut bytes[len..]) {
             Err(error) if error.kind() == ErrorKind::Interrupted => continue,
             Ok(0) | Err(_) if len == 0 => return Ok(None),
-            Ok(0) if len == MOST_BYTES => too_long(),
+            Ok(0) if len == MAX_BYTES => too_long(),
             Ok(0) => bad("the request ends before its empty line"),
             Ok(read) => {
                 // The line break before the empty line may have arrived earlier.
@@ -118,7 +118,7 @@ pub(super) fn read(from: &mut impl Read) -> Result<Option<Request>, Answer> {
 }
 
 fn too_long() -> Answer {
-    let why = format!("the request is longer than {MOST_BYTES} bytes");
+    let why = format!("the request is longer than {MAX_BYTES} bytes");
     Answer::text("431 Request Header Fields Too Large", &why)
 }
 
@@ -132,7 +132,7 @@ fn end_of_head(bytes: &[u8]) -> Option<usize> {
     breaks.find(|at| matches!(bytes[at + 1..], [b'\n', ..] | [b'\r', b'\n', ..]))
 }
 
-/// Understands the head of a request.
+/// Parses the head of a request.
 fn parse(head: &[u8]) -> Result<Request, Answer> {
     let mut lines = head.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
     let mut words = lines.next().unwrap_or_default().split(|byte| *byte == b' ');

@@ -127,7 +127,7 @@ fn certificates(status: &Status) -> String {
 }
 
 /// The days from which a certificate should be renewed.
-const SOON: i64 = 30;
+const RENEWAL_DAYS: i64 = 30;
 
 fn certificate(kind: &str, one: &CertificateStatus) -> String {
     let left = match one.days_left {
@@ -136,7 +136,7 @@ fn certificate(kind: &str, one: &CertificateStatus) -> String {
         1 => "1 day".into(),
         days => format!("{} days", grouped(days.unsigned_abs())),
     };
-    let class = if one.days_left < SOON { " class=trouble" } else { "" };
+    let class = if one.days_left < RENEWAL_DAYS { " class=trouble" } else { "" };
     format!("<tr><td>{}<td>{kind}<td{class}>{left}</tr>", escape(&one.name))
 }
 

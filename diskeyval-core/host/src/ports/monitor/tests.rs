@@ -57,7 +57,7 @@ fn serve(node: Option<Fake>) -> Monitor {
     config.monitor = "127.0.0.1:0".parse().ok();
     let mut monitor = Monitor::bind(&config).expect("a free port").expect("configured");
     // A busy machine must not be taken for a slow client.
-    monitor.patience = Duration::from_secs(3600);
+    monitor.io_timeout = Duration::from_secs(3600);
     monitor.serve(move || node.clone()).expect("a thread");
     monitor
 }
@@ -89,7 +89,7 @@ fn ask(monitor: &Monitor, request: &[u8]) -> String {
 #[test]
 fn every_request_is_answered_or_refused_with_a_reason() {
     let monitor = good();
-    let long = [b"GET / HTTP/1.1\r\nX: ".as_slice(), &[b'a'; http::MOST_BYTES]].concat();
+    let long = [b"GET / HTTP/1.1\r\nX: ".as_slice(), &[b'a'; http::MAX_BYTES]].concat();
     let table: &[(&[u8], &str, &str)] = &[
         (b"GET / HTTP/1.1\r\n\r\n", "200 OK", "n1 leads"),
         (b"GET /?a=b HTTP/1.1\r\nHost: n1\r\n\r\n", "200 OK", "n1 leads"),
@@ -163,7 +163,7 @@ fn a_node_that_does_not_answer_or_serve_is_reported() {
 fn slow_clients_delay_nobody_and_keep_nobody_out() {
     let half = b"GET /live HTTP/1.1\r\n";
     let monitor = good();
-    let slow: Vec<TcpStream> = (1..MOST).map(|_| send(&monitor, half)).collect();
+    let slow: Vec<TcpStream> = (1..MAX_CONNECTIONS).map(|_| send(&monitor, half)).collect();
     assert!(ask(&monitor, b"GET /live HTTP/1.1\r\n\r\n").ends_with("live\n"));
     for mut stream in slow {
         stream.write_all(b"\r\n").expect("it is still open");
@@ -171,7 +171,7 @@ fn slow_clients_delay_nobody_and_keep_nobody_out() {
     }
 
     let monitor = good();
-    let slow: Vec<TcpStream> = (0..MOST).map(|_| send(&monitor, half)).collect();
+    let slow: Vec<TcpStream> = (0..MAX_CONNECTIONS).map(|_| send(&monitor, half)).collect();
     assert!(ask(&monitor, b"GET /live HTTP/1.1\r\n\r\n").ends_with("live\n"));
     assert_eq!(received(&slow[0]), "", "the oldest has made room");
 }
@@ -198,7 +198,7 @@ fn a_half_sent_request_is_refused_at_its_deadline() {
     // The deadline holds for all of a request, however its bytes arrive.
     let (listener, mut byte) = (TcpListener::bind("127.0.0.1:0").expect("a free port"), [0]);
     let client = TcpStream::connect(listener.local_addr().expect("bound")).expect("it listens");
-    let late = Timed::new(&client, Duration::ZERO).read(&mut byte).expect_err("the time has passed");
+    let late = DeadlineStream::new(&client, Duration::ZERO).read(&mut byte).expect_err("the time has passed");
     assert_eq!(late.kind(), ErrorKind::TimedOut);
 }
 

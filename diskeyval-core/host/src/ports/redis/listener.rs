@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use diskeyval_proto::Instant;
 use diskeyval_proto::internal::BuildIdHasher;
-use diskeyval_redis::{Answer, Ask, Done, Job, SCRIPT_STACK, Server};
+use diskeyval_redis::{Answer, Ask, ClientId, Done, Job, RequestId, SCRIPT_STACK, Server};
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Token};
 use rustls::{ServerConfig, ServerConnection};
@@ -25,41 +25,42 @@ use tracing::warn;
 use super::ServeRedis;
 use super::credentials::Credentials;
 use super::stream::Stream;
-use crate::api::handle::lock;
-use crate::{Clock, Jammed, Visitor, in_words, leaves_enough, log};
+use crate::driver::clock::since_1970;
+use crate::sync::lock;
+use crate::{AcceptErrors, Clock, ConnectionKind, check_file_limit, io_error_text, log};
 
 const LISTENER: Token = Token(0);
 const WAKER: Token = Token(1);
 
 /// The token of the first client. Each has its own.
-const FIRST: u64 = 2;
+const FIRST_CLIENT: u64 = 2;
 
-/// The most clients at once, as in Redis.
-const MOST_CLIENTS: usize = 10_000;
+/// The largest number of clients, as in Redis.
+const MAX_CLIENTS: usize = 10_000;
 
 /// How many bytes are read at once.
-const PIECE: usize = 64 << 10;
+const READ_BYTES: usize = 64 << 10;
 
 /// After an error, the next connection is accepted with this delay.
-const PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// The bytes that a client whose connection ends may still have sent. They are read: otherwise it would not get its last answer.
-const MOST_LEFT: usize = 1 << 20;
+/// How many bytes are read and discarded before a connection is closed. With unread input, the close would discard the last reply.
+const MAX_DRAINED_BYTES: usize = 1 << 20;
 
 /// Wakes the thread when the node has answered, when there are other credentials, or when it is to end.
-pub(super) struct Alarm {
+pub(super) struct Wakeup {
     waker: mio::Waker,
-    /// Whether the thread is still to look for answers. It says nothing about the rest, which the thread has looked at before.
-    has_rung: AtomicBool,
+    /// Coalesces wake-ups for answers only. A close and new credentials always wake the thread.
+    is_notified: AtomicBool,
     is_closed: AtomicBool,
-    /// What the thread uses before it reads anything else.
+    /// New credentials. The thread applies them before it reads from any client.
     credentials: Mutex<Option<Credentials>>,
 }
 
-impl Alarm {
-    /// Reports an answer. One wake-up serves all that arrive until the thread looks for them.
-    fn ring(&self) {
-        if !self.has_rung.swap(true, Ordering::AcqRel) {
+impl Wakeup {
+    /// Reports an answer. One wake-up serves all answers that arrive until the thread polls for them.
+    fn notify(&self) {
+        if !self.is_notified.swap(true, Ordering::AcqRel) {
             self.wake_thread();
         }
     }
@@ -76,14 +77,14 @@ impl Alarm {
 
     fn wake_thread(&self) {
         if let Err(error) = self.waker.wake() {
-            warn!(target: log::REDIS, "a Redis client waits longer than necessary: {}", in_words(&error));
+            warn!(target: log::REDIS, "a Redis client waits longer than necessary: {}", io_error_text(&error));
         }
     }
 }
 
-impl Wake for Alarm {
+impl Wake for Wakeup {
     fn wake(self: Arc<Self>) {
-        self.ring();
+        self.notify();
     }
 }
 
@@ -91,9 +92,9 @@ pub(super) type Pending = Pin<Box<dyn Future<Output = Answer> + Send>>;
 
 struct Client {
     stream: Stream,
-    /// Whether it is in the list of clients to read.
+    /// Whether the client is in `Listener::readable`.
     is_readable: bool,
-    /// Whether it sends nothing more. There is no event for that later.
+    /// Whether the client has closed its side. The poll reports that only once.
     is_finished: bool,
 }
 
@@ -102,25 +103,25 @@ pub(super) struct Listener<F> {
     pub(super) poll: mio::Poll,
     pub(super) listener: TcpListener,
     pub(super) server: Server,
-    pub(super) alarm: Arc<Alarm>,
+    pub(super) wakeup: Arc<Wakeup>,
     /// Returns the node while it runs.
     pub(super) node: F,
-    clients: HashMap<u64, Client, BuildIdHasher>,
+    clients: HashMap<ClientId, Client, BuildIdHasher>,
     /// The clients that may have sent something.
-    readable: Vec<u64>,
+    readable: Vec<ClientId>,
     next: u64,
-    pending: Vec<(u64, Pending)>,
+    pending: Vec<(RequestId, Pending)>,
     tls: Option<Arc<ServerConfig>>,
-    /// The thread of the long script that runs, which sends its result before it rings.
-    job: Option<(u64, Receiver<Option<Box<Done>>>)>,
+    /// The long script that is running. Its thread sends the result, and then wakes this thread.
+    job: Option<(RequestId, Receiver<Option<Box<Done>>>)>,
     clock: Clock,
-    jammed: Jammed,
+    accept_errors: AcceptErrors,
     /// When to accept again after an error.
-    accepts_at: Option<Instant>,
+    accept_at: Option<Instant>,
 }
 
-/// A listener with what its thread waits for.
-pub(super) type Socket = (mio::Poll, TcpListener, Arc<Alarm>);
+/// A listener, with the poll and the waker of its thread.
+pub(super) type Socket = (mio::Poll, TcpListener, Arc<Wakeup>);
 
 /// Registers a listener.
 pub(super) fn register(listener: std::net::TcpListener) -> io::Result<Socket> {
@@ -129,88 +130,79 @@ pub(super) fn register(listener: std::net::TcpListener) -> io::Result<Socket> {
     let poll = mio::Poll::new()?;
     poll.registry().register(&mut listener, LISTENER, Interest::READABLE)?;
     let waker = mio::Waker::new(poll.registry(), WAKER)?;
-    let alarm = Alarm {
+    let wakeup = Wakeup {
         waker,
-        has_rung: AtomicBool::new(false),
+        is_notified: AtomicBool::new(false),
         is_closed: AtomicBool::new(false),
         credentials: Mutex::default(),
     };
-    Ok((poll, listener, Arc::new(alarm)))
-}
-
-/// Returns the milliseconds since 1970.
-pub(super) fn since_1970() -> u64 {
-    diskeyval_proto::internal::millis(crate::driver::clock::since_1970())
+    Ok((poll, listener, Arc::new(wakeup)))
 }
 
 impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
     pub(super) fn new(
-        (poll, listener, alarm): Socket,
+        (poll, listener, wakeup): Socket,
         server: Server,
-        jammed: Jammed,
+        accept_errors: AcceptErrors,
         node: F,
     ) -> Listener<F> {
         Listener {
             poll,
             listener,
             server,
-            alarm,
+            wakeup,
             node,
             clients: HashMap::default(),
             readable: Vec::new(),
-            next: FIRST,
+            next: FIRST_CLIENT,
             pending: Vec::new(),
             tls: None,
             job: None,
             clock: Clock::new(),
-            jammed,
-            accepts_at: None,
+            accept_errors,
+            accept_at: None,
         }
     }
 
     /// Serves clients until the node ends.
     pub(super) fn run(mut self) {
         let mut events = Events::with_capacity(1024);
-        let mut buffer = vec![0; PIECE];
+        let mut buffer = vec![0; READ_BYTES];
         loop {
             let timeout = if self.has_input() || self.server.has_work() {
                 Some(Duration::ZERO)
             } else {
-                let server_wakes = self.server.wakes_at().map(|at| Instant::ZERO + Duration::from_millis(at));
-                let next = self.accepts_at.into_iter().chain(server_wakes).min();
+                let next = self.accept_at.into_iter().chain(self.server.wakes_at()).min();
                 next.map(|at| self.clock.until(at))
             };
             match self.poll.poll(&mut events, timeout) {
                 Err(error) if error.kind() != ErrorKind::Interrupted => {
-                    warn!(target: log::REDIS, "Redis clients are not served any more: {}", in_words(&error));
+                    warn!(target: log::REDIS, "Redis clients are not served any more: {}", io_error_text(&error));
                     return;
                 }
                 _ => {}
             }
-            if self.alarm.is_closed.load(Ordering::Acquire) {
+            if self.wakeup.is_closed.load(Ordering::Acquire) {
                 return;
             }
-            if let Some(Credentials { users, tls }) = lock(&self.alarm.credentials).take() {
+            if let Some(Credentials { users, tls }) = lock(&self.wakeup.credentials).take() {
                 self.server.set_users(users);
                 self.tls = tls;
             }
             let now = self.clock.now();
-            self.server.set_time(
-                u64::try_from(now.since(Instant::ZERO).as_millis()).unwrap_or(u64::MAX),
-                since_1970(),
-            );
+            self.server.set_time(now, since_1970());
             let mut writable = Vec::new();
             for event in &events {
                 match event.token() {
-                    LISTENER => self.accepts_at = Some(now),
+                    LISTENER => self.accept_at = Some(now),
                     WAKER => {}
                     Token(id) => {
-                        let id = id as u64;
+                        let id = ClientId(id as u64);
                         if let Some(client) = self.clients.get_mut(&id) {
                             client.is_finished |= event.is_read_closed() || event.is_error();
                             // A handshake reads on only when it has written its part.
-                            let may_go_on = event.is_readable() || !client.stream.reads_all();
-                            if (may_go_on || client.is_finished) && !client.is_readable {
+                            let can_read = event.is_readable() || !client.stream.is_short_read_final();
+                            if (can_read || client.is_finished) && !client.is_readable {
                                 client.is_readable = true;
                                 self.readable.push(id);
                             }
@@ -221,16 +213,16 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                     }
                 }
             }
-            if self.accepts_at.is_some_and(|at| at <= now) {
+            if self.accept_at.is_some_and(|at| at <= now) {
                 self.accept();
             }
             self.read(&mut buffer);
-            self.hear_node();
-            self.ask_node();
+            self.poll_answers();
+            self.send_requests();
             writable.extend(self.server.take_answered());
             writable.sort_unstable();
             writable.dedup();
-            // This may make room for the next requests. They have their turn once others were read.
+            // Writing may unblock further requests of a client. They run in the next iteration, after other clients were read.
             writable.into_iter().for_each(|id| self.write(id, &mut buffer));
         }
     }
@@ -241,7 +233,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
     }
 
     fn accept(&mut self) {
-        self.accepts_at = None;
+        self.accept_at = None;
         loop {
             let (mut stream, address) = match self.listener.accept() {
                 Ok(accepted) => accepted,
@@ -252,28 +244,28 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                     continue;
                 }
                 Err(error) => {
-                    self.jammed.tell(&error);
-                    self.accepts_at = Some(self.clock.now() + PAUSE);
+                    self.accept_errors.tell(&error);
+                    self.accept_at = Some(self.clock.now() + ACCEPT_RETRY_PAUSE);
                     return;
                 }
             };
-            let has_room = match leaves_enough(&stream, Visitor::Program) {
-                Ok(()) if self.clients.len() >= MOST_CLIENTS => {
-                    Err(io::Error::other(format!("there are {MOST_CLIENTS} of them")))
+            let has_room = match check_file_limit(&stream, ConnectionKind::Program) {
+                Ok(()) if self.clients.len() >= MAX_CLIENTS => {
+                    Err(io::Error::other(format!("there are {MAX_CLIENTS} of them")))
                 }
                 has_room => has_room,
             };
             if let Err(error) = has_room {
-                self.jammed.tell(&error);
+                self.accept_errors.tell(&error);
                 refuse(stream);
                 continue;
             }
-            let id = self.next;
-            let token = Token(usize::try_from(id).unwrap_or(usize::MAX));
+            let id = ClientId(self.next);
+            let token = Token(usize::try_from(id.0).unwrap_or(usize::MAX));
             let interest = Interest::READABLE | Interest::WRITABLE;
             let registered = self.poll.registry().register(&mut stream, token, interest);
             if registered.and_then(|()| stream.set_nodelay(true)).is_err() {
-                // It has left.
+                // The client has disconnected.
                 continue;
             }
             let Ok(tls) = self.tls.clone().map(ServerConnection::new).transpose() else { continue };
@@ -287,9 +279,9 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         }
     }
 
-    /// Reads one piece from each client that has sent something.
+    /// Reads once from each client that has sent something.
     fn read(&mut self, buffer: &mut [u8]) {
-        let Self { readable, clients, server, jammed, .. } = self;
+        let Self { readable, clients, server, accept_errors, .. } = self;
         readable.retain(|id| {
             let Some(client) = clients.get_mut(id) else { return false };
             if !server.wants_input(*id) {
@@ -299,7 +291,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                 Ok(len @ 1..) => {
                     server.receive(*id, &buffer[..len]);
                     client.is_readable =
-                        len == buffer.len() || client.is_finished || !client.stream.reads_all();
+                        len == buffer.len() || client.is_finished || !client.stream.is_short_read_final();
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => client.is_readable = false,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
@@ -307,7 +299,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                     ended
                         .err()
                         .filter(|error| error.kind() == ErrorKind::InvalidData)
-                        .inspect(|error| jammed.tell_of_tls(error));
+                        .inspect(|error| accept_errors.log_tls_error(error));
                     server.disconnect(*id);
                     clients.remove(id);
                     return false;
@@ -317,8 +309,8 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         });
     }
 
-    /// Writes what a client is to read, as much as it takes now.
-    fn write(&mut self, id: u64, buffer: &mut [u8]) {
+    /// Writes the replies of a client, as far as its socket accepts them.
+    fn write(&mut self, id: ClientId, buffer: &mut [u8]) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         loop {
             let unread = self.server.unread(id);
@@ -329,7 +321,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             };
             match written {
                 Ok(0) => break,
-                // What a client that was given up has not taken is dropped.
+                // The server has disconnected this client, so its unsent replies are dropped.
                 Err(_) if self.server.was_given_up(id) => break,
                 Ok(len) => self.server.sent(id, len),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
@@ -342,7 +334,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         }
         if self.server.has_ended(id) {
             client.stream.close();
-            let mut left = MOST_LEFT;
+            let mut left = MAX_DRAINED_BYTES;
             while let Ok(len @ 1..) = client.stream.socket.read(buffer)
                 && left > len
             {
@@ -354,12 +346,12 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
     }
 
     /// Takes the answers of the node that have arrived.
-    fn hear_node(&mut self) {
-        // Cleared first: an answer that arrives from now on rings again.
-        if !self.alarm.has_rung.swap(false, Ordering::AcqRel) {
+    fn poll_answers(&mut self) {
+        // Cleared first: an answer that arrives from now on wakes the thread again.
+        if !self.wakeup.is_notified.swap(false, Ordering::AcqRel) {
             return;
         }
-        let waker = Waker::from(self.alarm.clone());
+        let waker = Waker::from(self.wakeup.clone());
         let mut context = Context::from_waker(&waker);
         let server = &mut self.server;
         self.job.take_if(|(number, done)| {
@@ -374,13 +366,13 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         });
     }
 
-    /// Runs a long script on a thread of its own. That ends within the time of a script, and holds nothing of the node.
-    fn run_job(&mut self, number: u64, job: Job) {
-        let ((sender, done), alarm) = (channel(), self.alarm.clone());
+    /// Runs a long script on a thread of its own. The thread ends within the time limit of a script, and holds no handle of the node.
+    fn run_job(&mut self, number: RequestId, job: Job) {
+        let ((sender, done), wakeup) = (channel(), self.wakeup.clone());
         let run = move || {
             // The port may be closed by now.
             let _ = sender.send(catch_unwind(AssertUnwindSafe(|| Box::new(job.run()))).ok());
-            alarm.ring();
+            wakeup.notify();
         };
         match thread::Builder::new().name("dkv-script".into()).stack_size(SCRIPT_STACK).spawn(run) {
             Ok(_) => self.job = Some((number, done)),
@@ -389,16 +381,16 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
     }
 
     /// Sends the next requests to the node.
-    fn ask_node(&mut self) {
-        let waker = Waker::from(self.alarm.clone());
+    fn send_requests(&mut self) {
+        let waker = Waker::from(self.wakeup.clone());
         let mut context = Context::from_waker(&waker);
         let asks = self.server.work();
         if asks.is_empty() {
             return;
         }
         let Some(node) = (self.node)() else {
-            // The node has ended, and closes this as well.
-            self.alarm.close();
+            // The node has ended, so the port closes.
+            self.wakeup.close();
             return;
         };
         for (number, ask) in asks {
@@ -415,7 +407,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
     }
 }
 
-/// Answers one client more than there may be, without waiting for it.
+/// Refuses a client above the limit of connections. Does not block.
 fn refuse(mut stream: TcpStream) {
     // Closing a connection with unread data would discard the answer. The request may not be here yet.
     let _ = stream.read(&mut [0; 4096]);
@@ -451,17 +443,17 @@ mod tests {
     #[test]
     fn closing_wakes_a_thread_that_has_just_woken_for_an_answer() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let (mut poll, _listener, alarm) = register(listener).expect("descriptors");
+        let (mut poll, _listener, wakeup) = register(listener).expect("descriptors");
         let mut wakes = || {
             let mut events = Events::with_capacity(4);
             poll.poll(&mut events, Some(Duration::ZERO)).expect("it does not wait");
             !events.is_empty()
         };
-        alarm.ring();
+        wakeup.notify();
         assert!(wakes());
-        alarm.ring();
+        wakeup.notify();
         assert!(!wakes());
-        alarm.close();
+        wakeup.close();
         assert!(wakes());
     }
 }

@@ -3,19 +3,20 @@
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use diskeyval_redis::{Server, Settings};
+use diskeyval_proto::Instant;
+use diskeyval_redis::{ClientId, RequestId, Server, Settings};
 
 use super::listener::{Pending, send};
 use crate::{Handle, Sleep};
 
-/// The time for a request in milliseconds.
-const BUDGET: u64 = 2_000;
+/// The time limit of a request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Serves Redis clients of one node.
 pub struct SimulatedRedis {
     server: Server,
     node: Handle,
-    pending: Vec<(u64, Pending)>,
+    pending: Vec<(RequestId, Pending)>,
     /// Wakes the task when the server has to go on.
     pause: Option<Sleep>,
 }
@@ -26,26 +27,26 @@ impl SimulatedRedis {
         let settings =
             Settings { node: node.id().to_string(), max_key: 64, max_value: 1024, ..Settings::default() };
         SimulatedRedis {
-            server: Server::new(settings, BUDGET, millis(now), 1),
+            server: Server::new(settings, REQUEST_TIMEOUT, now, 1),
             node,
             pending: Vec::new(),
             pause: None,
         }
     }
 
-    /// A client connects. Each has a number of its own.
+    /// Adds a client. Each client needs a unique number.
     pub fn connect(&mut self, client: u64) {
-        self.server.connect(client, "simulated".to_string(), "simulated:1".to_string());
+        self.server.connect(ClientId(client), "simulated".to_string(), "simulated:1".to_string());
     }
 
-    /// A client sends something.
+    /// Takes bytes that a client has sent.
     pub fn receive(&mut self, client: u64, bytes: &[u8]) {
-        self.server.receive(client, bytes);
+        self.server.receive(ClientId(client), bytes);
     }
 
-    /// Carries out what can be. `clock` never jumps, and `now` is the time since 1970.
+    /// Carries out all requests that are not blocked. `clock` is monotonic, and `now` is the time since 1970.
     pub fn poll(&mut self, clock: Duration, now: Duration, context: &mut Context<'_>) {
-        self.server.set_time(millis(clock), millis(now));
+        self.server.set_time(Instant::ZERO + clock, now);
         loop {
             let before = self.pending.len();
             let server = &mut self.server;
@@ -58,7 +59,7 @@ impl SimulatedRedis {
             });
             let asks = self.server.work();
             if asks.is_empty() && self.pending.len() == before {
-                let left = self.server.wakes_at().map(|at| Duration::from_millis(at).saturating_sub(clock));
+                let left = self.server.wakes_at().map(|at| at.since(Instant::ZERO + clock));
                 self.pause = left.map(|left| self.node.sleep(left));
                 self.pause.take_if(|pause| pause.as_mut().poll(context).is_ready());
                 return;
@@ -67,10 +68,10 @@ impl SimulatedRedis {
         }
     }
 
-    /// Returns what a client can read, and takes it away.
+    /// Removes and returns the replies of a client.
     pub fn take(&mut self, client: u64) -> Vec<u8> {
-        let unread = self.server.unread(client).to_vec();
-        self.server.sent(client, unread.len());
+        let unread = self.server.unread(ClientId(client)).to_vec();
+        self.server.sent(ClientId(client), unread.len());
         unread
     }
 }
@@ -79,8 +80,4 @@ impl std::fmt::Debug for SimulatedRedis {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("SimulatedRedis").finish_non_exhaustive()
     }
-}
-
-fn millis(span: Duration) -> u64 {
-    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }

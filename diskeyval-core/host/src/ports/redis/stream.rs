@@ -21,11 +21,11 @@ impl Stream {
     }
 
     /// Returns whether a short read shows that the socket is empty. Unix then reports the next byte.
-    pub(super) fn reads_all(&self) -> bool {
+    pub(super) fn is_short_read_final(&self) -> bool {
         self.tls.is_none() && cfg!(unix)
     }
 
-    /// Tells a client that speaks TLS at a plain port, or the reverse.
+    /// Sends an error to a client that speaks TLS at a plain port, or plain text at a TLS port.
     fn check_first_byte(&mut self, buffer: &mut [u8]) -> io::Result<()> {
         let has_byte = self.socket.peek(&mut buffer[..1])? > 0;
         self.is_new = false;
@@ -40,7 +40,7 @@ impl Stream {
         Err(io::Error::new(ErrorKind::InvalidData, why))
     }
 
-    /// Ends the TLS session in order, if the socket takes that now.
+    /// Ends the TLS session with `close_notify`, if the socket accepts the alert now.
     pub(super) fn close(&mut self) {
         self.tls.iter_mut().for_each(|tls| tls.send_close_notify());
         let _ = self.flush();
@@ -63,9 +63,9 @@ impl Read for Stream {
                 .map_err(|error| io::Error::new(ErrorKind::InvalidData, error));
         }
         let read = processed.and_then(|()| tls.reader().read(buffer));
-        let goes_on = tls.wants_read();
+        let wants_read = tls.wants_read();
         // The handshake, or an alert.
-        let flushed = self.flush().or_else(|error| if goes_on { Ok(()) } else { Err(error) });
+        let flushed = self.flush().or_else(|error| if wants_read { Ok(()) } else { Err(error) });
         match read {
             Err(error) if error.kind() == ErrorKind::WouldBlock => {
                 flushed.and(Err(ErrorKind::Interrupted.into()))

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use diskeyval_core::host::wait;
+use diskeyval_host::wait;
 use diskeyval_mio::{Batch, BatchResult, Client, Command, Error, Node, Outcome, Pending, Read, Versioned};
 
 use super::{By, Op};

@@ -6,7 +6,7 @@ use std::future::Future;
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
-use diskeyval_core::host::dev_cluster;
+use diskeyval_host::dev_cluster;
 use diskeyval_mio::{Config, Error, Metrics, Read};
 use diskeyval_smol::Node;
 use smol::{LocalExecutor, block_on};

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::host::dev_cluster;
+use diskeyval_host::dev_cluster;
 use diskeyval_mio::{Config, Driver, Error, Node, Refusal};
 
 use super::drive::{self, Counted, Draws, Ended, FILLING, Flight, Load, Span, To};

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::PermissionsExt;
 
-use diskeyval_core::host::save_chunks;
+use diskeyval_host::save_chunks;
 use diskeyval_mio::{BackupError, Bytes};
 
 use super::Connection;

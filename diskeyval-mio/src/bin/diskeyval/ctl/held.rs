@@ -10,8 +10,8 @@ use std::thread;
 use std::time::Duration;
 
 use diskeyval_core::Instant;
-use diskeyval_core::host::{Clock, connect};
-use diskeyval_mio::command::{COMMAND_GRACE, lost};
+use diskeyval_host::command::{COMMAND_GRACE, lock_lost_reply};
+use diskeyval_host::{Clock, connect};
 
 use super::Connection;
 use super::attached::IS_OLDER;
@@ -49,7 +49,7 @@ impl Connection<'_> {
                 let signs_of_life = is_untimed.then(|| probe(socket.to_owned())).transpose()?;
                 let lock = OfNode {
                     node: self,
-                    lost: lost(&job.name),
+                    lock_lost_reply: lock_lost_reply(&job.name),
                     clock: Clock::new(),
                     validity: None,
                     asked: None,
@@ -72,7 +72,7 @@ impl Connection<'_> {
 struct OfNode<'a> {
     node: Connection<'a>,
     /// What the node says if the lock is lost.
-    lost: String,
+    lock_lost_reply: String,
     clock: Clock,
     /// What the last answer has promised.
     validity: Option<Validity>,
@@ -167,7 +167,7 @@ impl Tenure for OfNode<'_> {
             self.receive(until);
         }
         match self.receive(until) {
-            Received::Line(line) => line != self.lost,
+            Received::Line(line) => line != self.lock_lost_reply,
             Received::Nothing => true,
             Received::End => false,
         }

@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use diskeyval_core::host::Handle;
+use diskeyval_host::Handle;
 use diskeyval_mio::{Config, Fault, Notice, StartError, TooManyWatchers};
 use serde::{Deserialize, Serialize};
 #[cfg(feature = "smol")]

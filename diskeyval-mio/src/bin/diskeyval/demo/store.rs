@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use diskeyval_core::host::{Handle, wait};
+use diskeyval_host::{Handle, wait};
 use diskeyval_mio::{ClientConfig, Error, Expect, Read, Swap, Tls};
 use serde::{Deserialize, Serialize};
 

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use diskeyval_core::host::wait;
+use diskeyval_host::wait;
 use diskeyval_mio::{CloseReason, Error, Event, Notice, Read, Refusal};
 use diskeyval_sim::history::{self, Record};
 use diskeyval_sim::processes::{Request, answer, report, requests};

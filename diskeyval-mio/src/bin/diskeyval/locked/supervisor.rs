@@ -4,8 +4,8 @@ use std::io;
 use std::os::unix::net::UnixStream;
 
 use diskeyval_core::Instant;
-use diskeyval_core::host::Clock;
-use diskeyval_mio::command::COMMAND_GRACE;
+use diskeyval_host::Clock;
+use diskeyval_host::command::COMMAND_GRACE;
 use nix::sys::signal::SigSet;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{

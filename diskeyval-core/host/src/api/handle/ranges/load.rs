@@ -1,7 +1,7 @@
 //! Writes the keys of a backup to a running cluster.
 //!
 //! Writes are sent in rounds, and each round waits for all its answers. So memory is bounded, and after an error no write is still
-//! on its way. A round that was too much for the cluster is followed by a smaller one, with the writes that have failed.
+//! on its way. A round that has overloaded the cluster is followed by a smaller one, with the writes that have failed.
 
 #[cfg(test)]
 mod tests;
@@ -15,17 +15,17 @@ use diskeyval_proto::{Doubt, Error, Refusal, View};
 
 use crate::{Commit, Handle, Pending};
 
-/// The most writes of a round.
-const MOST_WRITES: usize = 1024;
+/// The largest number of writes in a round.
+const MAX_WRITES: usize = 1024;
 
 /// A round takes no further write once its keys and values have so many bytes.
-const MOST_BYTES: usize = 2 << 20;
+const MAX_BYTES: usize = 2 << 20;
 
 /// The pause after a round in which nothing was written.
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// For how long an overloaded cluster may refuse every write, unless the time limit of the handle is longer.
-const PATIENCE: Duration = Duration::from_secs(30);
+const OVERLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Writes the keys of a view, whose times to live count from now on. Returns how many were written.
 pub(super) async fn write_keys(handle: &Handle, view: View) -> Result<usize, Error> {
@@ -33,11 +33,11 @@ pub(super) async fn write_keys(handle: &Handle, view: View) -> Result<usize, Err
     let mut keys =
         view.iter().filter(|(key, _)| !view.has_lease(key)).map(|(key, found)| (key, &found.value));
     let mut failed = VecDeque::new();
-    let (mut written, mut written_at, mut window) = (0, began, MOST_WRITES);
+    let (mut written, mut written_at, mut window) = (0, began, MAX_WRITES);
     loop {
         let (mut round, mut bytes) = (Vec::new(), 0);
         while round.len() < window
-            && bytes < MOST_BYTES
+            && bytes < MAX_BYTES
             && let Some((key, value)) = failed.pop_front().or_else(|| keys.next())
         {
             let left = view.expires_in(key).map(|left| left.saturating_sub(handle.now().since(began)));
@@ -49,11 +49,11 @@ pub(super) async fn write_keys(handle: &Handle, view: View) -> Result<usize, Err
         if round.is_empty() {
             return Ok(written);
         }
-        let (sent, mut taken, mut overload, mut fatal) = (round.len(), 0, None, None);
+        let (sent, mut succeeded, mut overload, mut fatal) = (round.len(), 0, None, None);
         for (pair, write) in round {
             match write.await {
-                Ok(_) => taken += 1,
-                Err(error) if was_too_much(&error, sent) => {
+                Ok(_) => succeeded += 1,
+                Err(error) if is_overload(&error, sent) => {
                     failed.push_back(pair);
                     overload = Some(error);
                 }
@@ -61,14 +61,15 @@ pub(super) async fn write_keys(handle: &Handle, view: View) -> Result<usize, Err
             }
         }
         fatal.map_or(Ok(()), Err)?;
-        written += taken;
-        window = if overload.is_some() { taken.max(1) } else { (window + window / 4 + 1).min(MOST_WRITES) };
-        match overload.filter(|_| taken == 0) {
+        written += succeeded;
+        window =
+            if overload.is_some() { succeeded.max(1) } else { (window + window / 4 + 1).min(MAX_WRITES) };
+        match overload.filter(|_| succeeded == 0) {
             None => written_at = handle.now(),
-            Some(error) if handle.now().since(written_at) >= PATIENCE.max(handle.budget) => {
+            Some(error) if handle.now().since(written_at) >= OVERLOAD_TIMEOUT.max(handle.budget) => {
                 return Err(error);
             }
-            Some(_) => handle.sleep(PAUSE).await,
+            Some(_) => handle.sleep(RETRY_PAUSE).await,
         }
     }
 }
@@ -86,8 +87,8 @@ fn send(handle: &Handle, key: &Bytes, value: &Bytes, left: Option<Duration>) -> 
 /// Returns `true` if a write, which was one of `sent`, can succeed in a smaller or later round. A write of unknown outcome can be
 /// repeated, since it sets the same value.
 ///
-/// Not every temporary refusal counts: a cluster without room stays so until somebody acts.
-fn was_too_much(error: &Error, sent: usize) -> bool {
+/// Not every temporary refusal counts: a full cluster stays full until an operator acts.
+fn is_overload(error: &Error, sent: usize) -> bool {
     match error {
         Error::Refused(Refusal::Overloaded { .. } | Refusal::LogFull { .. }) => true,
         // The time limit has passed, perhaps while the write waited for the others. The node of a remote client reports its

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use diskeyval_proto::{Error, Expiry, Op, Read, Refusal};
 
 use super::*;
-use crate::{LockPlace, Turn};
+use crate::{LockPlace, QueuePosition};
 
 const TTL: Duration = Duration::from_secs(3600);
 
@@ -96,7 +96,7 @@ fn processes_of_both_releases_get_a_lock_in_the_order_of_their_entries() {
         world.settle();
         let view = world.run_alone(earlier.view_with(Read::Local)).expect("read");
         let holds = |queued: &Queued| match queued {
-            Queued::Earlier(_, place) => matches!(place.look(&view), Ok(Turn::Holds(_))),
+            Queued::Earlier(_, place) => matches!(place.look(&view), Ok(QueuePosition::Holds(_))),
             Queued::Present(waiter) => waiter.borrow().as_ref().is_some_and(Result::is_ok),
         };
         assert!(holds(&queue[0]) && !queue.iter().skip(1).any(holds), "{} are left", queue.len());

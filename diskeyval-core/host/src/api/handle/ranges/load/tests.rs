@@ -12,7 +12,7 @@ use diskeyval_proto::testkit::id;
 use diskeyval_proto::{Answer, Expiry, Limits, Op, OpResult, Outcome, Request};
 
 use super::*;
-use crate::{About, Link, Runtime, Sleep, TimeSource};
+use crate::{Link, NodeInfo, Runtime, Sleep, TimeSource};
 
 const SECOND: Duration = Duration::from_secs(1);
 const OVERLOADED: Error = Error::Refused(Refusal::Overloaded { limit: "maxWrites" });
@@ -45,7 +45,7 @@ fn load(
 ) -> (Result<usize, Error>, BTreeMap<Bytes, Option<u64>>) {
     let clock = Arc::new(AtomicU64::new(0));
     let link =
-        Link::new(About::client(id("loader")), &Limits::default(), None, Simulated(clock.clone()), || ());
+        Link::new(NodeInfo::client(id("loader")), &Limits::default(), None, Simulated(clock.clone()), || ());
     let handle = Handle::new(Arc::new(link), 2 * SECOND);
     let (mut loading, mut keys) = (pin!(write_keys(&handle, view)), BTreeMap::new());
     loop {
@@ -110,7 +110,7 @@ fn the_time_of_the_load_counts() {
 
 #[test]
 fn a_round_is_bounded_by_count_and_by_bytes() {
-    for (count, size, most) in [(1500, 1, MOST_WRITES), (5, 1 << 20, 2), (2, 3 << 20, 1)] {
+    for (count, size, most) in [(1500, 1, MAX_WRITES), (5, 1 << 20, 2), (2, 3 << 20, 1)] {
         let mut largest = 0;
         let (result, _) = load(plain(count, size), |write| {
             largest = largest.max(write.place + 1);
@@ -140,8 +140,8 @@ fn other_refusals_and_lasting_overload_end_the_load() {
     for (error, ends_at) in [
         (Refusal::DiskFull.into(), Duration::ZERO),
         (by_node.into(), Duration::ZERO),
-        (quorum.into(), PAUSE),
-        (OVERLOADED, PATIENCE),
+        (quorum.into(), RETRY_PAUSE),
+        (OVERLOADED, OVERLOAD_TIMEOUT),
     ] {
         let mut last = Duration::MAX;
         let (result, _) = load(plain(3, 1), |write| {
