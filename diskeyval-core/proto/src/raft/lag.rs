@@ -36,7 +36,7 @@ impl Lag {
 mod tests {
     use super::*;
 
-    /// Returns whether a follower ever counts that is so many heartbeats behind. An election timeout has six.
+    /// Returns whether a follower that lags by so many heartbeats ever counts. An election timeout has six.
     fn counts(behind: u64) -> bool {
         let (mut lag, heartbeat) = (Lag::default(), Duration::from_millis(50));
         (0..100u32).any(|beat| {

@@ -100,7 +100,7 @@ fn processes_of_both_releases_get_a_lock_in_the_order_of_their_entries() {
             Queued::Present(waiter) => waiter.borrow().as_ref().is_some_and(Result::is_ok),
         };
         assert!(holds(&queue[0]) && !queue.iter().skip(1).any(holds), "{} are left", queue.len());
-        // Some leave before their turn, so that the next one has to find who is before it.
+        // Some leave before their turn, so that the next one has to find its predecessor again.
         let leaves = (1..queue.len()).find(|place| matches!(queue[*place], Queued::Earlier(..)));
         match queue.remove(leaves.filter(|_| queue.len() % 3 != 0).unwrap_or(0)) {
             Some(Queued::Earlier(lease, _)) => drop(lease),
