@@ -11,7 +11,8 @@ use diskeyval_sim::History;
 use diskeyval_sim::history::Record;
 use diskeyval_sim::lines::{read, to_line};
 
-#[path = "../tests/generate/mod.rs"]
+#[path = "../tests/simulator/generate.rs"]
+#[allow(dead_code, reason = "the tests use the rest")]
 mod generate;
 
 use generate::{Plan, history};

@@ -117,24 +117,3 @@ impl Bag {
         self.failed.extend(ran.violation.map(|violation| (seed, violation)));
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_hunt_has_the_same_result_on_one_thread_and_on_three() {
-        let quarry = Quarry {
-            seeds: 0..12,
-            wishes: Wishes { hostile: Some(Duration::from_secs(3)), ..Wishes::default() },
-            jobs: 1,
-            enough: 1,
-            searched: 4,
-            off: Vec::new(),
-        };
-        let one = hunt(&quarry, &|_| true);
-        let three = hunt(&Quarry { jobs: 3, ..quarry }, &|_| true);
-        assert_eq!(one.failed, []);
-        assert_eq!((one.seeds, one.digest, &one.coverage), (12, three.digest, &three.coverage));
-    }
-}

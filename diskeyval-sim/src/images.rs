@@ -355,6 +355,3 @@ fn entries_are_lost() -> bool {
     #[cfg(not(feature = "mutants"))]
     false
 }
-
-#[cfg(test)]
-mod tests;

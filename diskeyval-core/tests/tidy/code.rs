@@ -34,8 +34,8 @@ pub(crate) fn code(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut at = 0;
     while at < code.len() {
-        let rest: String = code[at..code.len().min(at + 24)].iter().collect();
-        if !is_test_attribute(&rest) {
+        let rest = || code[at..code.len().min(at + 24)].iter().collect::<String>();
+        if code[at] != '#' || !is_test_attribute(&rest()) {
             out.push(code[at]);
             at += 1;
             continue;

@@ -118,6 +118,9 @@ pub trait Product: Sync {
 
 /// Runs all cases, or those whose names contain the text on the command line, like [`super::main`]. If all
 /// cases were run, every method must have been called.
+///
+/// With `DISKEYVAL_API_SHARD=1/4`, only the second of every four cases runs, so that several processes can share the suite. The
+/// last line then begins with `not called:`, and lists the methods that this shard has not called.
 pub fn main(product: &impl Product) -> ExitCode {
     // Threads and descriptors that belong to the process or to the suite exist after the first cluster.
     let first = OnceLock::new();
@@ -136,9 +139,19 @@ pub fn main(product: &impl Product) -> ExitCode {
             nothing_is_left(product, first);
         }),
     };
-    let cases: Vec<_> = cases::CASES.iter().map(ready).collect();
+    let shard = std::env::var("DISKEYVAL_API_SHARD").ok().map(|text| {
+        let numbers = text.split_once('/').and_then(|(nth, of)| Some((nth.parse().ok()?, of.parse().ok()?)));
+        numbers.filter(|(nth, of)| nth < of).expect("DISKEYVAL_API_SHARD has the form 0/4")
+    });
+    runner::assert_unique(cases::CASES.iter().map(|case| case.name));
+    let (nth, of) = shard.unwrap_or((0, 1));
+    let cases: Vec<_> = cases::CASES.iter().skip(nth).step_by(of).map(ready).collect();
     match runner::run(&cases, 1) {
         Verdict::Over(code) => code,
+        Verdict::AllPass if shard.is_some() => {
+            say(&format!("not called: {}", calls::missed().join(" ")));
+            ExitCode::SUCCESS
+        }
         Verdict::AllPass => {
             let missed = calls::missed();
             if missed.is_empty() {

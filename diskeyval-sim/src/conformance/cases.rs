@@ -200,15 +200,3 @@ pub(super) const CASES: &[Case] = &[
         directory::what_is_nobodys_business,
     ),
 ];
-
-#[cfg(test)]
-mod tests {
-    use super::CASES;
-
-    #[test]
-    fn case_names_are_unique() {
-        let mut names: Vec<_> = CASES.iter().map(|case| case.name).collect();
-        names.sort_unstable();
-        assert!(names.windows(2).all(|pair| pair[0] != pair[1]), "{names:?}");
-    }
-}

@@ -1,6 +1,6 @@
 //! Runs cases, and prints the results like Rust's test harness.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::env;
 use std::io::{self, Write};
 use std::process::{self, ExitCode};
@@ -51,6 +51,7 @@ struct Options {
 
 /// Runs the selected cases, on at most this many threads.
 pub(super) fn run(cases: &[Ready<'_>], most: usize) -> Verdict {
+    assert_unique(cases.iter().map(|case| case.name));
     let options = match Options::read(env::args().skip(1)) {
         Ok(options) => options,
         Err(why) => {
@@ -92,6 +93,12 @@ pub(super) fn run(cases: &[Ready<'_>], most: usize) -> Verdict {
         return Verdict::Over(ExitCode::FAILURE);
     }
     if out > 0 { Verdict::Over(ExitCode::SUCCESS) } else { Verdict::AllPass }
+}
+
+/// Checks that a name selects one case.
+pub(super) fn assert_unique(mut names: impl Iterator<Item = &'static str>) {
+    let mut seen = BTreeSet::new();
+    assert_eq!(names.find(|name| !seen.insert(*name)), None, "two cases have this name");
 }
 
 fn next<'c, 'a>(queue: &Mutex<VecDeque<&'c Ready<'a>>>) -> Option<&'c Ready<'a>> {

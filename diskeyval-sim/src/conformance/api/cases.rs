@@ -408,15 +408,3 @@ pub(super) const CASES: &[Case] = &[
         lives::a_directory_that_is_left,
     ),
 ];
-
-#[cfg(test)]
-mod tests {
-    use super::CASES;
-
-    #[test]
-    fn case_names_are_unique() {
-        let mut names: Vec<_> = CASES.iter().map(|case| case.name).collect();
-        names.sort_unstable();
-        assert!(names.windows(2).all(|pair| pair[0] != pair[1]), "{names:?}");
-    }
-}

@@ -1,0 +1,180 @@
+//! A command that runs with a lock behaves as without one: signals, the terminal, and what it inherits.
+
+use std::ffi::OsStr;
+use std::fs;
+use std::io::Write;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::process::{Command, Stdio};
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::Service;
+use crate::common::terminal::Shell;
+use crate::common::*;
+
+const DISKEYVAL: &str = env!("CARGO_BIN_EXE_diskeyval");
+
+fn serving() -> (Scratch, Service) {
+    let (dir, node) = Service::alone();
+    node.does(&["set", "k", "v"], "ok ");
+    (dir, node)
+}
+
+fn is_free(node: &Service) -> bool {
+    node.ctl(&["lock", "job", "0", "true"]).status.success()
+}
+
+fn signal(job: &Node, signal: Signal) {
+    kill_process(Pid::from_child(&job.child), signal).expect("it runs");
+}
+
+/// Returns the state of a process, as a letter; `None` if it has ended.
+fn state(process: &str) -> Option<char> {
+    let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    stat.rsplit_once(") ")?.1.chars().next().filter(|state| *state != 'Z')
+}
+
+#[test]
+fn the_lock_is_held_until_all_signalled_processes_have_ended() {
+    let (_dir, node) = serving();
+    // The step is an orphan from the start, and cleans up until it gets a line.
+    let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM; sleep 600 & echo started >&2; wait"#;
+    let mut job = node.job(&format!("exec 3<&0; (sh -c '{step}' &); exec sleep 600"));
+    signal(&job, Signal::TERM);
+    job.error("cleaning");
+    assert!(!is_free(&node));
+    job.input.as_mut().expect("piped").write_all(b"\n").expect("it reads");
+    assert_eq!(job.ended().code(), Some(128 + 15));
+    assert!(is_free(&node));
+}
+
+#[test]
+fn what_a_command_leaves_running_keeps_no_lock() {
+    let (_dir, node) = serving();
+    let mut job = node.job("exec 3<&0; cat <&3 & echo started >&2");
+    until("it has ended", || job.child.try_wait().expect("a child").is_some_and(|status| status.success()));
+    assert!(is_free(&node));
+}
+
+#[test]
+fn a_command_is_stopped_continued_interrupted_and_killed_through_ctl() {
+    let (_dir, node) = serving();
+    let start = || {
+        // The runner of the tests may ignore signals, or have an orphaned process group, in which SIGTSTP has no effect.
+        let mut ctl = Command::new("env");
+        ctl.process_group(0).args(["--default-signal", DISKEYVAL]);
+        ctl.args([
+            "ctl",
+            "--data",
+            &node.data,
+            "lock",
+            "job",
+            "60",
+            "sh",
+            "-c",
+            "echo command $$ >&2; exec cat",
+        ]);
+        let job = Node::of(&mut ctl);
+        let command = job.error("command ").replace("command ", "");
+        (job, command)
+    };
+    let (mut job, command) = start();
+    let both = [command, job.child.id().to_string()];
+    signal(&job, Signal::TSTP);
+    until("both are stopped", || both.iter().all(|process| state(process) == Some('T')));
+    signal(&job, Signal::CONT);
+    until("both run", || both.iter().all(|process| state(process) == Some('S')));
+    signal(&job, Signal::INT);
+    until("it has died", || {
+        job.child.try_wait().expect("a child").is_some_and(|end| end.signal() == Some(2))
+    });
+    assert!(is_free(&node));
+
+    let (job, command) = start();
+    signal(&job, Signal::KILL);
+    until("the command has ended", || state(&command).is_none());
+}
+
+#[test]
+fn a_command_has_the_terminal() {
+    let (_dir, node) = serving();
+    let Some(mut shell) = Shell::open() else { return skipped("there is no `setsid`") };
+    let lock = format!("'{DISKEYVAL}' ctl --data '{}' lock job 60", node.data);
+    // What is typed is shown, too: this is not what it prints.
+    let reads = r#"sh -c 'echo rea""dy; while read line; do echo "go""t $line"; done'"#;
+    shell.types(&format!("{lock} {reads}"));
+    shell.shows("ready");
+    shell.presses("\x1a");
+    shell.shows("Stopped");
+    assert!(!is_free(&node));
+    shell.types("fg");
+    shell.types("this");
+    assert_eq!(shell.shows("got "), "this");
+    shell.presses("\x04");
+    until("the end of the input ends the command", || is_free(&node));
+
+    // The rest of a pipeline keeps the terminal.
+    shell.types(&format!(
+        r#"{lock} yes | sh -c 'read line; echo rea""dy; read line </dev/tty; echo "go""t $line"'"#
+    ));
+    shell.shows("ready");
+    shell.types("that");
+    assert_eq!(shell.shows("got "), "that");
+}
+
+#[test]
+fn ctrl_c_ends_the_calling_script() {
+    let (dir, node) = serving();
+    let Some(mut shell) = Shell::open() else { return skipped("there is no `setsid`") };
+    let script = format!(
+        "'{DISKEYVAL}' ctl --data '{}' lock job 60 sh -c 'echo ready; exec cat'\ntouch \"$0.next\"\n",
+        node.data
+    );
+    let file = dir.file("script");
+    fs::write(&file, script).expect("a file");
+    shell.types(&format!("env --default-signal=INT bash '{file}'"));
+    shell.shows("ready");
+    shell.presses("\x03");
+    until("the lock is released", || is_free(&node));
+    shell.types("echo code'': $?.");
+    assert_eq!(shell.shows("code: "), "130.");
+    assert!(!fs::exists(format!("{file}.next")).expect("a directory"));
+}
+
+#[test]
+fn a_command_inherits_what_it_would_without_a_lock() {
+    let (dir, node) = serving();
+    // Without a first line that names an interpreter.
+    let script = dir.file("script");
+    fs::write(&script, "printf '%s|' \"$@\"; umask; ulimit -Sn\n").expect("a file");
+    fs::set_permissions(&script, fs::Permissions::from_mode(0o700)).expect("a file");
+    let word = OsStr::new;
+    let commands: [&[&OsStr]; 4] = [
+        &[word("grep"), word("^Sig[IB]"), word("/proc/self/status")],
+        &[word("ls"), word("/proc/self/fd")],
+        &[word("sh"), word("-c"), word("env | grep -av '^_=\\|^DISKEYVAL_LOCK_TOKEN=' | sort")],
+        &[word(&script), OsStr::from_bytes(b"\xff\n"), word(""), word("--help"), word("--")],
+    ];
+    for caller in [
+        "\"$@\"; exit",
+        "trap '' HUP INT QUIT TERM USR1 TSTP PIPE; umask 027; ulimit -Sn 200; \"$@\" 7</dev/null; exit",
+        "env --block-signal=TERM,USR2,CHLD --ignore-signal=CHLD,CONT \"$@\"; exit",
+    ] {
+        for command in commands {
+            let output = |lock: &[&str]| {
+                let mut shell = Command::new("sh");
+                shell.args(["-c", caller, "sh"]).args(lock).args(command).stdin(Stdio::null());
+                shell.env("ODD", OsStr::from_bytes(b"\xff")).output().expect("it runs")
+            };
+            let plain = output(&[]);
+            assert!(!plain.stdout.is_empty(), "{caller}: {plain:?}");
+            assert_eq!(
+                output(&[DISKEYVAL, "ctl", "--data", &node.data, "lock", "job", "60"]),
+                plain,
+                "{caller}"
+            );
+        }
+    }
+}

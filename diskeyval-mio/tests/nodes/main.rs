@@ -1,0 +1,19 @@
+//! Tests with real nodes, in this process or as processes of the command.
+//!
+//! They are one program, so that they are linked once and wait side by side.
+#![cfg(unix)]
+
+mod background;
+mod command;
+#[path = "../common/mod.rs"]
+mod common;
+mod ctl;
+mod durable;
+mod examples;
+mod functions;
+mod manual;
+mod own_loop;
+mod redis;
+mod released;
+mod restore;
+mod rotation;

@@ -1,0 +1,159 @@
+//! The Redis port of real processes. `redis/run.py` tries it with the libraries of other languages.
+
+use std::collections::BTreeSet;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+use std::{fs, thread};
+
+use diskeyval_mio::{Config, Redis};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+
+use crate::common::{Node, Scratch, ports, start, until};
+
+const AGES: Duration = Duration::from_secs(120);
+
+/// Sends a request whose reply has one line.
+fn ask(stream: &mut (impl Read + Write), request: &str) -> io::Result<String> {
+    stream.write_all(format!("{request}\r\n").as_bytes())?;
+    BufReader::new(stream).lines().next().ok_or(io::ErrorKind::UnexpectedEof)?
+}
+
+fn connect(port: u16) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect(("127.0.0.1", port))?;
+    stream.set_read_timeout(Some(AGES)).map(|()| stream)
+}
+
+/// Moves a value to the other of two keys, and returns how often it has moved: a number comes again if it is lost, and there is
+/// none if it is doubled.
+const MOVE: &str = "EVAL \"local from, to = KEYS[1], KEYS[2] \
+    if redis.call('exists', to) == 1 then from, to = to, from end \
+    local moves = (redis.call('getdel', from) or 0) + 1 \
+    return redis.call('set', to, moves, 'nx') and moves\" 2 left right";
+
+#[test]
+fn a_value_that_scripts_move_is_neither_lost_nor_doubled_while_nodes_are_killed() {
+    let (dir, peers, redis) = (Scratch::with_certs(&["n1", "n2", "n3"]), ports(), ports::<3>());
+    let start = |which: usize| {
+        let (data, address) = (dir.file(&format!("data-{which}")), format!("127.0.0.1:{}", redis[which]));
+        Some(start(&dir, peers, which, &["--data", &data, "--redis", &address]))
+    };
+    let (mut nodes, (sender, replies), is_over) =
+        ([0, 1, 2].map(start), mpsc::sync_channel(0), Arc::new(AtomicBool::new(false)));
+    for which in (0..3).cycle().take(9) {
+        let (sender, is_over) = (sender.clone(), is_over.clone());
+        thread::spawn(move || {
+            while !is_over.load(Ordering::Relaxed) {
+                until("its node listens", || {
+                    is_over.load(Ordering::Relaxed) || connect(redis[which]).is_ok()
+                });
+                let Ok(mut stream) = connect(redis[which]) else { continue };
+                while ask(&mut stream, MOVE).is_ok_and(|reply| sender.send((which, reply)).is_ok()) {}
+            }
+        });
+    }
+    let mut seen = BTreeSet::new();
+    let mut each_moves_it = |nodes: &[Option<Node>; 3]| {
+        let mut left = nodes.each_ref().map(|node| if node.is_some() { 50_u32 } else { 0 });
+        while left != [0; 3] {
+            let (which, reply) = replies.recv_timeout(AGES).expect("a reply");
+            if !reply.starts_with("-TRYAGAIN") && !reply.starts_with("-UNKNOWN") {
+                assert!(reply.starts_with(':') && seen.insert(reply.clone()), "{reply}");
+                left[which] = left[which].saturating_sub(1);
+            }
+        }
+    };
+    each_moves_it(&nodes);
+    for which in 0..3 {
+        nodes[which] = None;
+        each_moves_it(&nodes);
+        nodes[which] = start(which);
+        each_moves_it(&nodes);
+    }
+    is_over.store(true, Ordering::Relaxed);
+}
+
+/// Connects to `n1` by TLS, with the certificate of `n2` or with none.
+fn secure(dir: &Scratch, port: u16, has_certificate: bool) -> StreamOwned<ClientConnection, TcpStream> {
+    let certificate = |file: &str| CertificateDer::from_pem_file(dir.file(file)).expect("a certificate");
+    let mut roots = RootCertStore::empty();
+    roots.add(certificate("ca.pem")).expect("a CA");
+    let builder = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
+    let builder =
+        builder.with_safe_default_protocol_versions().expect("versions").with_root_certificates(roots);
+    let config = if has_certificate {
+        let key = PrivateKeyDer::from_pem_file(dir.file("n2-key.pem")).expect("a key");
+        builder.with_client_auth_cert(vec![certificate("n2.pem")], key).expect("a pair")
+    } else {
+        builder.with_no_client_auth()
+    };
+    let session = ClientConnection::new(config.into(), "n1".try_into().expect("a name")).expect("a session");
+    StreamOwned::new(session, connect(port).expect("it listens"))
+}
+
+#[test]
+fn tls_and_passwords_that_change() {
+    let (dir, [own, port]) = (Scratch::with_certs(&["n1", "n2"]), ports());
+    let (users, ca, address) = (dir.file("users"), dir.file("ca.pem"), format!("127.0.0.1:{port}"));
+    let set_users = |text: &str| fs::write(&users, text).expect("it can be written");
+    set_users("\u{feff}web write password=old\r\n");
+    let options =
+        ["--redis", &address, "--redis-tls", "--redis-client-ca", &ca, "--redis-users-file", &users];
+    let mut node = Node::start(&dir, "n1", own, &[], &options);
+    node.set("k", "1");
+    let plain = ask(&mut connect(port).expect("it listens"), "PING").expect("a reply");
+    assert!(plain.contains("connect with rediss://"), "{plain}");
+    node.error_with("speaks only TLS");
+    assert!(ask(&mut secure(&dir, port, false), "PING").is_err());
+
+    let mut client = secure(&dir, port, true);
+    assert_eq!(ask(&mut client, "AUTH web old").expect("a reply"), "+OK");
+    let accepted = || {
+        ["old", "new"].map(|word| {
+            ask(&mut secure(&dir, port, true), &format!("AUTH web {word}")).expect("a reply") == "+OK"
+        })
+    };
+    for (text, is_good, expected) in [
+        ("web write password=old password=new", true, [true, true]),
+        ("web write password=new", true, [false, true]),
+        ("", false, [false, true]),
+    ] {
+        set_users(text);
+        let answer = node.ask("reload");
+        assert_eq!((!answer.contains("has no user"), accepted()), (is_good, expected), "{answer}");
+    }
+    // More than the buffers of TLS and of the socket take.
+    let value = "v".repeat(60_000);
+    client.write_all(format!("ECHO {value}\r\n").repeat(200).as_bytes()).expect("it reads");
+    assert_eq!(BufReader::new(client).lines().take(400).flatten().filter(|line| *line == value).count(), 200);
+}
+
+#[test]
+fn a_tls_client_at_a_plain_port_is_named_in_the_log() {
+    let (dir, [own, port]) = (Scratch::with_certs(&["n1"]), ports());
+    let node = Node::start(&dir, "n1", own, &[], &["--redis", &format!("127.0.0.1:{port}")]);
+    node.error("redis ");
+    assert_eq!(
+        ask(&mut secure(&dir, port, false), "PING").map_err(|error| error.kind()),
+        Err(io::ErrorKind::InvalidData)
+    );
+    node.error_with("speaks no TLS");
+}
+
+#[test]
+fn a_flush_leaves_locks_alone() {
+    let with_redis = |mut config: Config| {
+        config.redis = Redis::listen("127.0.0.1", 0).ok();
+        config
+    };
+    let cluster = diskeyval_mio::Cluster::dev_with(1, with_redis).expect("a cluster");
+    let node = cluster.leader(AGES).expect("it leads");
+    let _lock = node.lock("job", AGES).expect("it is free");
+    let mut client = connect(node.redis_addr().expect("configured").port()).expect("it listens");
+    assert_eq!(ask(&mut client, "FLUSHALL").expect("a reply"), "+OK");
+    assert!(node.try_lock("job", AGES).expect("an answer").is_none());
+}

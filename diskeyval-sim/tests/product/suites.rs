@@ -1,0 +1,64 @@
+//! Runs the suites of an adapter side by side, each in a process of its own: they mostly wait, and they count the threads and file
+//! descriptors of their process.
+//!
+//! `DISKEYVAL_SUITE=NAME` runs one suite. All arguments go to the suites, so the name of a case selects that case.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use std::process::{Command, ExitCode, Output};
+use std::{env, thread};
+
+const SUITE: &str = "DISKEYVAL_SUITE";
+
+/// The cases of the suite `api` run one after the other, so that suite runs as several shards.
+const API_SHARDS: usize = 4;
+
+/// A name, and the `main` of a suite.
+pub(crate) type Suite = (&'static str, fn() -> ExitCode);
+
+/// Runs `suites`. Those of `by_name` run only if they are named.
+pub(crate) fn main(suites: &[Suite], by_name: &[Suite]) -> ExitCode {
+    if let Ok(wanted) = env::var(SUITE) {
+        let (_, run) = suites.iter().chain(by_name).find(|(name, _)| *name == wanted).expect("a suite");
+        return run();
+    }
+    let shards = |name| if name == "api" { API_SHARDS } else { 1 };
+    let outputs: Vec<Output> = thread::scope(|scope| {
+        let parts = suites.iter().flat_map(|(name, _)| (0..shards(*name)).map(move |shard| (*name, shard)));
+        let running: Vec<_> = parts.map(|(name, shard)| scope.spawn(move || run(name, shard))).collect();
+        running.into_iter().map(|thread| thread.join().expect("no panic")).collect()
+    });
+    let printed: Vec<_> = outputs.iter().map(|output| String::from_utf8_lossy(&output.stdout)).collect();
+    // A shard prints this line if all its cases have run.
+    let lines =
+        printed.iter().flat_map(|text| text.lines()).filter_map(|line| line.strip_prefix("not called:"));
+    let not_called: Vec<BTreeSet<&str>> = lines.map(|line| line.split_whitespace().collect()).collect();
+    if env::args().len() == 1 || not_called.len() == API_SHARDS {
+        let by_none = not_called.iter().cloned().reduce(|all, next| &all & &next);
+        assert_eq!(by_none, Some(BTreeSet::new()), "methods that no case of the suite `api` has called");
+    }
+    if outputs.iter().all(|output| output.status.success()) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Runs a suite or one of its shards, and prints its output as a whole.
+fn run(name: &str, shard: usize) -> Output {
+    let mut command = Command::new(env::current_exe().expect("this program"));
+    command
+        .args(env::args().skip(1))
+        .env(SUITE, name)
+        .env("DISKEYVAL_API_SHARD", format!("{shard}/{API_SHARDS}"));
+    let output = command.output().expect("this program starts again");
+    let (printed, errors) =
+        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let mut out = io::stdout().lock();
+    let lines = printed.lines().filter(|line| !line.starts_with("not called:"));
+    let mut write = |line: &str| writeln!(out, "{line}").expect("an output");
+    lines.for_each(&mut write);
+    if !output.status.success() {
+        write(&format!(
+            "{errors}\nthe suite `{name}` has failed ({}): {SUITE}={name} runs it alone",
+            output.status
+        ));
+    }
+    output
+}

@@ -1,0 +1,23 @@
+//! Tests of the simulator, its checkers and its command. They are one program, so that they are linked once.
+
+mod broken;
+mod builder;
+mod command;
+mod command_run;
+mod common;
+mod determinism;
+mod explore;
+mod format;
+mod generate;
+mod histories;
+mod images;
+mod job_queue;
+mod leases;
+mod oracle;
+mod picture;
+mod planted;
+mod recordings;
+mod rules;
+mod schedules;
+mod strategies;
+mod wipes;

@@ -1,0 +1,12 @@
+//! Tests with real and simulated nodes.
+//!
+//! They are one program, so that they are linked once and wait side by side.
+
+mod axum_service;
+#[path = "../common/mod.rs"]
+mod common;
+mod dropping;
+mod examples;
+mod no_threads;
+mod simulated;
+mod simulated_service;

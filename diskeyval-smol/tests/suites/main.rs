@@ -1,0 +1,30 @@
+//! The suites that every adapter has to pass. They start this program again, so it has no test harness.
+
+mod adapter;
+mod api;
+#[path = "../common/mod.rs"]
+mod common;
+mod leaks;
+#[path = "../../../diskeyval-sim/tests/product/suites.rs"]
+mod suites;
+
+use std::process::ExitCode;
+
+use diskeyval_sim::conformance::{self, certificates};
+
+fn main() -> ExitCode {
+    let all: &[suites::Suite] = &[
+        ("conformance", || conformance::main(&adapter::Smol)),
+        ("api", || conformance::api::main(&api::calls::Tested)),
+        ("certificates", || certificates::main(&adapter::Smol, certificates::Log::Tracing)),
+        // A signal concerns the whole process.
+        #[cfg(unix)]
+        ("broken-pipe", || {
+            conformance::api::break_connections(&api::calls::Tested);
+            ExitCode::SUCCESS
+        }),
+        ("leaks", leaks::main),
+    ];
+
+    suites::main(all, &[])
+}

@@ -1,0 +1,4 @@
+//! Runs the targets without a fuzzer.
+
+mod corpora;
+mod splitting;
