@@ -1,5 +1,5 @@
 //! A cluster of another release, upgraded node by node under load. `DISKEYVAL_RELEASED` names the program of that release;
-//! `.ci/release` builds each one and runs the test that has its commit in its name.
+//! `.ci/release` builds each one and runs the test that has its version in its name.
 
 #![cfg(unix)]
 
@@ -175,7 +175,7 @@ impl Cluster {
 }
 
 #[test]
-fn from_ed72f54_a_cluster_is_upgraded_under_load_and_cannot_go_back() {
+fn from_0_1_0_a_cluster_is_upgraded_under_load_and_cannot_go_back() {
     let cluster = Cluster::new(false);
     let mut nodes = cluster.upgrade_under_load();
     until("a batch is applied", || nodes[0].ask(ADD).contains(r#""applied":true"#));
@@ -193,7 +193,16 @@ fn from_ed72f54_a_cluster_is_upgraded_under_load_and_cannot_go_back() {
 }
 
 #[test]
-fn from_d35d546d_a_cluster_is_upgraded_under_load_and_can_go_back() {
+fn from_0_1_1_a_cluster_is_upgraded_under_load_and_can_go_back() {
+    upgrade_and_go_back();
+}
+
+#[test]
+fn from_0_1_2_a_cluster_is_upgraded_under_load_and_can_go_back() {
+    upgrade_and_go_back();
+}
+
+fn upgrade_and_go_back() {
     let cluster = Cluster::new(true);
     // What the old nodes store is there afterwards, and clients of both versions are served by nodes of both.
     let mut old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));

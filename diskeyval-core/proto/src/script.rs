@@ -1,7 +1,7 @@
 //! Conversation scripts: commands for a few nodes, and every message that they exchange.
 //!
 //! A script is a file below `tests/scripts/`: blocks of commands, `---`, and the resulting conversation.
-//! `UPDATE=1 cargo test -p diskeyval-core scripts` writes the conversations again; check the difference
+//! `UPDATE=1 cargo test -p diskeyval-proto scripts` writes the conversations again; check the difference
 //! before you keep it. The commands are those of [`run_command`]; `tests/scripts.md` explains them.
 
 mod disk;

@@ -25,10 +25,11 @@ FEATURES = {
     "sim": ["", "processes", "timeline", "simulator", "proptest", "arbitrary", "conformance"],
 }
 
-PRELUDE = set(
-    "AsRef Box Clone Copy Default Eq Fn FnMut FnOnce From FromIterator Future Into IntoIterator Iterator Option Ord "
-    "PartialEq PartialOrd Result Send Sized String Sync TryFrom Vec DoubleEndedIterator Extend".split()
-)
+PRELUDE = {
+    "AsRef", "Box", "Clone", "Copy", "Default", "DoubleEndedIterator", "Eq", "Extend", "Fn", "FnMut", "FnOnce",
+    "From", "FromIterator", "Future", "Into", "IntoIterator", "Iterator", "Option", "Ord", "PartialEq",
+    "PartialOrd", "Result", "Send", "Sized", "String", "Sync", "TryFrom", "Vec",
+}
 
 # The public paths of foreign items, where `CRATE::NAME` or `std::MODULE::NAME` is wrong.
 FOREIGN = {
@@ -50,7 +51,9 @@ FOREIGN = {
 }
 
 # Programs cannot name these traits, or do not rely on them.
-UNCHECKED_TRAITS = set("Drop Freeze RefUnwindSafe StructuralPartialEq TrivialClone Unpin UnsafeUnpin UnwindSafe".split())
+UNCHECKED_TRAITS = {
+    "Drop", "Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "Unpin", "UnsafeUnpin", "UnwindSafe",
+}
 
 # Items that exist on Unix only.
 UNIX = ["std::os::", "mio::event::Source", "break_connections"]
@@ -302,7 +305,7 @@ def type_params(generics: Json) -> list[Json]:
 def document(release: Path, package: str, features: str) -> Json:
     target = Path(os.environ.get("CARGO_TARGET_DIR", release / "target"))
     command = f"cargo rustdoc --quiet --locked --lib --package diskeyval-{package} --no-default-features".split()
-    options = "-- -Z unstable-options --output-format json --document-hidden-items --cap-lints allow".split()
+    options = ["--", "-Zunstable-options", "--output-format=json", "--document-hidden-items", "--cap-lints=allow"]
     environment = os.environ | {"RUSTC_BOOTSTRAP": "1"}
     subprocess.run([*command, "--features", features, *options], cwd=release, env=environment, check=True)
     doc: Json = json.loads((target / "doc" / f"diskeyval_{package}.json").read_text())

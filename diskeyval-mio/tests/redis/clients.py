@@ -4,6 +4,7 @@ Changes keys that begin with `py:`.
 """
 
 import sys
+from typing import Any
 
 import redis
 
@@ -28,7 +29,7 @@ for protocol in (2, 3):
     assert all(pipeline.execute())
     assert sorted(one.scan_iter("py:*", count=7)) == sorted(two.keys("py:*"))
 
-    def increment(pipe):
+    def increment(pipe: Any) -> None:
         value = int(pipe.get("py:b"))
         pipe.multi()
         pipe.set("py:b", value + 1)

@@ -19,7 +19,8 @@ pub(crate) type Suite = (&'static str, fn() -> ExitCode);
 /// Runs `suites`. Those of `by_name` run only if they are named.
 pub(crate) fn main(suites: &[Suite], by_name: &[Suite]) -> ExitCode {
     if let Ok(wanted) = env::var(SUITE) {
-        let (_, run) = suites.iter().chain(by_name).find(|(name, _)| *name == wanted).expect("a suite");
+        let (_, run) =
+            suites.iter().chain(by_name).find(|(name, _)| *name == wanted).expect("a suite of this name");
         return run();
     }
     let shards = |name| if name == "api" { API_SHARDS } else { 1 };

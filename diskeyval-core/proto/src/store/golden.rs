@@ -2,7 +2,7 @@
 //! the same way.
 //!
 //! Each is stored as the output of `xxd`, without lines of zeros except for the last one, so that changes can
-//! be reviewed and `xxd -r` restores the file. `UPDATE=1 cargo test -p diskeyval-core golden` writes them
+//! be reviewed and `xxd -r` restores the file. `UPDATE=1 cargo test -p diskeyval-proto golden` writes them
 //! again. No released version may need that, since old files have to stay readable.
 
 mod clients;
