@@ -564,6 +564,7 @@ impl TakeTurns for ClientEngine {
     fn take(&mut self, input: Input) {
         match input {
             Input::Ask { ticket, request, budget } => self.ask(ticket, request, budget),
+            Input::Dropped { ticket } => self.requests.dropped(ticket),
             // It reports no changes, and has no directory.
             Input::Listen { .. } | Input::Disk { .. } => {}
             link_input => self.take_link_input(link_input),

@@ -266,6 +266,7 @@ impl Engine {
         match input {
             Input::Ask { ticket, request, budget } => self.ask(ticket.into(), request, budget),
             Input::Listen { changes } => self.reported.listening = changes,
+            Input::Dropped { ticket } => self.requests.dropped(ticket),
             Input::Disk { op, result } if is_damaged => self.salvage_done(op, result),
             Input::Disk { op, result } => self.disk_done(op, result),
             Input::Opened { conn, who, origin } => self.transport.opened(conn, who, origin),

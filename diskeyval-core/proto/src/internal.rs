@@ -3,16 +3,20 @@
 //! `diskeyval-core` does not re-export this module, so anything here can change in any release. Private methods and fields of
 //! public types are reached through extension traits: a method with `#[doc(hidden)]` would be public in `diskeyval-core`, too.
 
+mod access;
 #[cfg(any(test, feature = "inspect"))]
 pub mod fixtures;
 mod id_hasher;
+mod shared_map;
 
 use core::net::IpAddr;
 use core::time::Duration;
 
 use bytes::Bytes;
 
+pub use self::access::{Access, Change};
 pub use self::id_hasher::{BuildIdHasher, IdHasher};
+pub use self::shared_map::SharedMap;
 use crate::io::{Answer, Request};
 pub use crate::kv::Usage;
 use crate::kv::{Backup, View};
@@ -25,7 +29,7 @@ pub use crate::types::{
 };
 use crate::types::{
     Address, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange, Limits, Op,
-    Position, Redis, Settings, Status, Update, Versioned,
+    Position, Redis, Refusal, Settings, Status, Update, Versioned,
 };
 
 #[cfg(feature = "tls")]
@@ -36,6 +40,10 @@ pub mod pem {
 #[inline]
 pub fn is(mutant: Mutant) -> bool {
     crate::mutants::is(mutant)
+}
+
+pub fn contended(attempts: u32) -> Error {
+    Refusal::Contended { attempts }.into()
 }
 
 /// Defines a trait, and implements it for one type. In a body, the name of a method means the private method of that type.

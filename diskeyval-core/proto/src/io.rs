@@ -10,6 +10,7 @@ mod request;
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -87,6 +88,14 @@ pub enum Input {
     Listen {
         /// Whether the driver wants these events.
         changes: bool,
+    },
+    /// The program no longer waits for the answer to a write. The write takes its course, and is still answered. Later writes
+    /// settle it, as they settle one that has ended as [`Error::Unknown`].
+    ///
+    /// Report this in the turn of the next write at the latest. It does nothing if the write has ended.
+    Dropped {
+        /// Id of the request.
+        ticket: Ticket,
     },
 }
 
@@ -393,6 +402,19 @@ pub enum DiskError {
     /// Any other error, as text.
     Failed(String),
 }
+
+impl fmt::Display for DiskError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            DiskError::Full => "the disk is full",
+            DiskError::TooManyOpen => "too many files are open",
+            DiskError::Missing => "the file does not exist",
+            DiskError::Failed(why) => why,
+        })
+    }
+}
+
+impl core::error::Error for DiskError {}
 
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, Hash)]

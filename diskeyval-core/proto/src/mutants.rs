@@ -183,6 +183,8 @@ mutants! {
     TimeoutIsRefused, "timeout-is-refused", "58a", "An expired write is refused though it may be in a log.";
     FloorTooHigh, "floor-too-high", "55", "A write marks earlier writes as complete that are still pending.";
     EndedWriteTakesEffect, "ended-write-takes-effect", "58b", "A write that has ended as unknown takes effect after a later one was acknowledged.";
+    DroppedWriteOvertakes, "dropped-write-overtakes", "58b", "A write that the program has dropped takes effect after a later one was acknowledged.";
+    ReleaseIsGivenUp, "release-is-given-up", "T2", "A lease that could not be ended during an outage is left to its time to live.";
     EndedNumberEndsSession, "ended-number-ends-session", "C1", "A client gives up its session since a late copy of a write that it has ended had no effect.";
     LeasesOutliveAStop, "leases-outlive-a-stop", "T2", "A node or client that stops leaves its leases to their time to live.";
     FollowersKeepNoAnswers, "followers-keep-no-answers", "59", "Followers drop the results of writes that the leader keeps.";
@@ -283,8 +285,13 @@ mutants! {
     LossUnnoticed, "loss-unnoticed", "90a", "A process takes a lock though its lease was lost meanwhile.";
     QueueIsIgnored, "queue-is-ignored", "90b", "A process takes a lock though others are before it in the queue.";
     DeletedLockIsKept, "deleted-lock-is-kept", "90h", "The holder of a lock does not notice that its key was deleted.";
-    UpdateOverwrites, "update-overwrites", "90c", "An update replaces what others have written since it has read the key.";
+    UpdateOverwrites, "update-overwrites", "90c", "An update or transaction replaces what others have written since it has read the keys.";
     GapKeepsCopy, "gap-keeps-copy", "90d", "A watch with the present keys does not report them again after a gap.";
+    DroppedLockIsKept, "dropped-lock-is-kept", "90i", "A call that is dropped while it waits for a lock keeps its lease.";
+    CompleteWithinBatch, "complete-within-batch", "90d", "A watch counts as complete after a part of a batch.";
+    MirrorIgnoresGap, "mirror-ignores-gap", "90d", "A mirror keeps its keys after a gap.";
+    MirrorIsFreshAtOnce, "mirror-is-fresh-at-once", "90j", "A mirror counts as fresh since its node has answered, which may be cut off.";
+    TransactionMixesStates, "transaction-mixes-states", "90k", "A transaction of a client reads each key at another revision.";
     ScriptChecksNothing, "script-checks-nothing", "90f", "What a Redis script has read is not checked when it commits.";
     RedisCommitsApart, "redis-commits-apart", "90g", "Redis requests that have used the changes of others are answered although those are not committed.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";

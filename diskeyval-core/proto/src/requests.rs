@@ -18,7 +18,7 @@ mod sizes;
 mod watches;
 
 use alloc::boxed::Box;
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -50,8 +50,8 @@ pub(crate) struct PendingRequests {
     /// Writes in the order of their numbers. The first one has the number `floor` and is pending.
     writes: VecDeque<Option<PendingWrite>>,
     floor: u64,
-    /// The highest number of a write of the program that has ended as unknown.
-    last_unknown: u64,
+    /// The numbers of the program's writes, from `floor` on, that have ended as unknown or were dropped.
+    unsettled: BTreeSet<u64>,
     kept_results: KeptResults,
     pending_writes: usize,
     pending_bytes: usize,
@@ -146,7 +146,7 @@ impl PendingRequests {
             session: Session::Closed,
             writes: VecDeque::new(),
             floor: 1,
-            last_unknown: 0,
+            unsettled: BTreeSet::new(),
             kept_results: KeptResults::default(),
             pending_writes: 0,
             pending_bytes: 0,
@@ -497,7 +497,6 @@ impl PendingRequests {
             self.window.ended(write, self.now);
         }
         let Some(write) = slot.take() else { return };
-        self.note_end(seq, &write, &result);
         if write.purpose.is_limited() {
             self.pending_writes -= 1;
             if result.is_ok() || !is(Mutant::PendingBytesLeak) {
@@ -508,6 +507,7 @@ impl PendingRequests {
             self.writes.pop_front();
             self.floor += 1;
         }
+        self.note_end(seq, &write, &result);
         self.kept_results.end_below(self.floor);
         // Without a leader, nothing else removes completed writes from the queue.
         self.to_send.skip_below(self.floor);

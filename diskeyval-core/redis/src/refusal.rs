@@ -48,7 +48,8 @@ fn is_mistake(why: &Refusal) -> bool {
         | Refusal::NothingToRecover { .. }
         | Refusal::ReversedRange
         | Refusal::NotEmpty { .. }
-        | Refusal::Codec { .. } => true,
+        | Refusal::Codec { .. }
+        | Refusal::NotFetched => true,
         Refusal::ByNode { is_temporary, .. } => !is_temporary,
         Refusal::Overloaded { .. }
         | Refusal::NoQuorum { .. }
@@ -59,6 +60,7 @@ fn is_mistake(why: &Refusal) -> bool {
         | Refusal::NoRoom { .. }
         | Refusal::Damaged(_)
         | Refusal::SessionEnded
+        | Refusal::Contended { .. }
         | Refusal::NotYet { .. }
         | Refusal::NotTransferred { .. }
         | Refusal::MembershipBusy { .. }

@@ -11,8 +11,8 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, Condition, KeyRangeExt, Mutant, OpExt, is};
-use diskeyval_proto::{Expect, Expiry, KeyRange, MAX_OPERATIONS, Op, OpResult, View};
+use diskeyval_proto::internal::{Access, Action, Change, Condition, KeyRangeExt, Mutant, OpExt, is};
+use diskeyval_proto::{Expiry, KeyRange, MAX_OPERATIONS, Op, OpResult, View};
 
 use super::command::{Way, Write};
 use super::common::Common;
@@ -51,52 +51,38 @@ pub(super) type Keys = BTreeMap<Bytes, Key>;
 /// A key that was read or changed. It takes one operation.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Key {
-    /// Its revision in the view, if it was read there.
-    read: Option<Option<u64>>,
-    change: Option<Change>,
+    access: Access,
     /// The step that has used it last.
     step: u64,
 }
 
-#[derive(Clone, Debug)]
-enum Change {
-    Set(Bytes, Expiry),
-    Deleted,
-}
-
 impl Key {
     pub(super) fn bytes(&self, key: &[u8]) -> usize {
-        let value = if let Some(Change::Set(value, _)) = &self.change { value.len() } else { 0 };
+        let value = if let Some(Change::Set(value, _)) = &self.access.change { value.len() } else { 0 };
         key.len() + value + OPERATION
     }
 
     pub(super) fn has_changed(&self) -> bool {
-        self.change.is_some()
+        self.access.change.is_some()
     }
 
     /// Adds what a later request on the same view has done with the key.
     pub(super) fn merge(&mut self, later: Key) {
-        self.read = self.read.or(later.read);
-        self.change = later.change.or(self.change.take());
+        self.access.read = self.access.read.or(later.access.read);
+        self.access.change = later.access.change.or(self.access.change.take());
     }
 
     /// Returns for how long it lives, if that was set.
     pub(super) fn ttl(&self) -> Option<Duration> {
-        if let Some(Change::Set(_, Expiry::After(ttl))) = self.change { Some(ttl) } else { None }
+        if let Some(Change::Set(_, Expiry::After(ttl))) = self.access.change { Some(ttl) } else { None }
     }
 
     /// Returns the operation that checks and changes it.
-    pub(super) fn into_operation(self, key: Bytes) -> Op {
-        let expect = self.read.map(|revision| revision.map_or(Expect::Absent, Expect::Revision));
-        let change = match self.change {
-            Some(Change::Set(value, expiry)) => Op::new(key, Action::Set(value, expiry)),
-            Some(Change::Deleted) => Op::delete(key),
-            None => return Op::check(key, expect.unwrap_or(Expect::Absent)),
-        };
-        match expect {
-            Some(expect) if !is(Mutant::RedisChecksNothing) => change.only_if(expect),
-            _ => change,
+    pub(super) fn into_operation(mut self, key: Bytes) -> Op {
+        if self.has_changed() && self.access.read.is_some() && is(Mutant::RedisChecksNothing) {
+            self.access.read = None;
         }
+        self.access.into_operation(key)
     }
 }
 
@@ -120,7 +106,7 @@ impl<'t> Transaction<'t> {
     }
 
     fn change_of(&self, key: &[u8]) -> Option<&Change> {
-        self.keys.get(key).and_then(|key| key.change.as_ref())
+        self.keys.get(key).and_then(|key| key.access.change.as_ref())
     }
 
     /// Returns what is known of a key so far.
@@ -132,7 +118,9 @@ impl<'t> Transaction<'t> {
     /// Replaces what is known of a key.
     fn put(&mut self, key: &Bytes, next: Option<Key>) -> Option<Key> {
         let measure = |found: &Option<Key>| {
-            found.as_ref().map_or((0, 0), |found| (usize::from(found.change.is_some()), found.bytes(key)))
+            found
+                .as_ref()
+                .map_or((0, 0), |found| (usize::from(found.access.change.is_some()), found.bytes(key)))
         };
         let (changes, bytes) = measure(&next);
         let former = match next {
@@ -155,20 +143,12 @@ impl<'t> Transaction<'t> {
     /// Expects that a key has this revision. Returns `false` if it has another one.
     pub(super) fn expect(&mut self, key: &Bytes, revision: Option<u64>) -> bool {
         self.get(key);
-        self.keys.get(key).is_some_and(|known| !known.has_changed() && known.read == Some(revision))
+        self.keys.get(key).is_some_and(|known| !known.has_changed() && known.access.read == Some(revision))
     }
 
     pub(super) fn get(&mut self, key: &Bytes) -> Option<Bytes> {
         let mut known = self.known(key);
-        let value = match &known.change {
-            Some(Change::Set(value, _)) => Some(value.clone()),
-            Some(Change::Deleted) => None,
-            None => {
-                let found = self.view.get(key);
-                known.read = Some(found.map(|found| found.revision));
-                found.map(|found| found.value.clone())
-            }
-        };
+        let value = known.access.get(|| self.view.get(key));
         self.note(key, known);
         value
     }
@@ -196,23 +176,19 @@ impl<'t> Transaction<'t> {
         let mut found = self.known(key);
         if expiry == Expiry::Keep && !found.has_changed() {
             // Later commands take its time from the view.
-            found.read = Some(self.view.get(key).map(|found| found.revision));
+            found.access.read = Some(self.view.get(key).map(|found| found.revision));
         }
-        // What was set before in this transaction is not committed yet, and so cannot be kept.
-        let kept = match &found.change {
-            Some(Change::Set(_, before)) if expiry == Expiry::Keep => *before,
-            Some(Change::Deleted) if expiry == Expiry::Keep => Expiry::Never,
-            _ => expiry,
-        };
-        self.note(key, Key { change: Some(Change::Set(value, kept)), ..found });
+        found.access.set(value, expiry);
+        self.note(key, found);
     }
 
     /// Deletes a key. Returns whether it existed.
     pub(super) fn delete(&mut self, key: &Bytes) -> bool {
         let exists = self.get(key).is_some();
         if exists {
-            let found = self.known(key);
-            self.note(key, Key { change: Some(Change::Deleted), ..found });
+            let mut found = self.known(key);
+            found.access.change = Some(Change::Deleted);
+            self.note(key, found);
         }
         exists
     }
@@ -266,7 +242,7 @@ impl<'t> Transaction<'t> {
         self.listings += 1;
         let changed =
             self.keys.iter().filter(|(key, found)| found.has_changed() && self.space.name(key).is_some());
-        let is_set = |found: &Key| matches!(found.change, Some(Change::Set(..)));
+        let is_set = |found: &Key| matches!(found.access.change, Some(Change::Set(..)));
         let stored = self.view.len() - self.view.range(&KeyRange::prefix(RESERVED)).count();
         changed.fold(stored, |len, (key, found)| {
             len + usize::from(is_set(found)) - usize::from(self.view.get(key).is_some())
@@ -293,7 +269,7 @@ impl<'t> Transaction<'t> {
     fn range(&self, range: KeyRange) -> impl Iterator<Item = (&Bytes, &Bytes)> {
         let stored = self.view.range(&range).map(|(key, found)| (key, &found.value));
         let mut stored = stored.filter(|(key, _)| self.change_of(key).is_none()).peekable();
-        let set = self.keys.iter().filter_map(move |(key, found)| match &found.change {
+        let set = self.keys.iter().filter_map(move |(key, found)| match &found.access.change {
             Some(Change::Set(value, _)) if range.contains(key) => Some((key, value)),
             _ => None,
         });
@@ -368,13 +344,19 @@ impl Transaction<'_> {
         if result.is_err() {
             for place in start..self.former.len() {
                 let (key, former) = self.former[place].clone();
-                let change =
-                    former.as_ref().or(self.earlier.changed(&key)).and_then(|former| former.change.clone());
-                let known = Key { change, ..self.known(&key) };
-                self.put(&key, Some(known).filter(|known| known.read.is_some() || known.has_changed()));
+                let change = former
+                    .as_ref()
+                    .or(self.earlier.changed(&key))
+                    .and_then(|former| former.access.change.clone());
+                let mut known = self.known(&key);
+                known.access.change = change;
+                self.put(
+                    &key,
+                    Some(known).filter(|known| known.access.read.is_some() || known.has_changed()),
+                );
             }
         } else if is(Mutant::ScriptChecksNothing) {
-            self.keys.values_mut().filter(|key| key.has_changed()).for_each(|key| key.read = None);
+            self.keys.values_mut().filter(|key| key.has_changed()).for_each(|key| key.access.read = None);
         }
         result
     }

@@ -25,6 +25,9 @@ use crate::types::{
 /// The most questions at once.
 const MOST: usize = 1 << 16;
 
+/// How long before the end of its time a watch ends at the node.
+const WAY_BACK: Duration = Duration::from_secs(1);
+
 /// The time for each page of the keys that a watch reads after a gap.
 const PAGE_WITHIN: Duration = Duration::from_secs(10);
 
@@ -317,7 +320,10 @@ impl Questions {
             let number = self.to_send.pop_front()?;
             let Some(question) = self.open.get_mut(&number) else { continue };
             if let Some(what) = question.what.to_ask(self.connection) {
-                return Some((number, millis(question.deadline.since(self.now)), what));
+                let left = question.deadline.since(self.now);
+                // The answer to a watch without updates has to arrive in time, too: it moves the position on.
+                let early = if question.what.is_read() { Duration::ZERO } else { (left / 2).min(WAY_BACK) };
+                return Some((number, millis(left - early), what));
             }
             if question.what.begins_again() {
                 self.to_send.push_front(number);

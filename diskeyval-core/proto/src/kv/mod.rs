@@ -8,7 +8,7 @@ mod expiries;
 mod growth;
 mod history;
 mod machine;
-mod map;
+pub(crate) mod map;
 mod scan;
 mod sessions;
 mod snapshot;

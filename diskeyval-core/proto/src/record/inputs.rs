@@ -42,6 +42,8 @@ pub(super) enum Record<'i> {
     Ask(Ticket, Duration, RecordedRequest<'i>),
     Disk(OpId, Cow<'i, Result<DiskDone, DiskError>>),
     Listen(bool),
+    /// Since version 2.
+    Dropped(Ticket),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -89,6 +91,7 @@ impl<'i> Record<'i> {
             }
             Input::Disk { op, result } => Record::Disk(*op, Cow::Borrowed(result)),
             Input::Listen { changes } => Record::Listen(*changes),
+            Input::Dropped { ticket } => Record::Dropped(*ticket),
         }
     }
 
@@ -105,6 +108,7 @@ impl<'i> Record<'i> {
             }
             Record::Disk(op, result) => Input::Disk { op, result: result.into_owned() },
             Record::Listen(changes) => Input::Listen { changes },
+            Record::Dropped(ticket) => Input::Dropped { ticket },
             Record::Start(_) | Record::Turn(_) | Record::Effects(_) | Record::End => return None,
         })
     }

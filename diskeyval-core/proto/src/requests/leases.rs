@@ -3,7 +3,8 @@
 //! 1. A lease is valid for nine tenths of its time to live, since clocks differ, counted from when it was requested, or the last
 //!    renewal that was answered. Every third of its time to live, it is renewed.
 //! 2. A lease that is no longer valid is lost, and stays lost: the node ends it, in case the cluster still has it.
-//! 3. A node that stops ends the leases of its program.
+//! 3. The end of a lease is repeated until the cluster has answered it. An outage hardly ages a lease, so its time to live is no limit.
+//! 4. A node that stops ends the leases of its program, as far as it can in its last moments.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -16,8 +17,8 @@ use super::{PendingRequests, PendingWrite, Purpose};
 use crate::io::Answer;
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    Asker, Batch, Content, Error, Instant, LeaseAction, LeaseId, MAX_OPERATIONS, Op, OpResult, Refusal,
-    WriteResult, earlier, whole,
+    Asker, Batch, Content, Doubt, Error, Instant, LeaseAction, LeaseId, MAX_OPERATIONS, Op, OpResult,
+    Refusal, WriteResult, earlier, whole,
 };
 
 /// The leases of this node, by the numbers that the program has given them.
@@ -33,6 +34,8 @@ pub(super) struct Leases {
     is_renewing: bool,
     /// Leases that have to be ended as soon as there is a number for that write.
     ended: Vec<Ended>,
+    /// The program ends, so nothing is repeated any more.
+    is_stopping: bool,
     /// Until when leases are valid, as far as the program does not know it yet.
     reports: Vec<(u64, Option<Instant>)>,
 }
@@ -45,7 +48,7 @@ enum Kept {
 
 /// A lease that has to be ended. The program may wait for that.
 #[derive(Clone, Debug, Hash)]
-struct Ended {
+pub(super) struct Ended {
     id: LeaseId,
     asker: Option<Asker>,
     deadline: Instant,
@@ -54,20 +57,9 @@ struct Ended {
 /// A write that concerns leases.
 #[derive(Clone, Debug, Hash)]
 pub(super) enum LeaseWrite {
-    Grant {
-        ticket: Asker,
-        handle: u64,
-        ttl: Duration,
-        asked: Instant,
-    },
-    Renew {
-        handles: Vec<u64>,
-        asked: Instant,
-    },
-    /// Ends leases, for those who wait for that.
-    Revoke {
-        askers: Vec<Option<Asker>>,
-    },
+    Grant { ticket: Asker, handle: u64, ttl: Duration, asked: Instant },
+    Renew { handles: Vec<u64>, asked: Instant },
+    Revoke { ended: Vec<Ended> },
 }
 
 impl Kept {
@@ -199,7 +191,7 @@ impl PendingRequests {
 
     fn lose(&mut self, handle: u64) {
         if let Some(id) = self.leases.remove(handle) {
-            self.revoke([Ended { id, asker: None, deadline: self.now + LAST_ATTEMPT }]);
+            self.revoke([Ended { id, asker: None, deadline: self.now + ONE_ATTEMPT }]);
         }
     }
 
@@ -210,9 +202,8 @@ impl PendingRequests {
             let len = self.leases.ended.len().min(MAX_OPERATIONS);
             let ended: Vec<Ended> = self.leases.ended.drain(..len).collect();
             let deadline = ended.iter().map(|ended| ended.deadline).max().unwrap_or(self.now);
-            let askers = ended.iter().map(|ended| ended.asker).collect();
-            let actions = ended.iter().map(|ended| LeaseAction::Revoke(ended.id));
-            self.write_leases(LeaseWrite::Revoke { askers }, actions, deadline);
+            let actions: Vec<LeaseAction> = ended.iter().map(|ended| LeaseAction::Revoke(ended.id)).collect();
+            self.write_leases(LeaseWrite::Revoke { ended }, actions, deadline);
         }
         if !self.leases.ended.is_empty() {
             self.leases.plan(self.now + self.to_send.pause);
@@ -226,6 +217,7 @@ impl PendingRequests {
     /// Ends all leases, since the program ends, and those that it has ended itself, until this time. Returns `false` if there
     /// are none.
     pub(crate) fn end_leases(&mut self, until: Instant) -> bool {
+        self.leases.is_stopping = true;
         let handles: Vec<u64> = self.leases.kept.keys().copied().collect();
         for handle in handles {
             // One that is still being granted has no keys yet. It is ended when it is granted.
@@ -316,9 +308,16 @@ impl PendingRequests {
                     }
                 }
             }
-            LeaseWrite::Revoke { askers } => {
+            LeaseWrite::Revoke { ended } => {
                 let results = result.map(|(_, results)| results);
-                for (place, asker) in askers.into_iter().enumerate() {
+                let is_repeated = results.as_ref().is_err_and(is_temporary)
+                    && !self.leases.is_stopping
+                    && !is(Mutant::ReleaseIsGivenUp);
+                for (place, Ended { id, asker, .. }) in ended.into_iter().enumerate() {
+                    if is_repeated {
+                        let deadline = self.now + self.to_send.pause + ONE_ATTEMPT;
+                        self.leases.ended.push(Ended { id, asker: None, deadline });
+                    }
                     let ended = match results.as_ref().map(|results| results.get(place)) {
                         Ok(Some(OpResult::Deleted { found: false })) => Err(Refusal::LeaseEnded.into()),
                         Ok(_) => Ok(()),
@@ -330,6 +329,12 @@ impl PendingRequests {
         }
         self.leases.plan(self.now + self.to_send.pause);
     }
+}
+
+/// Returns `true` if another attempt to end a lease can succeed. A second one does no harm.
+fn is_temporary(error: &Error) -> bool {
+    error.is_retryable()
+        || matches!(error, Error::Unknown(doubt) if !matches!(doubt, Doubt::Stopped | Doubt::Halted(_)))
 }
 
 /// Returns the first leases whose time has come, in the order of their numbers.
@@ -346,8 +351,8 @@ impl PendingWrite {
     }
 }
 
-/// How long a node tries to end a lease that it has lost. It ends by itself, too.
-const LAST_ATTEMPT: Duration = Duration::from_secs(1);
+/// The time limit of an attempt to end a lease for which the program does not wait.
+const ONE_ATTEMPT: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {
@@ -450,6 +455,23 @@ mod tests {
         end(&mut requests, seq, 5, OpResult::Matched);
         assert_eq!(sent(&mut requests).1, [LeaseAction::Revoke(LeaseId(5))]);
     }
+
+    #[test]
+    fn the_end_of_a_lease_is_repeated_until_it_is_answered() {
+        let mut requests = granted();
+        requests.end_lease(Ticket(2), 7, at(3));
+        for second in [3, 6, 60] {
+            assert_eq!(sent(&mut requests).1, [LeaseAction::Revoke(LeaseId(5))]);
+            requests.wake(at(second));
+            requests.expire(&Refusal::NoQuorum { why: "cut off".into() });
+            assert_eq!(requests.next_answer().is_some(), second == 3, "the program waits for one attempt");
+            requests.wake(at(second + 1));
+        }
+        let (seq, _) = sent(&mut requests);
+        end(&mut requests, seq, 9, OpResult::Deleted { found: true });
+        assert_eq!((requests.leases.deadline(), requests.has_writes()), (None, false));
+    }
+
     /// Each write takes a number, and the cluster keeps few results for a client.
     #[test]
     fn many_leases_that_end_take_few_numbers() {

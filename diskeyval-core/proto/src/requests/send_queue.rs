@@ -57,6 +57,11 @@ impl SendQueue {
         is_over
     }
 
+    /// Makes the rejected writes next, before the end of the pause.
+    pub(super) fn resume_now(&mut self) {
+        self.next.extend(self.rejected.drain(..));
+    }
+
     /// Removes the first writes if they have ended: all with numbers below `floor`.
     pub(super) fn skip_below(&mut self, floor: u64) {
         while self.next.pop_front_if(|seq| *seq < floor).is_some() {}

@@ -4,6 +4,9 @@
 mod address;
 mod clients;
 mod limits;
+mod members;
+#[cfg(feature = "paths")]
+mod paths;
 mod redis;
 mod tls;
 
@@ -64,8 +67,9 @@ pub struct Config {
     /// Default: false.
     #[serde(default)]
     pub join: bool,
-    /// The other initial members. Start every member with the same set of ids. After the bootstrap, this is
-    /// only a list of addresses to try. Default: empty.
+    /// The other initial members. Start every member with the same set of ids. The list may also name this node, with the port
+    /// on which it listens, so that one list serves all nodes. After the bootstrap, this is only a list of addresses to try.
+    /// Default: empty.
     #[serde(default)]
     pub peers: Vec<Peer>,
     /// Certificate, private key and CA certificates as PEM text. Adapters need this or `tls_files`.
@@ -333,34 +337,7 @@ impl Config {
     /// The first problem found. It names the option and its valid values.
     pub fn validate(&self) -> Result<Settings, ConfigError> {
         let own_address = Address::new(&self.host, self.port)?;
-        let mut peers = Vec::with_capacity(self.peers.len());
-        for peer in &self.peers {
-            if peer.node_id == self.node_id {
-                return Err(ConfigError::PeerIsSelf { id: self.node_id.clone() });
-            }
-            if peers.iter().any(|(id, _)| *id == peer.node_id) {
-                return Err(ConfigError::DuplicatePeer { id: peer.node_id.clone() });
-            }
-            if peer.port == 0 {
-                return Err(ConfigError::BadAddress {
-                    given: alloc::format!("{}:0", peer.host),
-                    why: "a peer cannot be dialled at port 0",
-                });
-            }
-            let address = Address::new(&peer.host, peer.port)?;
-            address.check()?;
-            let taken = address == own_address || peers.iter().any(|(_, other)| *other == address);
-            if taken {
-                let given = alloc::format!("{address}");
-                let why = "two members cannot listen at the same address";
-                return Err(ConfigError::BadAddress { given, why });
-            }
-            peers.push((peer.node_id.clone(), address));
-        }
-        if peers.len() + 1 > MAX_MEMBERS {
-            return Err(ConfigError::TooManyMembers { given: peers.len() + 1, limit: MAX_MEMBERS });
-        }
-        peers.sort();
+        let (listed_at, peers) = self.check_peers(&own_address)?;
         self.check_times()?;
         if self.tls.is_some() && self.tls_files.is_some() {
             let why = "it is given both as text (`tls`) and as a file (`tlsFiles`): give one of them".into();
@@ -378,8 +355,11 @@ impl Config {
         if self.cluster.is_empty() || self.cluster.len() > MAX_CLUSTER_NAME {
             return Err(ConfigError::BadClusterName { limit: MAX_CLUSTER_NAME });
         }
-        let announced =
-            self.advertise.clone().or_else(|| own_address.can_be_dialled().then(|| own_address.clone()));
+        let announced = self
+            .advertise
+            .clone()
+            .or(listed_at)
+            .or_else(|| own_address.can_be_dialled().then(|| own_address.clone()));
         if announced.as_ref().is_some_and(|address| address.port() == 0) {
             let given = alloc::format!("{}", self.advertise.as_ref().unwrap_or(&own_address));
             return Err(ConfigError::BadAddress { given, why: "nobody can dial port 0" });
@@ -537,7 +517,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_list_with_this_node_or_a_duplicate_is_refused() {
+    fn a_peer_list_with_this_node_elsewhere_or_a_duplicate_is_refused() {
         let own = three().peer("n1", "localhost", 9).expect("a good name");
         assert!(matches!(own.validate(), Err(ConfigError::PeerIsSelf { .. })));
         let twice = three().peer("n2", "localhost", 9).expect("a good name");

@@ -45,6 +45,7 @@ impl Error {
                 | Refusal::DiskFull
                 | Refusal::NoRoom { .. }
                 | Refusal::SessionEnded
+                | Refusal::Contended { .. }
                 | Refusal::NotYet { .. }
                 | Refusal::ByNode { is_temporary: true, .. }
                 | Refusal::MembershipBusy { .. },
@@ -72,6 +73,15 @@ impl fmt::Display for Error {
 }
 
 impl core::error::Error for Error {}
+impl core::error::Error for Refusal {}
+impl core::error::Error for Doubt {}
+impl core::error::Error for Hindrance {}
+impl core::error::Error for Obstacle {}
+impl core::error::Error for Fault {}
+impl core::error::Error for StorageFault {}
+impl core::error::Error for Damage {}
+impl core::error::Error for CloseReason {}
+impl core::error::Error for DialError {}
 
 impl From<Refusal> for Error {
     fn from(why: Refusal) -> Error {
@@ -206,6 +216,16 @@ pub enum Refusal {
         /// The member that has this quota, which is the least one.
         member: NodeId,
     },
+    /// An update or a transaction did not commit within its time limit, because other writes to its keys came first.
+    #[doc(alias = "conflict")]
+    #[non_exhaustive]
+    Contended {
+        /// How many of its commits did not match.
+        attempts: u32,
+    },
+    /// A transaction of a remote client has read a key that the client still has to fetch. Its function is then called again, so
+    /// only that function sees this error.
+    NotFetched,
 }
 
 impl Refusal {
@@ -274,6 +294,12 @@ impl fmt::Display for Refusal {
                 "out of memory: the write would take the keys ({used} bytes now) above the quota of {member} (`stateBytes`, {quota} \
                  bytes): delete keys, or give {member} more memory; reads and deletions go on"
             ),
+            Refusal::Contended { attempts } => write!(
+                f,
+                "other writes to the same keys came first until the time was up ({attempts} conflicts): try again, or spread the \
+                 writes over more keys"
+            ),
+            Refusal::NotFetched => f.write_str("the key is not fetched yet: return this error, and the transaction runs again"),
             Refusal::Codec { why } => write!(f, "the value does not fit its type: {why}"),
         }
     }
@@ -446,7 +472,7 @@ pub enum ConfigError {
         /// What is wrong with it.
         why: &'static str,
     },
-    /// The peer list contains this node.
+    /// The peer list contains this node, at another address than the one at which it listens or that it advertises.
     PeerIsSelf {
         /// Id of this node.
         id: NodeId,
@@ -524,6 +550,18 @@ pub enum ConfigError {
         /// What is wrong with it, and what to do.
         why: String,
     },
+    /// The list of [`Config::members`](crate::Config::members) lacks this node.
+    #[non_exhaustive]
+    NotListed {
+        /// Id of this node.
+        id: NodeId,
+    },
+    /// A path is not UTF-8, so no configuration file could name it.
+    #[non_exhaustive]
+    BadPath {
+        /// The path, with replacement characters.
+        given: String,
+    },
 }
 
 impl fmt::Display for ConfigError {
@@ -540,8 +578,19 @@ impl fmt::Display for ConfigError {
                 )
             }
             ConfigError::PeerIsSelf { id } => {
-                write!(f, "the peer list names {id}, which is this node: list only the others")
+                write!(
+                    f,
+                    "the peer list names {id}, which is this node, at another address than its own: listen on that port, \
+                     advertise that address, or list only the others"
+                )
             }
+            ConfigError::NotListed { id } => {
+                write!(
+                    f,
+                    "the list of members does not name {id}, which is this node: add it, or correct its id"
+                )
+            }
+            ConfigError::BadPath { given } => write!(f, "the path {given:?} is not UTF-8: use another one"),
             ConfigError::DuplicatePeer { id } => write!(f, "the peer list names {id} twice"),
             ConfigError::TooManyMembers { given, limit } => {
                 write!(f, "{given} members were given, and a cluster has at most {limit}")

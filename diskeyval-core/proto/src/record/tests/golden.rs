@@ -13,8 +13,8 @@ use crate::types::{
     MemberChange, Op, OpId, Outcome, Position, Ticket,
 };
 
-/// Returns an input of each kind, and a request of each kind.
-fn inputs() -> Vec<Input> {
+/// Returns an input of each kind that a version has, and a request of each kind.
+fn inputs(version: u16) -> Vec<Input> {
     let (conn, dial, op, key, read) = (ConnId(1), DialId(2), OpId(3), Bytes::from("key"), Read::Lease);
     let hex = include_str!("../../../tests/golden/backup.hex").lines().map(|line| &line[10..49]);
     let digits: Vec<u32> = hex.flat_map(str::chars).filter_map(|digit| digit.to_digit(16)).collect();
@@ -73,11 +73,16 @@ fn inputs() -> Vec<Input> {
     ];
     let ask =
         |(ticket, request)| Input::Ask { ticket: Ticket(ticket), request, budget: Duration::from_secs(2) };
-    others.into_iter().chain((1..).zip(requests).map(ask)).collect()
+    let dropped = (version >= 2).then_some(Input::Dropped { ticket: Ticket(1) });
+    others.into_iter().chain((1..).zip(requests).map(ask)).chain(dropped).collect()
 }
 
 #[test]
-fn full_recordings_of_version_1_are_written_and_read_as_ever() {
+fn full_recordings_of_each_version_are_written_and_read_as_ever() {
+    (1..=FULL_VERSION).for_each(full_recording_is_as_ever);
+}
+
+fn full_recording_is_as_ever(version: u16) {
     let (conn, file, bytes) = (ConnId(1), FileName::Segment(1), Bytes::from("bytes"));
     let effects = [
         Effect::Send { conn, bytes: bytes.clone() },
@@ -90,13 +95,13 @@ fn full_recordings_of_version_1_are_written_and_read_as_ever() {
     let (mut recorder, mut present) = FullRecorder::new(&settings(), &Seed::from_u64(1));
     recorder.turn(
         Instant::from_nanos(1_234_567),
-        &inputs(),
+        &inputs(version),
         &effects,
         &Engine::open(settings(), Seed::from_u64(1)),
     );
     let turn = recorder.finish();
     pack(&turn, &mut present);
-    let file = golden(&format!("recording-{FULL_VERSION}.full"), || present);
+    let file = golden(&format!("recording-{version}.full"), || present);
 
     let bytes = plain(Format::Full, &file);
     let (start, mut rest) = postcard::take_from_bytes::<Record<'_>>(&bytes).expect("a record");
@@ -109,7 +114,7 @@ fn full_recordings_of_version_1_are_written_and_read_as_ever() {
         Some(record)
     });
     let read: Vec<Input> = records.filter_map(Record::into_input).collect();
-    assert_eq!(format!("{read:?}"), format!("{:?}", inputs()));
+    assert_eq!(format!("{read:?}"), format!("{:?}", inputs(version)));
 }
 
 #[test]

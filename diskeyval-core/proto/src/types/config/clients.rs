@@ -100,7 +100,8 @@ fn check_instance(name: &str) -> Result<(), ConfigError> {
     check_name(name).map_err(|_| ConfigError::BadInstance { given: name.chars().take(80).collect() })
 }
 
-/// Configuration of a client: a program that uses a cluster and is no member of it.
+/// Configuration of a client: a program that uses a cluster and is no member of it. Serde reads the names `name`, `nodes`
+/// (each `HOST:PORT`), `tls`, `tlsFiles`, `timeoutMs` and `instance`, and refuses unknown options.
 ///
 /// ```
 /// use diskeyval_core::ClientConfig;
@@ -111,7 +112,8 @@ fn check_instance(name: &str) -> Result<(), ConfigError> {
 ///     .tls_files("web.pem", "web-key.pem", "ca.pem");
 /// # Ok::<(), diskeyval_core::ConfigError>(())
 /// ```
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[non_exhaustive]
 pub struct ClientConfig {
     /// Name of the client, as in its certificate.
@@ -119,16 +121,20 @@ pub struct ClientConfig {
     /// Addresses of nodes. One is enough: the client learns the others.
     pub nodes: Vec<Address>,
     /// Certificate, private key and CA certificates as PEM text. This or `tls_files` is needed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<Tls>,
     /// Files with certificate, private key and CA certificates. They are read again when they change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_files: Option<TlsFiles>,
     /// Time limit of a read or write. Default: 2 s.
+    #[serde(rename = "timeoutMs", with = "super::millis", default = "default::proposal_timeout")]
     pub timeout: Duration,
     /// Name of this process among those that use the same certificate, for example `worker-1`. Default: none.
     ///
     /// The first write of a process ends the session of the former one with the same certificate and instance, so nothing that
     /// the former one has sent takes effect later. **Two processes must not use an instance at the same time**: each would end
     /// the session of the other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
 }
 
@@ -256,6 +262,15 @@ mod tests {
         for bad in ["", "=a", "a b", "we*", "client"] {
             assert!(matches!(bad.parse::<ClientAccess>(), Err(ConfigError::BadClientName { .. })), "{bad}");
         }
+    }
+
+    #[test]
+    fn a_configuration_is_read_from_json() {
+        let json = r#"{"name":"web","nodes":["a:1","[::1]:2"],"timeoutMs":500}"#;
+        let config: ClientConfig = serde_json::from_str(json).expect("a configuration");
+        assert_eq!((config.nodes.len(), config.timeout), (2, Duration::from_millis(500)));
+        assert_eq!(serde_json::to_string(&config).expect("JSON"), json);
+        assert!(serde_json::from_str::<ClientConfig>(r#"{"name":"web","nodes":[],"timeout":5}"#).is_err());
     }
 
     #[test]
