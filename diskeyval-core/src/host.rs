@@ -7,25 +7,25 @@
 //! |---|---|
 //! | Start | [`bind`], [`prepare`] → [`PreparedNode`], [`prepare_client`] → [`PreparedClient`], [`Recorders`] |
 //! | Drive the engine | [`Turns`] calls your [`Adapter`]; [`Clock`], [`Inbox`], [`NodeState`], [`StopReason`] |
-//! | Offer calls to programs | [`Handle`] on a [`Link`], with your [`Runtime`]; [`Pending`], [`Lease`], [`Lock`], [`Watcher`], [`wait`] |
+//! | Offer calls to programs | [`Handle`] on a [`Link`], with your [`Runtime`]; [`Pending`], [`Lease`], [`Lock`], [`Watcher`], [`Mirror`], [`wait`] |
 //! | Store data | [`Directory`], [`Files`], [`DiskWorker`] |
 //! | Connect | [`resolve`], [`send`], [`dial_error`], [`Renewal`] |
 //! | Open ports, each with sockets and threads of its own | [`RedisPort`], [`Monitor`], [`Control`] and its [`command`]s |
 
 // What programs see through an adapter.
 pub use diskeyval_host::{
-    Added, BackupError, Commit, Deleted, Notice, RecoverError, Recoverable, Recovered, RenewalError,
-    StartError, Swap, TooManyWatchers, TypedPage, TypedUpdate, Watch, WatchEvent, openmetrics,
-    raise_file_limit, read_backup, restore, save_backup,
+    Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recoverable, Recovered,
+    RenewalError, StartError, StoreConfig, Swap, TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch,
+    WatchEvent, openmetrics, raise_file_limit, read_backup, restore, save_backup,
 };
 
 // What an adapter is made of.
 pub use diskeyval_host::{
     Adapter, Answered, Backlog, Blocking, Campaign, Clock, Control, Directory, DiskBackend, DiskReport,
-    DiskWorker, Encoding, Files, Handle, Inbox, Lease, Link, Lock, Loopback, Monitor, NodeInfo, NodeState,
-    Observe, Pending, PreparedClient, PreparedNode, Promise, Published, Recorders, RedisPort, Renewal,
-    Requester, Runtime, ServeRedis, Sleep, StopReason, Subscribers, Subscription, TimeSource, Turns, Watcher,
-    bind, dial_error, prepare, prepare_client, resolve, send, wait, within,
+    DiskWorker, Encoding, Files, Handle, HolderWatcher, Inbox, Lease, Link, Lock, Loopback, Mirror, Monitor,
+    NodeInfo, NodeState, Observe, Pending, PreparedClient, PreparedNode, Promise, Published, Recorders,
+    RedisPort, Renewal, Requester, Runtime, ServeRedis, Sleep, StopReason, Subscribers, Subscription,
+    TimeSource, Turns, Watcher, bind, dial_error, prepare, prepare_client, resolve, send, wait, within,
 };
 
 #[cfg(unix)]

@@ -13,19 +13,23 @@ mod net;
 mod ports;
 mod sync;
 
+#[cfg(feature = "inspect")]
+pub use api::handle::simulation;
 pub use api::handle::{
-    Blocking, Campaign, Handle, Lease, Link, Lock, NodeInfo, Pending, Promise, Published, ReadAnswer,
-    Runtime, Sleep, Subscribers, Subscription, Watcher, wait, within,
+    Blocking, Campaign, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView, NodeInfo,
+    Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription, Transaction, Watcher,
+    wait, within,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers};
 pub use api::results::{Added, Commit, Deleted, Swap, decode, decode_found, encode};
+pub use api::store_config::StoreConfig;
 pub use api::typed::{Encoding, TypedPage, TypedUpdate};
 pub use api::watch::{Watch, WatchEvent, WatchState};
 #[cfg(feature = "dev-certs")]
 pub use dev::certs;
 #[cfg(feature = "dev-certs")]
-pub use dev::cluster::{ClusterError, dev_cluster, leader_among};
+pub use dev::cluster::{ClusterError, DevCluster, dev_cluster, leader_among};
 pub use disk::backup::{BackupError, read_backup, save_backup, save_chunks};
 pub use disk::directory::Directory;
 pub use disk::files::{DiskBackend, Files, completes_with, describe_disk_op};
@@ -34,6 +38,7 @@ pub use disk::restore::restore;
 pub use disk::text_files::{describe_lookalike, read_pem, read_text};
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
 pub use driver::clock::{Clock, TimeSource};
+pub use driver::dropped_writes::DroppedWrites;
 pub use driver::event_log::EventLog;
 pub use driver::inbox::{Admission, Inbox, InboxMessage, Requester};
 pub use driver::node_state::{NodeState, StopReason};

@@ -126,7 +126,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
         "it reads inputs, effects and messages, and no part of the engine knows of it",
     ),
     ("internal.rs", &["io", "kv", "tls", "types"], "what the host and the Redis server need"),
-    ("internal/", &["kv", "testkit", "types"], "the same for their tests"),
+    ("internal/", &["kv", "testkit", "types"], "the same"),
     ("lib.rs", &[], "the public API"),
 ];
 

@@ -28,7 +28,8 @@ const PROCESSES: &str = "diskeyval-sim/src/processes/";
 const ABSENT: &[Absent] = &[
     Absent {
         within: &[ENGINE, REDIS],
-        but: &[],
+        // It names the type `Path`, in that module alone.
+        but: &["diskeyval-core/proto/src/types/config/paths.rs"],
         words: &["extern crate std"],
         why: "without std, the compiler keeps sockets, files, threads and clocks out",
     },
@@ -163,7 +164,7 @@ const ABSENT: &[Absent] = &[
             SIM_COMMAND,
             "diskeyval-sim/src/hunt.rs",
             "diskeyval-sim/src/explore/search.rs",
-            "diskeyval-sim/src/tasks.rs",
+            "diskeyval-sim/src/tasks/timers.rs",
             SUITE,
             SUITE_PARTS,
             PROCESSES,

@@ -10,21 +10,27 @@
 mod block_on;
 mod certificates;
 mod for_ports;
+mod holders;
 mod key_watches;
 mod keys;
 mod leases;
 mod locks;
 mod members;
+mod mirror;
 mod pending;
 mod predecessor;
 mod published;
 mod ranges;
+#[cfg(feature = "inspect")]
+pub mod simulation;
 mod subscription;
 #[cfg(test)]
 mod tests;
+mod transaction;
+mod update_queues;
 mod watcher;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
@@ -35,12 +41,16 @@ use std::time::Duration;
 use diskeyval_proto::internal::RequestExt;
 
 pub use block_on::{Blocking, wait};
+pub use holders::{Holder, HolderWatcher};
 use key_watches::KeyWatches;
 pub use leases::{Lease, Lock};
 pub use locks::Campaign;
+pub use mirror::{Mirror, MirrorView};
 pub use pending::{Pending, Promise, ReadAnswer};
 pub use published::Published;
 pub use subscription::{Subscribers, Subscription};
+pub use transaction::Transaction;
+use update_queues::UpdateQueues;
 pub use watcher::Watcher;
 
 use crate::ports::redis::RedisFiles;
@@ -107,7 +117,10 @@ pub struct Link {
     pub(crate) redis: Mutex<Option<RedisFiles>>,
     /// The locks that commands have taken.
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
+    /// The numbers of the leases that the program has, by themselves or with a lock. Those of waiting processes are not here.
+    held_leases: Mutex<BTreeSet<u64>>,
     key_watches: KeyWatches,
+    update_queues: UpdateQueues,
     flight: Option<FlightHandle>,
 }
 
@@ -130,7 +143,8 @@ pub struct NodeInfo {
 impl NodeInfo {
     /// Describes a node.
     pub fn node(config: &Config) -> NodeInfo {
-        let (id, peers) = (config.node_id.clone(), config.peers.clone());
+        let id = config.node_id.clone();
+        let peers = config.peers.iter().filter(|peer| peer.node_id != id).cloned().collect();
         NodeInfo { id, is_client: false, joins: config.join, peers, has_disk: config.persistence.is_some() }
     }
 
@@ -162,7 +176,9 @@ impl Link {
             runtime: Box::new(runtime),
             renewal: renewal.map(Mutex::new),
             locks: Mutex::default(),
+            held_leases: Mutex::default(),
             key_watches: KeyWatches::default(),
+            update_queues: UpdateQueues::default(),
             redis: Mutex::default(),
             flight: None,
         }
@@ -245,6 +261,16 @@ impl Handle {
         self.with_timeout(if self.is_explicit { self.budget } else { self.budget.max(needed) })
     }
 
+    /// Returns a handle whose next request ends at this time at the latest. The requests of one call share its time limit this way.
+    fn until(&self, end: Instant) -> Handle {
+        self.with_timeout(end.since(self.now()))
+    }
+
+    /// Returns when a call that begins now has to end.
+    fn deadline(&self) -> Instant {
+        self.now() + self.budget
+    }
+
     /// Returns the state that this handle shares with the driver.
     pub fn link(&self) -> &Arc<Link> {
         &self.link
@@ -292,7 +318,7 @@ impl Handle {
     }
 
     /// Returns `true` if this is the handle of a client.
-    fn is_client(&self) -> bool {
+    pub fn is_client(&self) -> bool {
         self.link.about.is_client
     }
 }

@@ -32,8 +32,7 @@ pub enum QueuePosition {
 impl LockPlace {
     /// Returns the place of the process that has this lease.
     pub fn new(name: &[u8], lease: LeaseId) -> LockPlace {
-        // The length keeps the queues of `a` and `a/b` apart.
-        let queue = [format!("{QUEUES}{}/", name.len()).as_bytes(), name, b"/"].concat();
+        let queue = queue_prefix(name);
         LockPlace { key: key_in(&queue, lease.0), queue: KeyRange::prefix(queue), lease }
     }
 
@@ -89,6 +88,12 @@ impl LockPlace {
         let next = before.max_by_key(|(_, found)| found.revision);
         Ok(next.map_or(QueuePosition::Holds(own), |(key, _)| QueuePosition::WaitsFor(key.clone())))
     }
+}
+
+/// Returns the prefix of the keys in the queue of a lock.
+pub(crate) fn queue_prefix(name: &[u8]) -> Vec<u8> {
+    // The length keeps the queues of `a` and `a/b` apart.
+    [format!("{QUEUES}{}/", name.len()).as_bytes(), name, b"/"].concat()
 }
 
 fn key_in(queue: &[u8], lease: u64) -> Bytes {

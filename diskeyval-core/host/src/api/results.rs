@@ -68,6 +68,13 @@ pub enum Added {
     },
 }
 
+impl Added {
+    /// Returns the sum, or `None` if nothing was changed.
+    pub fn value(&self) -> Option<i64> {
+        if let Added::Value { value, .. } = self { Some(*value) } else { None }
+    }
+}
+
 impl From<BatchResult> for Added {
     fn from(result: BatchResult) -> Added {
         match result.results.first() {

@@ -67,6 +67,14 @@ impl Encoding {
         }
     }
 
+    /// Returns the function that deserializes the value of a key.
+    pub(crate) fn decoder<T: DeserializeOwned>(self) -> Decoder<T> {
+        match self {
+            Encoding::Postcard => |key, found| Ok(Encoding::Postcard.decode(key, found)?.value),
+            Encoding::Json => |key, found| Ok(Encoding::Json.decode(key, found)?.value),
+        }
+    }
+
     fn update<T: DeserializeOwned>(self, update: Update) -> TypedUpdate<T> {
         let Update { key, value, revision, previous, cause, .. } = update;
         let decode = |found: Versioned| self.decode::<T>(&key, &found);
@@ -76,6 +84,9 @@ impl Encoding {
         TypedUpdate { value, previous, key, revision, cause }
     }
 }
+
+/// Deserializes the value of a key.
+pub(crate) type Decoder<T> = fn(&[u8], &Versioned) -> Result<T, Error>;
 
 pub(crate) fn wrong_type(key: &[u8], wanted: &str, why: &str) -> Error {
     let why = format!(

@@ -107,6 +107,8 @@ pub struct WatchState {
     gap: Option<Position>,
     /// Whether present keys are being reported.
     is_present: bool,
+    /// Whether only some updates of a batch were returned.
+    is_within_batch: bool,
     /// Present keys that are still to be read.
     present: Option<(View, Scan)>,
     updates: VecDeque<Update>,
@@ -125,6 +127,7 @@ impl WatchState {
             received: position,
             gap: None,
             is_present: false,
+            is_within_batch: false,
             present: None,
             updates: VecDeque::new(),
             end: None,
@@ -144,9 +147,9 @@ impl WatchState {
         }
     }
 
-    /// Returns `false` while there are present keys that were not returned yet.
+    /// Returns `false` while there are present keys that were not returned yet, or further updates of the same batch.
     pub fn is_complete(&self) -> bool {
-        !self.is_present
+        !self.is_present && (!self.is_within_batch || is(Mutant::CompleteWithinBatch))
     }
 
     /// Returns the position after the last event that was returned. While only some updates of a batch were returned, that is
@@ -210,12 +213,16 @@ impl WatchState {
             self.read_present(&view, &scan);
         }
         let update = self.updates.pop_front();
+        self.is_within_batch = update
+            .as_ref()
+            .zip(self.updates.front())
+            .is_some_and(|(this, next)| this.revision == next.revision);
         if self.updates.is_empty() && self.present.is_none() {
             self.is_present = false;
             self.position = self.received;
         } else if let Some(update) = &update
             && !self.is_present
-            && self.updates.front().is_none_or(|next| next.revision != update.revision)
+            && !self.is_within_batch
         {
             self.position = Position::new(self.received.cluster(), update.revision);
         }
@@ -277,6 +284,15 @@ mod tests {
         assert_eq!(feed.position(), at(20), "it looked so far, and found nothing");
         feed.receive(Watched::Gap { view: view(&["a"], 30) });
         assert_eq!(events(&mut feed), [(Err(30), 30)]);
+    }
+
+    #[test]
+    fn a_watch_is_complete_between_batches_only() {
+        let mut feed = WatchState::new(KeyRange::all().into(), view(&[], 5));
+        let updates = [update("a", 6), update("b", 6), update("a", 7), update("a", 8), update("b", 8)].into();
+        feed.receive(Watched::Updates { updates, position: at(8) });
+        let complete = std::iter::from_fn(|| feed.next_event().map(|_| feed.is_complete()));
+        assert!(complete.eq([false, true, true, false, true]));
     }
 
     #[test]

@@ -6,10 +6,13 @@ use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
 
-use diskeyval_proto::{Config, ConfigError, Error, Refusal};
+use diskeyval_proto::{ClientAccess, ClientConfig, Config, ConfigError, Error, Refusal};
 
 use crate::dev::certs::{Authority, CertsError};
 use crate::{Handle, NodeState, StartError};
+
+/// The name of the client of a development cluster.
+const CLIENT: &str = "dev";
 
 /// Returns listeners and configurations for `n` nodes that know each other, named `node-1`, `node-2` and so
 /// on. `adjust` changes each configuration. The authority that has signed the certificates is discarded.
@@ -20,24 +23,53 @@ pub fn dev_cluster(
     n: usize,
     adjust: impl Fn(Config) -> Config,
 ) -> Result<Vec<(TcpListener, Config)>, ClusterError> {
-    if n == 0 {
-        return Err(ClusterError::NoNodes);
-    }
-    let authority = Authority::new("diskeyval dev")?;
-    // All ports must be known before the first node starts, so the listeners come first.
-    let listeners: Vec<_> =
-        (0..n).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).collect::<io::Result<_>>()?;
-    let ports: Vec<_> =
-        listeners.iter().map(|l| l.local_addr().map(|a| a.port())).collect::<io::Result<_>>()?;
-    let config = |own: usize| {
-        let mut config = Config::new(&name(own))?.listen("127.0.0.1", ports[own]);
-        for (other, port) in ports.iter().enumerate().filter(|(other, _)| *other != own) {
-            config = config.peer(&name(other), "127.0.0.1", *port)?;
+    DevCluster::prepare(n, adjust).map(|cluster| cluster.nodes)
+}
+
+/// What a development cluster is started from.
+#[derive(Debug)]
+pub struct DevCluster {
+    /// As [`dev_cluster`] returns them.
+    pub nodes: Vec<(TcpListener, Config)>,
+    /// The configuration of a client that may read and write, unless `adjust` has removed that right.
+    pub client: ClientConfig,
+}
+
+impl DevCluster {
+    /// Prepares `n` nodes and a client.
+    ///
+    /// # Errors
+    /// Why the cluster cannot be prepared.
+    pub fn prepare(n: usize, adjust: impl Fn(Config) -> Config) -> Result<DevCluster, ClusterError> {
+        if n == 0 {
+            return Err(ClusterError::NoNodes);
         }
-        let issued = authority.issue_node(&config.node_id)?;
-        Ok::<_, ClusterError>(adjust(config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem())))
-    };
-    listeners.into_iter().enumerate().map(|(own, listener)| Ok((listener, config(own)?))).collect()
+        let authority = Authority::new("diskeyval dev")?;
+        // All ports must be known before the first node starts, so the listeners come first.
+        let listeners: Vec<_> =
+            (0..n).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).collect::<io::Result<_>>()?;
+        let ports: Vec<_> =
+            listeners.iter().map(|l| l.local_addr().map(|a| a.port())).collect::<io::Result<_>>()?;
+        let config = |own: usize| {
+            let mut config = Config::new(&name(own))?
+                .listen("127.0.0.1", ports[own])
+                .allow(ClientAccess::to_write(CLIENT)?);
+            for (other, port) in ports.iter().enumerate().filter(|(other, _)| *other != own) {
+                config = config.peer(&name(other), "127.0.0.1", *port)?;
+            }
+            let issued = authority.issue_node(&config.node_id)?;
+            Ok::<_, ClusterError>(adjust(config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem())))
+        };
+        let nodes = listeners.into_iter().enumerate().map(|(own, listener)| Ok((listener, config(own)?)));
+        let nodes: Vec<_> = nodes.collect::<Result<_, ClusterError>>()?;
+        let issued = authority.issue_client(CLIENT)?;
+        let mut client =
+            ClientConfig::new(CLIENT)?.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem());
+        for (port, (_, config)) in ports.iter().zip(&nodes) {
+            client = client.node("127.0.0.1", *port)?.timeout(config.proposal_timeout);
+        }
+        Ok(DevCluster { nodes, client })
+    }
 }
 
 /// Waits until one of these nodes leads, and returns it.

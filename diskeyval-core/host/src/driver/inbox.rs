@@ -6,10 +6,10 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use diskeyval_proto::tls::Policy;
-use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request};
+use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request, Ticket};
 
 use crate::sync::lock;
-use crate::{Clock, RenewalError, StopReason};
+use crate::{Clock, DroppedWrites, RenewalError, StopReason};
 
 /// A message to the driver.
 #[derive(Debug)]
@@ -47,6 +47,13 @@ pub trait Requester {
 
     /// Refuses the request, on the thread that made it.
     fn refuse(self, why: Refusal);
+
+    /// Asks a write to report its ticket if the program drops it. Returns `true` instead if that has happened already.
+    #[doc(hidden)]
+    fn report_drop(&mut self, ticket: Ticket, to: &DroppedWrites) -> bool {
+        let _ = (ticket, to);
+        false
+    }
 }
 
 /// Requests since the last turn. The driver takes all of them at once.

@@ -19,7 +19,7 @@ use tracing::{debug, error, warn};
 
 use crate::driver::clock::since_1970;
 use crate::{
-    Clock, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
+    Clock, DroppedWrites, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
     PendingRecordings, Recorders, Requester, StopReason, TimeSource, log,
 };
 
@@ -151,6 +151,7 @@ pub struct Turns<R> {
     messages: Vec<InboxMessage<R>>,
     /// Receivers of outstanding answers, and whether the request can change anything.
     tickets: Tickets<(R, bool, Option<Begun>)>,
+    dropped_writes: DroppedWrites,
     /// The fsyncs in progress.
     syncs: Vec<(OpId, Begun)>,
     latencies: Latencies,
@@ -199,6 +200,7 @@ impl<R: Requester> Turns<R> {
             clock: Clock::new(),
             messages: Vec::new(),
             tickets: Tickets::default(),
+            dropped_writes: DroppedWrites::default(),
             syncs: Vec::new(),
             latencies: Latencies::default(),
             // The engine stops within an election timeout, which is at most twice the configured one.
@@ -262,6 +264,9 @@ impl<R: Requester> Turns<R> {
             }
             feed(input);
         }
+        if !self.messages.is_empty() {
+            self.dropped_writes.take().into_iter().for_each(|ticket| feed(Input::Dropped { ticket }));
+        }
         for ask in self.messages.drain(..) {
             let input = match ask {
                 InboxMessage::Certificates { policy } => {
@@ -283,11 +288,14 @@ impl<R: Requester> Turns<R> {
                     if has_effect {
                         reply.doubtful();
                     }
-                    Input::Ask {
-                        ticket: self.tickets.issue((reply, has_effect, request.begin(now))),
-                        request,
-                        budget,
+                    let is_dropped = matches!(request, Request::Write(_) | Request::Batch(_))
+                        && reply.report_drop(self.tickets.next(), &self.dropped_writes);
+                    let ticket = self.tickets.issue((reply, has_effect, request.begin(now)));
+                    feed(Input::Ask { ticket, request, budget });
+                    if !is_dropped {
+                        continue;
                     }
+                    Input::Dropped { ticket }
                 }
             };
             feed(input);
@@ -433,6 +441,11 @@ pub struct Tickets<R> {
 impl<R> Tickets<R> {
     /// The ticket for requests of the driver itself. It is never issued.
     pub const OWN: Ticket = Ticket(0);
+
+    /// Returns the ticket that is issued next.
+    fn next(&self) -> Ticket {
+        Ticket(self.last + 1)
+    }
 
     /// Issues a new ticket for a receiver.
     pub fn issue(&mut self, who: R) -> Ticket {

@@ -1,7 +1,7 @@
 //! Calls about single keys, and batches.
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{BatchResultExt, Mutant, OpExt, is};
+use diskeyval_proto::internal::{BatchResultExt, OpExt};
 use diskeyval_proto::{
     Batch, BatchResult, Command, Error, Expect, Expiry, IntoBytes, Op, OpResult, Outcome, Read, Refusal,
     Request, Versioned,
@@ -9,7 +9,7 @@ use diskeyval_proto::{
 
 use super::{Handle, Pending, answered};
 use crate::api::typed::wrong_type;
-use crate::{Added, Commit, Deleted, Encoding, Swap};
+use crate::{Added, Commit, Deleted, Swap};
 
 type Batched = Result<BatchResult, Error>;
 type Found = Result<Option<Versioned>, Error>;
@@ -90,57 +90,13 @@ impl Handle {
     ) -> Result<Swap, Error> {
         let (key, value) = (key.into_bytes(), value.into_bytes());
         let set = Op::set(key.clone(), value.clone()).expires(Expiry::Keep).only_if(expect.clone());
+        let end = self.deadline();
         match self.batch(set).await {
             // Before all members are upgraded to batches, no key expires.
             Err(Error::Refused(Refusal::NotYet { .. })) => {
-                self.submit(Command::compare_and_set(key, expect, value)).await.map(Swap::from)
+                self.until(end).submit(Command::compare_and_set(key, expect, value)).await.map(Swap::from)
             }
             result => result.map(Swap::from),
-        }
-    }
-
-    /// Replaces the value of a key by the result of `change`. Retries if another process has changed the key meanwhile.
-    pub async fn update<V: IntoBytes>(
-        &self,
-        key: impl IntoBytes,
-        mut change: impl FnMut(Option<&[u8]>) -> V,
-    ) -> Result<Commit, Error> {
-        let value =
-            |found: Option<Versioned>| Ok(change(found.as_ref().map(|found| &found.value[..])).into_bytes());
-        self.update_found(key.into_bytes(), value).await
-    }
-
-    /// As [`update`](Handle::update), for a value of a Rust type.
-    pub async fn update_typed<T: serde::Serialize + serde::de::DeserializeOwned>(
-        &self,
-        key: impl IntoBytes,
-        encoding: Encoding,
-        mut change: impl FnMut(Option<T>) -> T,
-    ) -> Result<Commit, Error> {
-        let key = key.into_bytes();
-        let name = key.clone();
-        let value = |found: Option<Versioned>| {
-            let found = found.map(|found| encoding.decode(&name, &found)).transpose()?;
-            encoding.encode(&change(found.map(|found| found.value)))
-        };
-        self.update_found(key, value).await
-    }
-
-    async fn update_found(
-        &self,
-        key: Bytes,
-        mut change: impl FnMut(Option<Versioned>) -> Result<Bytes, Error>,
-    ) -> Result<Commit, Error> {
-        loop {
-            let found = self.get_with(key.clone(), Read::Linearizable).await?;
-            let expect = found.as_ref().map_or(Expect::Absent, |found| Expect::Revision(found.revision));
-            let value = change(found)?;
-            if is(Mutant::UpdateOverwrites) {
-                return self.set(key, value).await;
-            }
-            if let Swap::Swapped { revision } = self.compare_and_set(key.clone(), expect, value).await? {
-                return Ok(Commit { revision });
-            }
         }
     }
 }
@@ -167,6 +123,7 @@ impl Handle {
         expiry: impl Into<Expiry>,
     ) -> Result<Option<Versioned>, Error> {
         let (key, expiry) = (key.into_bytes(), expiry.into());
+        let end = self.deadline();
         let mut result = self.batch([Op::expire(key.clone(), expiry), Op::read_back(key.clone())]).await?;
         loop {
             let (value, revision) = (result.value_mut().take(), result.revision);
@@ -176,12 +133,14 @@ impl Handle {
                 return Ok(value.map(|value| Versioned { value, revision }));
             }
             // The answer has no value: it is large, the key has changed since, or the node is of an earlier release.
-            let found = match self.get_with(key.clone(), Read::Linearizable).await? {
+            let found = match self.until(end).get_with(key.clone(), Read::Linearizable).await? {
                 Some(found) if found.revision != revision => found,
                 found => return Ok(found),
             };
-            result =
-                self.batch(Op::expire(key.clone(), expiry).only_if(Expect::Revision(found.revision))).await?;
+            result = self
+                .until(end)
+                .batch(Op::expire(key.clone(), expiry).only_if(Expect::Revision(found.revision)))
+                .await?;
             *result.value_mut() = Some(found.value);
         }
     }

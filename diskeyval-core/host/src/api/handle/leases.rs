@@ -8,7 +8,7 @@ use diskeyval_proto::internal::{Mutant, is};
 use diskeyval_proto::{Error, Expiry, LeaseId, Read, Refusal, Request};
 
 use super::key_watches::KeyWatch;
-use super::{Handle, Pending, answered};
+use super::{Handle, Pending, answered, lock};
 
 /// A lease. The node renews it until this value is dropped.
 #[derive(Debug)]
@@ -38,7 +38,11 @@ struct Guard {
 
 impl Drop for Guard {
     fn drop(&mut self) {
-        // The answer is not needed: a lease that is not renewed expires.
+        let was_held = lock(&self.handle.link.held_leases).remove(&self.number);
+        if !was_held && is(Mutant::DroppedLockIsKept) {
+            return;
+        }
+        // The answer is not needed: the engine repeats this until the lease has ended.
         drop(self.handle.end_lease(self.number));
     }
 }
@@ -46,6 +50,11 @@ impl Drop for Guard {
 impl Handle {
     /// Grants a lease that lives for `ttl`, and keeps it alive until it is dropped.
     pub async fn lease(&self, ttl: Duration) -> Result<Lease, Error> {
+        self.grant(ttl).await.map(Lease::held)
+    }
+
+    /// Grants a lease that the program does not have yet.
+    pub(super) async fn grant(&self, ttl: Duration) -> Result<Lease, Error> {
         let number = self.link.inbox.next_lease();
         let guard = Guard { handle: self.clone(), number };
         let id = self.ask(Request::Lease { handle: number, ttl }, answered!(Leased)).await?;
@@ -59,6 +68,12 @@ impl Handle {
 }
 
 impl Lease {
+    /// Notes that the program gets this lease.
+    fn held(self) -> Lease {
+        lock(&self.guard.handle.link.held_leases).insert(self.guard.number);
+        self
+    }
+
     /// Returns the id of the lease.
     pub fn id(&self) -> LeaseId {
         self.id
@@ -93,6 +108,11 @@ impl Lease {
             });
             handle.within(left.min(remaining), lost).await;
         }
+    }
+
+    /// Waits until the lease is lost.
+    pub async fn lost(&self) {
+        while !self.wait_lost(Duration::MAX).await {}
     }
 
     /// Ends the lease, and returns when its keys are deleted.
@@ -145,7 +165,7 @@ pub struct Lock {
 
 impl Lock {
     pub(super) fn new(lease: Lease, token: u64) -> Lock {
-        Lock { lease, token }
+        Lock { lease: lease.held(), token }
     }
 
     /// Returns the lease and the fencing token. The lock is held until the lease is dropped.

@@ -1,13 +1,15 @@
 //! Waits for locks and for leadership.
 
+use std::fmt;
 use std::future::{Future, poll_fn};
-use std::pin::pin;
-use std::task::Poll;
+use std::pin::{Pin, pin};
+use std::sync::{Mutex, PoisonError};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Mutant, is};
-use diskeyval_proto::{Error, Instant, IntoBytes, Read, Refusal};
+use diskeyval_proto::{Doubt, Error, Instant, IntoBytes, Read, Refusal};
 
 use super::key_watches::KeyWatch;
 use super::predecessor::Search;
@@ -49,7 +51,7 @@ impl Handle {
         }
     }
 
-    /// Takes a lock, but waits for `timeout` at most.
+    /// Takes a lock, but returns after `timeout` at the latest. Without any time, this is [`try_lock`](Handle::try_lock).
     pub async fn lock_timeout(
         &self,
         name: impl IntoBytes,
@@ -57,15 +59,25 @@ impl Handle {
         timeout: Duration,
     ) -> Result<Option<Lock>, Error> {
         let name = name.into_bytes();
-        self.enqueue(&name, ttl, WaitLimit { end: Some(self.now() + timeout), is_caller_waiting: None }).await
+        let taken = match timeout {
+            Duration::ZERO => self.try_lock(name, ttl).await,
+            _ => self.within(timeout, self.lock(name, ttl)).await.transpose(),
+        };
+        taken.map_err(|error| match error {
+            // The attempt has ended its lease, so nothing of it stays.
+            Error::Unknown(Doubt::Stopped) => Refusal::Stopped.into(),
+            Error::Unknown(Doubt::Halted(fault)) => Refusal::Halted(fault).into(),
+            Error::Unknown(doubt) => Refusal::NoQuorum { why: doubt.to_string() }.into(),
+            refused => refused,
+        })
     }
 
     /// Takes a lock if no process holds it or waits for it.
     pub async fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
-        let name = name.into_bytes();
-        let mut lease = self.lease(ttl).await?;
+        let (name, end) = (name.into_bytes(), self.deadline());
+        let mut lease = self.grant(ttl).await?;
         let place = LockPlace::new(&name, lease.id());
-        let result = self.batch(place.enter(self.id(), true)).await?;
+        let result = self.until(end).batch(place.enter(self.id(), true)).await?;
         match LockPlace::has_entered(&result.results)? {
             true if lease.is_lost() && !is(Mutant::LossUnnoticed) => Err(Refusal::LeaseEnded.into()),
             true => {
@@ -91,7 +103,7 @@ impl Handle {
 
     async fn enqueue(&self, name: &[u8], ttl: Duration, limit: WaitLimit<'_>) -> Result<Option<Lock>, Error> {
         for _ in 0..MAX_REQUEUES {
-            let mut lease = self.lease(ttl).await?;
+            let mut lease = self.grant(ttl).await?;
             let place = LockPlace::new(name, lease.id());
             let entered = self.batch(place.enter(self.id(), false)).await?;
             LockPlace::has_entered(&entered.results)?;
@@ -167,16 +179,32 @@ impl Handle {
 
     /// Takes part in elections.
     pub fn campaign(&self, name: impl IntoBytes, ttl: Duration) -> Campaign {
-        Campaign { handle: self.clone(), name: name.into_bytes(), ttl }
+        Campaign { handle: self.clone(), name: name.into_bytes(), ttl, attempt: Mutex::default() }
+    }
+
+    async fn get_elected(self, name: Bytes, ttl: Duration) -> Elected {
+        loop {
+            match self.lock(name.clone(), ttl).await {
+                Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return None,
+                // An attempt that fails has released the lock, so another one is safe.
+                Err(error) if error.is_retryable() || is_lost_attempt(&error) => {
+                    self.sleep(RETRY_PAUSE).await
+                }
+                result => return Some(result),
+            }
+        }
     }
 }
 
-/// The elections in which this process takes part.
-#[derive(Debug)]
+type Elected = Option<Result<Lock, Error>>;
+
+/// The elections in which this process takes part. It keeps its place in the queue until it is elected or dropped.
 pub struct Campaign {
     handle: Handle,
     name: Bytes,
     ttl: Duration,
+    /// The mutex is never locked: it only makes this type `Sync`.
+    attempt: Mutex<Option<Pin<Box<dyn Future<Output = Elected> + Send>>>>,
 }
 
 impl Campaign {
@@ -184,16 +212,22 @@ impl Campaign {
     ///
     /// It repeats what fails for a temporary reason, such as an outage, and returns other errors.
     pub async fn next(&mut self) -> Option<Result<Lock, Error>> {
-        loop {
-            match self.handle.lock(self.name.clone(), self.ttl).await {
-                Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return None,
-                // An attempt that fails has released the lock, so another one is safe.
-                Err(error) if error.is_retryable() || is_lost_attempt(&error) => {
-                    self.handle.sleep(RETRY_PAUSE).await
-                }
-                result => return Some(result),
-            }
-        }
+        poll_fn(|context| self.poll_next(context)).await
+    }
+
+    /// Polls for the result of [`next`](Campaign::next).
+    pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Lock, Error>>> {
+        let attempt = self.attempt.get_mut().unwrap_or_else(PoisonError::into_inner);
+        let begin = || Box::pin(self.handle.clone().get_elected(self.name.clone(), self.ttl)) as _;
+        let elected = ready!(attempt.get_or_insert_with(begin).as_mut().poll(context));
+        *attempt = None;
+        Poll::Ready(elected)
+    }
+}
+
+impl fmt::Debug for Campaign {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Campaign").field("name", &self.name).field("ttl", &self.ttl).finish_non_exhaustive()
     }
 }
 

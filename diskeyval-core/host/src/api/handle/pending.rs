@@ -7,20 +7,20 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
 
-use diskeyval_proto::{Answer, Doubt, Error, Refusal};
+use diskeyval_proto::{Answer, Doubt, Error, Refusal, Ticket};
 
 use crate::sync::lock;
-use crate::{Requester, log, wake_task};
+use crate::{DroppedWrites, Requester, log, wake_task};
 
 /// Extracts the result of a request from an answer; `None` if the two do not match, which only a bug can cause.
 pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;
 
 /// The pending answer to a request that was sent. It always arrives, and is returned once.
 ///
-/// Dropping this does not withdraw the request.
+/// Dropping this does not withdraw the request. A write then counts as unknown: the next acknowledged one settles it.
 #[must_use = "the request was sent; dropping this only means not to learn its result"]
 pub struct Pending<T> {
-    slot: Arc<Slot>,
+    slot: Receiver,
     read: ReadAnswer<T>,
 }
 
@@ -41,8 +41,7 @@ impl<T> Pending<T> {
     /// # Panics
     /// If the answer was returned before.
     pub fn check_not_taken(&self) {
-        let is_taken = matches!(*self.slot.lock(), State::Taken);
-        assert!(!is_taken, "the answer to this request was given out already");
+        assert!(self.slot.0.is_some(), "the answer to this request was given out already");
     }
 
     fn decode(&self, answer: Result<Answer, Error>) -> Result<T, Error> {
@@ -82,8 +81,8 @@ pub struct Promise {
 impl Promise {
     /// Creates both ends.
     pub fn new<T>(read: ReadAnswer<T>) -> (Promise, Pending<T>) {
-        let slot = Arc::new(Slot(Mutex::new(State::Open(None))));
-        let pending = Pending { slot: slot.clone(), read };
+        let slot = Arc::new(Slot(Mutex::new(State::Open(None, None))));
+        let pending = Pending { slot: Receiver(Some(slot.clone())), read };
         (Promise { slot: Some(slot), may_have_effect: false }, pending)
     }
 
@@ -109,6 +108,16 @@ impl Requester for Promise {
     fn refuse(self, why: Refusal) {
         self.keep(Err(why.into()));
     }
+
+    fn report_drop(&mut self, ticket: Ticket, to: &DroppedWrites) -> bool {
+        let Some(slot) = &self.slot else { return false };
+        match &mut *slot.lock() {
+            State::Open(_, report) => *report = Some((ticket, to.clone())),
+            State::Dropped => return true,
+            State::Callback(_) | State::Settled(_) | State::Taken => {}
+        }
+        false
+    }
 }
 
 impl Drop for Promise {
@@ -130,39 +139,57 @@ impl fmt::Debug for Promise {
 struct Slot(Mutex<State>);
 
 enum State {
-    Open(Option<Waker>),
+    /// A write that the engine has also says where to report that it is dropped.
+    Open(Option<Waker>, Option<(Ticket, DroppedWrites)>),
     /// There is no [`Pending`].
     Callback(Box<dyn FnOnce(Result<Answer, Error>) + Send>),
     Settled(Result<Answer, Error>),
     Taken,
+    Dropped,
+}
+
+/// The receiving end of a slot, until it has taken the answer.
+struct Receiver(Option<Arc<Slot>>);
+
+impl Receiver {
+    fn take(&mut self) -> Option<Result<Answer, Error>> {
+        self.take_or_register(None)
+    }
+
+    fn poll(&mut self, context: &Context<'_>) -> Poll<Result<Answer, Error>> {
+        self.take_or_register(Some(context.waker())).map_or(Poll::Pending, Poll::Ready)
+    }
+
+    fn take_or_register(&mut self, waker: Option<&Waker>) -> Option<Result<Answer, Error>> {
+        let mut state = self.0.as_ref()?.lock();
+        if let State::Open(registered, _) = &mut *state {
+            if waker.is_some() {
+                *registered = waker.cloned();
+            }
+            return None;
+        }
+        let State::Settled(answer) = mem::replace(&mut *state, State::Taken) else { return None };
+        drop(state);
+        self.0 = None;
+        Some(answer)
+    }
+}
+
+impl Drop for Receiver {
+    fn drop(&mut self) {
+        let Some(slot) = &self.0 else { return };
+        let former = mem::replace(&mut *slot.lock(), State::Dropped);
+        if let State::Open(_, Some((ticket, dropped))) = former {
+            dropped.push(ticket);
+        }
+    }
 }
 
 impl Slot {
-    fn take(&self) -> Option<Result<Answer, Error>> {
-        let mut state = self.lock();
-        match mem::replace(&mut *state, State::Taken) {
-            State::Settled(answer) => Some(answer),
-            other => {
-                *state = other;
-                None
-            }
-        }
-    }
-
-    fn poll(&self, context: &Context<'_>) -> Poll<Result<Answer, Error>> {
-        let mut state = self.lock();
-        match mem::replace(&mut *state, State::Taken) {
-            State::Settled(answer) => return Poll::Ready(answer),
-            State::Open(_) => *state = State::Open(Some(context.waker().clone())),
-            State::Callback(_) | State::Taken => {}
-        }
-        Poll::Pending
-    }
-
     fn settle(&self, answer: Result<Answer, Error>) {
         let mut state = self.lock();
         match mem::replace(&mut *state, State::Taken) {
-            State::Open(waker) => {
+            State::Open(waker, _) => {
                 *state = State::Settled(answer);
                 // Wake after the unlock, so that the woken thread does not block on the mutex.
                 drop(state);
@@ -172,7 +199,7 @@ impl Slot {
                 drop(state);
                 function(answer);
             }
-            State::Settled(_) | State::Taken => {}
+            State::Settled(_) | State::Taken | State::Dropped => {}
         }
     }
 
@@ -226,6 +253,22 @@ mod tests {
         promise.doubtful();
         drop(promise);
         assert_eq!(polled(pending), Poll::Ready(Err(Error::Unknown(Doubt::Stopped))));
+    }
+
+    #[test]
+    fn a_write_that_is_dropped_before_its_answer_is_reported_once() {
+        let dropped = DroppedWrites::default();
+        let (mut promise, pending) = pair();
+        drop(pending);
+        assert!(promise.report_drop(Ticket(1), &dropped), "before the engine has it");
+        let (mut promise, pending) = pair();
+        assert!(!promise.report_drop(Ticket(2), &dropped));
+        drop(pending);
+        let (mut promise, pending) = pair();
+        assert!(!promise.report_drop(Ticket(3), &dropped));
+        promise.keep(Ok(Answer::Snapshot(Ok(7))));
+        drop(pending);
+        assert_eq!((dropped.take(), dropped.take()), (vec![Ticket(2)], vec![]));
     }
 
     #[test]

@@ -42,7 +42,7 @@ impl Watcher {
         self.state.position()
     }
 
-    /// Returns `false` while there are present keys that were not returned yet.
+    /// Returns `false` while there are present keys that were not returned yet, or further updates of the same batch.
     pub fn is_complete(&self) -> bool {
         self.state.is_complete()
     }

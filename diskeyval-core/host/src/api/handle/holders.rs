@@ -1,0 +1,72 @@
+//! Reads and follows who holds a lock.
+
+use bytes::Bytes;
+use diskeyval_proto::{Error, IntoBytes, KeyRange, Read, Request, Versioned};
+
+use super::{Handle, Mirror, MirrorView, answered};
+use crate::api::lock_queue::queue_prefix;
+
+/// The process that holds a lock, or has won an election.
+///
+/// This is what the cluster knows. The process itself may not have noticed yet, or may be dead until its time to live is over.
+#[doc(alias = "leader")]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Holder {
+    /// The id of its node, or the name of its client.
+    pub name: String,
+    /// Its fencing token.
+    pub token: u64,
+}
+
+/// Returns the first process of a queue.
+fn first_of<'q>(queue: impl Iterator<Item = &'q Versioned>) -> Option<Holder> {
+    let first = queue.min_by_key(|found| found.revision)?;
+    Some(Holder { name: String::from_utf8_lossy(&first.value).into_owned(), token: first.revision })
+}
+
+impl Handle {
+    /// Returns who holds a lock.
+    pub async fn holder(&self, name: impl IntoBytes) -> Result<Option<Holder>, Error> {
+        let range = KeyRange::prefix(queue_prefix(&name.into_bytes()));
+        let request = Request::ViewOf { range: range.clone(), read: Read::Linearizable };
+        let view = self.ask(request, answered!(Viewed)).await?;
+        Ok(first_of(view.range(&range).map(|(_, found)| found)))
+    }
+
+    /// Follows who holds a lock.
+    pub async fn watch_holder(&self, name: impl IntoBytes) -> Result<HolderWatcher, Error> {
+        let prefix = queue_prefix(&name.into_bytes());
+        let queue = self.mirror(prefix).await?;
+        Ok(HolderWatcher { reported: holder_in(&queue.view()), queue })
+    }
+}
+
+fn holder_in(queue: &MirrorView<Bytes>) -> Option<Holder> {
+    first_of(queue.stored())
+}
+
+/// Follows who holds a lock.
+#[derive(Clone, Debug)]
+pub struct HolderWatcher {
+    queue: Mirror<Bytes>,
+    reported: Option<Holder>,
+}
+
+impl HolderWatcher {
+    /// Returns the holder, as far as this process knows. Does not wait.
+    pub fn current(&self) -> Option<Holder> {
+        holder_in(&self.queue.view())
+    }
+
+    /// Waits until the holder is another one than this has returned last, or than at the beginning.
+    pub async fn changed(&mut self) -> Result<Option<Holder>, Error> {
+        loop {
+            let holder = holder_in(&self.queue.changed().await?);
+            if holder != self.reported {
+                self.reported.clone_from(&holder);
+                return Ok(holder);
+            }
+        }
+    }
+}

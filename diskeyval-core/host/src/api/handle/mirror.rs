@@ -1,0 +1,233 @@
+//! A local copy of the keys with a prefix.
+//!
+//! 1. No thread or task belongs to a mirror: the driver applies each answer of its watch, and sends the next request. An answer has
+//!    whole revisions, and readers see all of it or nothing.
+//! 2. A reader deserializes a value when it first needs it. So the driver runs no deserializer of the program.
+//! 3. A watch cannot tell a quiet cluster from a node that is cut off. So a linearizable read asks for the latest revision now and then.
+//!    Once the copy has reached that revision, it has every write from before the read.
+
+mod view;
+
+use std::fmt;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::{Answer, Error, Instant, IntoBytes, KeyRange, Position, Read, Request, Watched};
+use event_listener::Event;
+use serde::de::DeserializeOwned;
+
+use super::pending::mismatched_answer;
+use super::{Handle, Promise, answered, lock};
+use crate::api::typed::Decoder;
+use crate::{Encoding, InboxMessage};
+pub use view::MirrorView;
+
+/// How often the latest revision is read, and how long a watch waits for updates.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time limit of the read.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A local copy of the keys with a prefix, which follows the store by itself. Clones share the copy.
+pub struct Mirror<T> {
+    shared: Arc<Shared<T>>,
+    /// The number of changes up to the one that this clone has reported last.
+    reported: u64,
+}
+
+struct Shared<T> {
+    handle: Handle,
+    range: KeyRange,
+    state: Mutex<State<T>>,
+    changed: Event,
+}
+
+struct State<T> {
+    view: MirrorView<T>,
+    changes: u64,
+    end: Option<Error>,
+    freshness: Freshness,
+}
+
+struct Freshness {
+    /// The copy has every write that was acknowledged before this time.
+    as_of: Instant,
+    /// When the last read of the latest revision began.
+    asked_at: Instant,
+    is_asking: bool,
+    /// The result of that read, while the copy has not reached it.
+    target: Option<Position>,
+}
+
+impl Freshness {
+    fn reach(&mut self, position: Position) {
+        if self.target.is_some_and(|target| target.cluster() != position.cluster()) {
+            self.target = None;
+        } else if self.target.take_if(|target| target.revision() <= position.revision()).is_some() {
+            self.as_of = self.asked_at;
+        }
+    }
+
+    /// Returns `true` if the next read has to begin now.
+    fn begins_read(&mut self, now: Instant) -> bool {
+        let is_due = !self.is_asking && self.target.is_none() && now.since(self.asked_at) >= INTERVAL;
+        if is_due {
+            (self.asked_at, self.is_asking) = (now, true);
+        }
+        is_due
+    }
+}
+
+impl Handle {
+    /// Returns a local copy of the keys with a prefix.
+    pub async fn mirror(&self, prefix: impl IntoBytes) -> Result<Mirror<Bytes>, Error> {
+        self.mirror_with(KeyRange::prefix(prefix), |_, found| Ok(found.value.clone())).await
+    }
+
+    /// As [`mirror`](Handle::mirror), for values of a Rust type.
+    pub async fn mirror_typed<T: DeserializeOwned + Send + Sync + 'static>(
+        &self,
+        prefix: impl IntoBytes,
+        encoding: Encoding,
+    ) -> Result<Mirror<T>, Error> {
+        self.mirror_with(KeyRange::prefix(prefix), encoding.decoder()).await
+    }
+
+    async fn mirror_with<T: Send + Sync + 'static>(
+        &self,
+        range: KeyRange,
+        decode: Decoder<T>,
+    ) -> Result<Mirror<T>, Error> {
+        let began = self.now();
+        let request = Request::ViewOf { range: range.clone(), read: Read::Linearizable };
+        let view = MirrorView::of(&self.ask(request, answered!(Viewed)).await?, &range, decode);
+        let freshness = Freshness { as_of: began, asked_at: began, is_asking: false, target: None };
+        let state = Mutex::new(State { view, changes: 0, end: None, freshness });
+        let shared = Arc::new(Shared { handle: self.clone(), range, state, changed: Event::new() });
+        self.link.inbox.push(shared.next_watch());
+        Ok(Mirror { shared, reported: 0 })
+    }
+}
+
+impl<T: Send + Sync + 'static> Shared<T> {
+    /// Returns a request whose answer goes to a function, as long as the program has this mirror.
+    fn request(
+        self: &Arc<Self>,
+        request: Request,
+        budget: Duration,
+        then: fn(&Arc<Self>, Result<Answer, Error>),
+    ) -> InboxMessage<Promise> {
+        let weak = Arc::downgrade(self);
+        let reply = Promise::with_callback(move |answer| {
+            if let Some(shared) = weak.upgrade() {
+                then(&shared, answer);
+            }
+        });
+        InboxMessage::Request { request, budget, reply }
+    }
+
+    fn next_watch(self: &Arc<Self>) -> InboxMessage<Promise> {
+        let after = lock(&self.state).view.position();
+        self.request(
+            Request::Watch { range: self.range.clone(), after, with_keys: true },
+            INTERVAL,
+            Self::watched,
+        )
+    }
+
+    fn watched(self: &Arc<Self>, answer: Result<Answer, Error>) {
+        let inbox = &self.handle.link.inbox;
+        let watched = answer.and_then(|answer| match answer {
+            Answer::Watched(watched) => watched,
+            _ => Err(mismatched_answer()),
+        });
+        match watched {
+            Ok(watched) => self.apply(watched),
+            Err(error) if error.is_retryable() => return inbox.postpone(self.next_watch()),
+            Err(error) => {
+                lock(&self.state).end = Some(error);
+                self.changed.notify(usize::MAX);
+                return;
+            }
+        }
+        inbox.push(self.next_watch());
+        let begins_read = lock(&self.state).freshness.begins_read(self.handle.now());
+        if begins_read {
+            let no_keys = KeyRange::between(self.range.start().clone(), self.range.start().clone());
+            let read = if is(Mutant::MirrorIsFreshAtOnce) { Read::Local } else { Read::Linearizable };
+            inbox.push(self.request(Request::ViewOf { range: no_keys, read }, READ_TIMEOUT, Self::has_read));
+        }
+    }
+
+    /// Builds the next view without holding the mutex, so that readers never wait for that.
+    fn apply(&self, watched: Watched) {
+        let mut next = lock(&self.state).view.clone();
+        let is_changed = !matches!(&watched, Watched::Updates { updates, .. } if updates.is_empty());
+        match watched {
+            Watched::Updates { updates, position } => next.apply(updates, position),
+            Watched::Gap { view } if is(Mutant::MirrorIgnoresGap) => next.apply(Vec::new(), view.position()),
+            Watched::Gap { view } => next.reload(&view, &self.range),
+        }
+        let mut state = lock(&self.state);
+        state.freshness.reach(next.position());
+        state.changes += u64::from(is_changed);
+        let _former = std::mem::replace(&mut state.view, next);
+        drop(state);
+        if is_changed {
+            self.changed.notify(usize::MAX);
+        }
+    }
+
+    fn has_read(self: &Arc<Self>, answer: Result<Answer, Error>) {
+        let State { view, freshness, .. } = &mut *lock(&self.state);
+        freshness.is_asking = false;
+        if let Ok(Answer::Viewed(Ok(latest))) = answer {
+            freshness.target = Some(latest.position());
+            freshness.reach(view.position());
+        }
+    }
+}
+
+impl<T> Mirror<T> {
+    /// Returns all keys at one revision. Does not wait, and copies nothing.
+    pub fn view(&self) -> MirrorView<T> {
+        lock(&self.shared.state).view.clone()
+    }
+
+    /// Returns how stale the copy is at most: it has every write that was acknowledged longer ago. Does not wait.
+    pub fn age(&self) -> Duration {
+        let as_of = lock(&self.shared.state).freshness.as_of;
+        self.shared.handle.now().since(as_of)
+    }
+
+    /// Waits until the keys have changed since the last call, and returns them.
+    pub async fn changed(&mut self) -> Result<MirrorView<T>, Error> {
+        loop {
+            // Listens before it reads, so that no change is missed.
+            let changed = self.shared.changed.listen();
+            {
+                let state = lock(&self.shared.state);
+                if state.changes != self.reported {
+                    self.reported = state.changes;
+                    return Ok(state.view.clone());
+                }
+                state.end.clone().map_or(Ok(()), Err)?;
+            }
+            changed.await;
+        }
+    }
+}
+
+impl<T> Clone for Mirror<T> {
+    fn clone(&self) -> Self {
+        Mirror { shared: self.shared.clone(), reported: self.reported }
+    }
+}
+
+impl<T> fmt::Debug for Mirror<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Mirror").field("view", &self.view()).finish_non_exhaustive()
+    }
+}
