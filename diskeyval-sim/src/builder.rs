@@ -1,6 +1,7 @@
 //! Simulates a user's program on a cluster: [`Sim`].
 
 mod outcome;
+mod setbacks;
 
 use core::fmt;
 use core::ops::Range;
@@ -9,16 +10,18 @@ use core::time::Duration;
 use diskeyval_core::MAX_MEMBERS;
 
 use crate::choice::Choices;
-use crate::draw::{Wishes, draw};
+use crate::draw::Wishes;
+use crate::draw::programs::{LONGEST_FAULT, draw_for_program};
 use crate::faults::Fault;
 use crate::notes::Note;
-use crate::observe::Checker;
+use crate::observe::{Checker, Time};
 use crate::plan::{Ask, OUTSIDE, Plan, What};
 use crate::program::Program;
 use crate::run::{Ran, invariants, run_program};
 use crate::shrink::{Shrunk, shrink_by};
 use crate::world::Watchers;
 pub use outcome::{Hunted, Outcome};
+use setbacks::Setbacks;
 
 /// A simulation of your own program on a whole cluster: how many nodes, which faults, for how long.
 ///
@@ -102,6 +105,7 @@ pub use outcome::{Hunted, Outcome};
 pub struct Sim {
     seed: u64,
     wishes: Wishes,
+    longest_fault: Duration,
     planned_asks: bool,
     off: Vec<&'static str>,
     trace: bool,
@@ -165,15 +169,25 @@ impl Builder {
     }
 
     /// Sets the kinds of faults: every seed has all of these, and no others. The list may be empty.
+    ///
+    /// [`Fault::Freeze`] is also aimed at the holders of locks and leases, and [`Fault::Isolate`] at holders and at writes in flight.
     pub fn faults(mut self, faults: impl IntoIterator<Item = Fault>) -> Builder {
         self.sim.wishes.faults = Some(faults.into_iter().collect());
         self
     }
 
     /// Sets how long there are faults, in simulated time. After that, a majority is undisturbed, and the run
-    /// continues until the cluster has settled: some ten seconds more.
+    /// continues until the cluster has settled: some ten seconds more. A fault that is aimed at a holder lasts until its
+    /// lock has expired, and prolongs this time.
     pub fn time(mut self, time: Duration) -> Builder {
         self.sim.wishes.hostile = Some(time);
+        self
+    }
+
+    /// Sets the longest time of a fault that is not aimed; the default is 15 s. Half of all seeds have a pause or cut of at least half
+    /// this time, which ends with the faults at the latest.
+    pub fn longest_fault(mut self, longest: Duration) -> Builder {
+        self.sim.longest_fault = longest.min(LONGEST);
         self
     }
 
@@ -241,6 +255,7 @@ impl Sim {
             sim: Sim {
                 seed: 0,
                 wishes: Wishes { whole: true, ..Wishes::default() },
+                longest_fault: LONGEST_FAULT,
                 planned_asks: false,
                 off: Vec::new(),
                 trace: false,
@@ -261,9 +276,22 @@ impl Sim {
 
     /// Returns the plan of a seed. Its text is a schedule file.
     pub fn plan(&self, seed: u64) -> Plan {
-        let mut plan = draw(&mut Choices::from_seed(seed), &self.wishes);
-        // A program must be able to finish, and so must the cluster that serves it.
-        plan.setting.ruin = false;
+        self.draw(&mut Choices::from_seed(seed))
+    }
+
+    /// Returns the plan that a fuzzer's bytes stand for. Any bytes give one.
+    pub fn plan_of_bytes(&self, bytes: &[u8]) -> Plan {
+        self.draw(&mut Choices::from_bytes(bytes))
+    }
+
+    /// Returns a strategy for proptest that draws plans as seeds do.
+    #[cfg(feature = "proptest")]
+    pub fn plans(&self) -> crate::strategies::Plans {
+        crate::strategies::Plans::of(self.clone())
+    }
+
+    fn draw(&self, choices: &mut Choices<'_>) -> Plan {
+        let mut plan = draw_for_program(choices, &self.wishes, self.longest_fault);
         // A program sends its requests through nodes.
         let is_asked = |ask: &Ask| self.planned_asks && ask.client < OUTSIDE;
         plan.deeds.retain(|deed| !matches!(&deed.what, What::Ask(ask) if !is_asked(ask)));
@@ -340,7 +368,8 @@ impl Sim {
             Ok(Hunted { failure: None, .. }) => {}
             Ok(Hunted { failure: Some(failure), .. }) => match self.shrink(&failure.plan, fresh) {
                 None => panic!(
-                    "{failure}\nThe same seed then passed: the program takes time or chance from elsewhere than its hands."
+                    "{failure}\nThe same seed then passed: the program takes time or chance from elsewhere than the simulator, \
+                     for example by a `select!` without `biased;`."
                 ),
                 Some(shrunk) => panic!(
                     "{failure}\nThe smallest schedule that was found breaks it, too: {}\n\n{}\n\
@@ -373,7 +402,8 @@ impl Sim {
         notes: Option<&mut Vec<Note>>,
     ) -> Ran {
         let mut invariants = invariants(plan).without(&self.off);
-        let mut watchers = Watchers::new(vec![&mut invariants], None);
+        let mut setbacks = Setbacks::default();
+        let mut watchers = Watchers::new(vec![&mut invariants, &mut setbacks], None);
         for checker in checkers {
             watchers.checkers.push(checker);
         }
@@ -381,7 +411,8 @@ impl Sim {
             watchers.notes = Some(Box::new(|note| notes.push(note)));
         }
         let mut ran = run_program(plan, plan.setting.choices(), program, watchers);
-        ran.violation = ran.violation.filter(|violation| !self.off.contains(&violation.rule));
+        let violation = ran.violation.filter(|violation| !self.off.contains(&violation.rule));
+        ran.violation = violation.map(|violation| setbacks.explain(violation, Time(0) + ran.simulated));
         ran
     }
 }

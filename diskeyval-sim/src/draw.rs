@@ -7,6 +7,7 @@
 mod budget;
 mod load;
 mod moments;
+pub(crate) mod programs;
 mod scenarios;
 
 use core::time::Duration;
@@ -40,7 +41,7 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     let mut choices = Choices::from_seed(seed);
     let begins_at = |first: u64| (first..2 * first).contains(&seed);
     let mut plan = if begins_at(procedures::FIRST) {
-        procedures::adapt(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() }))
+        procedures::adapt(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() }), wishes)
     } else if begins_at(FIRST_UNDER_LOAD) {
         load::draw(&mut choices, wishes)
     } else {

@@ -3,7 +3,9 @@
 //! They are the functions that an adapter offers, on simulated time. Seeds from [`FIRST`] on have them instead of the standard
 //! clients.
 
+mod dropping;
 mod programs;
+mod ready_parts;
 
 use core::time::Duration;
 use std::cell::RefCell;
@@ -13,10 +15,13 @@ use std::rc::Rc;
 use diskeyval_core::host::Lock;
 use diskeyval_core::{Answer, Ticket};
 
+use crate::choice::Choices;
+use crate::draw::Wishes;
+use crate::draw::programs::aim_faults;
 use crate::observe::Violation;
 use crate::plan::{Ask, Deed, Plan, Request, Setting, What};
 use crate::program::{Hands, Program};
-use crate::tasks::{Place, Process};
+use crate::tasks::{Place, Processes};
 
 /// The first seed whose nodes run these programs. They end at twice this number.
 pub const FIRST: u64 = 1 << 62;
@@ -25,7 +30,7 @@ pub const FIRST: u64 = 1 << 62;
 const MARK: u64 = 1 << 32;
 
 /// Lets the nodes of a plan run these programs.
-pub(crate) fn adapt(mut plan: Plan) -> Plan {
+pub(crate) fn adapt(mut plan: Plan, wishes: &Wishes) -> Plan {
     plan.setting.noise |= MARK;
     // A program must be able to finish, and so must the cluster that serves it.
     (plan.setting.ruin, plan.setting.doomed) = (false, false);
@@ -35,6 +40,10 @@ pub(crate) fn adapt(mut plan: Plan) -> Plan {
     let ask = |client| Ask { client, node: 0, key: 0, request: Request::Get, budget: Duration::from_secs(1) };
     let asks = clients.into_iter().map(|client| Deed { at: Duration::ZERO, what: What::Ask(ask(client)) });
     plan.deeds.splice(..0, asks);
+    let choices = &mut Choices::from_seed(plan.setting.noise);
+    if choices.chance(1, 2) {
+        aim_faults(choices, wishes, &mut plan);
+    }
     plan
 }
 
@@ -43,12 +52,9 @@ pub(crate) fn are_in(setting: &Setting) -> bool {
     setting.noise & MARK != 0
 }
 
-/// A process that is paused is tried again after this time.
-const PAUSED: Duration = Duration::from_millis(5);
-
 /// The programs of all nodes and clients.
 pub(crate) struct Procedures {
-    processes: BTreeMap<Place, Process>,
+    processes: Processes,
     /// The clients outside the cluster.
     clients: Vec<u64>,
     book: Rc<RefCell<Book>>,
@@ -67,6 +73,8 @@ struct Book {
     counted: BTreeSet<(&'static str, u64)>,
     /// The revisions of all acknowledged writes of each copied key.
     written: BTreeMap<u64, Vec<u64>>,
+    /// The highest revision of an account that any process has read.
+    accounts_changed: u64,
     /// The number of values that were made.
     values: u64,
     /// How often each program has completed a round since a majority is undisturbed.
@@ -90,6 +98,14 @@ impl Book {
         if self.is_calm {
             *self.rounds.entry(program).or_default() += 1;
         }
+    }
+
+    /// Returns the programs that still have to complete rounds.
+    fn behind(&self) -> impl Iterator<Item = &'static str> {
+        let all = programs::ALL.iter().chain(ready_parts::ALL).chain(dropping::ALL).copied();
+        // Scripts need Lua.
+        let all = all.filter(|program| cfg!(feature = "simulator") || *program != "script");
+        all.filter(|program| self.rounds.get(program).is_none_or(|rounds| *rounds < 3))
     }
 
     /// A process has got the lock.
@@ -144,41 +160,21 @@ impl Procedures {
     pub(crate) fn new(plan: &Plan) -> Procedures {
         let book = Book { has_even_clocks: plan.has_even_clocks(), ..Book::default() };
         let clients = Plan::outside_clients(&plan.deeds);
-        Procedures { processes: BTreeMap::new(), clients, book: Rc::new(RefCell::new(book)) }
+        Procedures { processes: Processes::default(), clients, book: Rc::new(RefCell::new(book)) }
     }
 
     fn begin_process(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
-        let mut process = Process::new(place);
-        process.set_clock(hands);
-        programs::begin(&mut process, place, hands.choices().below(u64::MAX), &self.book);
-        process.wake_in(hands, Duration::ZERO);
-        self.processes.insert(place, process);
+        let seed = hands.choices().below(u64::MAX);
+        let process = self.processes.begin(place);
+        programs::begin(process, place, seed, &self.book);
+        ready_parts::begin(process, place, seed, &self.book);
+        dropping::begin(process, place, seed, &self.book);
+        self.processes.schedule_woken(hands);
     }
 
     fn end_process(&mut self, place: Place) {
         self.book.borrow_mut().held.retain(|(other, _)| *other != place);
-        self.processes.remove(&place);
-    }
-
-    /// Lets a process go on. The clocks of the others are read, too.
-    fn run(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
-        self.processes.values().for_each(|process| _ = process.set_clock(hands));
-        let Some(process) = self.processes.get_mut(&place) else { return };
-        match process.set_clock(hands) {
-            true => process.run(hands),
-            false => process.wake_in(hands, PAUSED),
-        }
-    }
-
-    fn is_due(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
-        self.processes.get_mut(&place).into_iter().for_each(Process::is_due);
-        self.run(hands, place);
-    }
-
-    fn lease(&self, place: Place, number: u64, valid_until: Option<Duration>) {
-        if let Some(process) = self.processes.get(&place) {
-            process.lease(number, valid_until);
-        }
+        self.processes.end(place);
     }
 }
 
@@ -207,42 +203,33 @@ impl Program for Procedures {
     }
 
     fn wake(&mut self, hands: &mut Hands<'_, '_>, client: u64) {
-        self.is_due(hands, Place::Client(client));
+        self.processes.is_due(hands, Place::Client(client));
     }
 
     fn wake_node(&mut self, hands: &mut Hands<'_, '_>, node: usize, _: u64) {
-        self.is_due(hands, Place::Node(node));
+        self.processes.is_due(hands, Place::Node(node));
     }
 
-    fn lease(&mut self, _: &mut Hands<'_, '_>, node: usize, number: u64, valid_until: Option<Duration>) {
-        Procedures::lease(self, Place::Node(node), number, valid_until);
+    fn lease(&mut self, hands: &mut Hands<'_, '_>, node: usize, number: u64, valid_until: Option<Duration>) {
+        self.processes.lease(hands, Place::Node(node), number, valid_until);
     }
 
     fn client_lease(
         &mut self,
-        _: &mut Hands<'_, '_>,
+        hands: &mut Hands<'_, '_>,
         client: u64,
         number: u64,
         valid_until: Option<Duration>,
     ) {
-        Procedures::lease(self, Place::Client(client), number, valid_until);
+        self.processes.lease(hands, Place::Client(client), number, valid_until);
     }
 
     fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, ticket: Ticket, answer: &Answer) {
-        if self.processes.get_mut(&Place::Node(node)).is_some_and(|process| process.answered(ticket, answer))
-        {
-            self.run(hands, Place::Node(node));
-        }
+        self.processes.answered(hands, node, ticket, answer);
     }
 
     fn client_answered(&mut self, hands: &mut Hands<'_, '_>, ticket: Ticket, answer: &Answer) {
-        let clients = self.processes.iter_mut().filter(|(place, _)| matches!(place, Place::Client(_)));
-        for (_, process) in clients {
-            if process.answered(ticket, answer) {
-                // The client reports its leases after its answers.
-                return process.wake_in(hands, Duration::ZERO);
-            }
-        }
+        self.processes.client_answered(hands, ticket, answer);
     }
 
     fn calm(&mut self, _: &mut Hands<'_, '_>) {
@@ -254,7 +241,10 @@ impl Program for Procedures {
     }
 
     fn done(&self) -> bool {
-        let book = self.book.borrow();
-        programs::ALL.iter().all(|program| book.rounds.get(program).is_some_and(|rounds| *rounds >= 3))
+        self.book.borrow().behind().next().is_none()
+    }
+
+    fn waits_for(&self) -> Option<String> {
+        Some(format!("rounds of {:?}", self.book.borrow().behind().collect::<Vec<_>>()))
     }
 }

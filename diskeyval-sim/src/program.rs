@@ -40,6 +40,7 @@ pub use diskeyval_core::{
 use crate::choice::Choices;
 use crate::observe::{Time, Violation};
 use crate::plan::Ask;
+use crate::tasks::Place;
 use crate::world;
 
 /// A program that uses the store, on all nodes at once, with its own state beside it.
@@ -147,6 +148,11 @@ pub trait Program {
         true
     }
 
+    /// Says what the program waits for, if it is not [`done`](Program::done) in time: "a reply of the mailer", for example.
+    fn waits_for(&self) -> Option<String> {
+        None
+    }
+
     /// The run is over, and all nodes have the same state: checks what must hold in the end. (Not called if
     /// the cluster could not continue: some plans destroy the disks of a majority.)
     ///
@@ -170,6 +176,8 @@ pub struct Hands<'h, 'c> {
     pub(crate) told: bool,
     /// Whether the program is done, and sends no more requests.
     pub(crate) at_rest: bool,
+    /// Whether a fault waits for a holder or a write.
+    pub(crate) has_aims: bool,
     pub(crate) choices: &'h mut Choices<'c>,
     pub(crate) next_ticket: &'h mut u64,
     pub(crate) wishes: &'h mut Vec<Wish>,
@@ -191,6 +199,18 @@ pub(crate) enum Wish {
         ticket: Ticket,
         request: Request,
         budget: Duration,
+    },
+    /// Starts a client outside the cluster.
+    AddClient(u64),
+    /// Stops a node gracefully.
+    Stop(usize),
+    /// The program no longer waits for a write.
+    Dropped(Place, Ticket),
+    /// A process has taken a step with a lease or lock, which it got so many steps ago.
+    Holds {
+        place: Place,
+        ttl: Duration,
+        step: u32,
     },
     Wake {
         after: Duration,

@@ -7,7 +7,7 @@ mod expiry;
 mod leaders;
 mod leases;
 mod mass_expiry;
-mod outside;
+pub(crate) mod outside;
 mod quota;
 mod ranges;
 mod room;
@@ -194,8 +194,14 @@ fn go(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
 
 /// Runs the rest of the fault phase, and the recovery phase.
 pub(crate) fn finish(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
-    let hostile = Time(0) + world.setting.hostile;
-    world.run(hostile, |_| false)?;
+    loop {
+        let hostile = world.setting.hostile;
+        world.run(Time(0) + hostile, |_| false)?;
+        // A fault that is aimed at a program may prolong the phase.
+        if world.setting.hostile == hostile {
+            break;
+        }
+    }
     if world.setting.doomed || world.setting.ruin {
         return Ok(());
     }
@@ -252,7 +258,15 @@ pub(crate) fn finish(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
     go_on(world, &alone, &bounds)?;
     world.with_program(|program, hands| program.recovered(hands));
     world.carry_out_requests();
-    must(world, "P1", PATIENCE, "the program is not finished", World::program_is_done)?;
+    if !world.run(world.now + PATIENCE, World::program_is_done)? {
+        let waits = world.program_waits_for().map(|what| format!("waits for {what}, and "));
+        return Err(too_late(
+            world,
+            "P1",
+            PATIENCE,
+            &format!("the program {}is not finished", waits.unwrap_or_default()),
+        ));
+    }
     leases::end_with_clients(world, &core, &bounds)?;
     converge(world, &core, &bounds)?;
     must(world, "V2", LONGEST_BUDGET, "there is always an unanswered request", |world| {

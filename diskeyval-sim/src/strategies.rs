@@ -2,6 +2,9 @@
 //! parts of the faults and requests are left out, then single ones; then the settings are simplified and
 //! faults get shorter.
 //!
+//! In the plans of `any::<Plan>()` and [`Sim::plans`], the store keeps all its guarantees: use these for programs. [`plans`] also has
+//! plans in which all disks are damaged, or a second cluster is forced.
+//!
 //! ```no_run
 //! use diskeyval_sim::plan::Plan;
 //! use diskeyval_sim::run::{Wanted, run};
@@ -20,7 +23,9 @@ use proptest::prelude::any;
 use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 
+use crate::Sim;
 use crate::choice::Choices;
+use crate::draw::programs::{LONGEST_FAULT, draw_for_program};
 use crate::draw::{Wishes, draw};
 use crate::plan::{Deed, Plan, Setting};
 use crate::shrink::Smaller;
@@ -32,7 +37,7 @@ pub fn plans() -> Plans {
 
 /// Generates plans with some fixed options: 1 to 7 nodes, a length, and the kinds of faults.
 pub fn plans_with(wishes: Wishes) -> Plans {
-    Plans { wishes }
+    Plans(Source::Store(wishes))
 }
 
 /// Generates faults and requests for some settings, ordered by time. `setting` must be possible
@@ -42,9 +47,27 @@ pub fn deeds(setting: &Setting) -> Deeds {
 }
 
 /// The strategy of [`plans`].
-#[derive(Clone, Debug, Default)]
-pub struct Plans {
-    wishes: Wishes,
+#[derive(Clone, Debug)]
+pub struct Plans(Source);
+
+#[derive(Clone, Debug)]
+enum Source {
+    /// Plans of all kinds, which test the store.
+    Store(Wishes),
+    Program(Wishes),
+    Sim(Sim),
+}
+
+impl Plans {
+    pub(crate) fn of(sim: Sim) -> Plans {
+        Plans(Source::Sim(sim))
+    }
+}
+
+impl Default for Plans {
+    fn default() -> Plans {
+        plans_with(Wishes::default())
+    }
 }
 
 /// The strategy of [`deeds`].
@@ -71,7 +94,12 @@ impl Strategy for Plans {
 
     fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Plans> {
         let seed = any::<u64>().new_tree(runner)?.current();
-        Ok(PlanTree { smaller: Smaller::than(draw(&mut Choices::from_seed(seed), &self.wishes)) })
+        let plan = match &self.0 {
+            Source::Store(wishes) => draw(&mut Choices::from_seed(seed), wishes),
+            Source::Program(wishes) => draw_for_program(&mut Choices::from_seed(seed), wishes, LONGEST_FAULT),
+            Source::Sim(sim) => sim.plan(seed),
+        };
+        Ok(PlanTree { smaller: Smaller::than(plan) })
     }
 }
 
@@ -128,6 +156,6 @@ impl Arbitrary for Plan {
     type Strategy = Plans;
 
     fn arbitrary_with(wishes: Wishes) -> Plans {
-        plans_with(wishes)
+        Plans(Source::Program(wishes))
     }
 }

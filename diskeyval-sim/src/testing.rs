@@ -1,19 +1,21 @@
 //! Tests async functions of a program on a simulated cluster: [`test()`].
 
-use core::cell::RefCell;
-use core::future::{Future, poll_fn};
-use core::pin::Pin;
-use core::task::{Poll, Waker};
+mod calls;
+mod cluster;
+
+use core::future::Future;
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use diskeyval_core::host::Handle;
-use diskeyval_core::{Answer, Ticket};
+use diskeyval_core::{Answer, Event, Ticket};
 
 use crate::Sim;
-use crate::program::{Hands, Program};
-use crate::tasks::{Place, Process};
+use crate::clients::describe;
+use crate::program::{Hands, Program, Wish};
+use crate::tasks::{Place, Processes};
+pub use cluster::{Cluster, JoinHandle};
+use cluster::{Service, Shared};
 
 /// Runs a test on a simulated cluster. The seed decides its size and its faults.
 ///
@@ -34,96 +36,15 @@ pub fn test<F: Future<Output = ()> + 'static>(seed: u64, body: impl Fn(Cluster) 
     sim.assert_clean(seed..seed.saturating_add(1), || Test::new(&body));
 }
 
-type Task = Pin<Box<dyn Future<Output = ()>>>;
-
-/// The simulated cluster, as a test sees it.
-///
-/// Its methods take functions of a node. That node is a `diskeyval_smol::Node`, or any other type that is made from a [`Handle`].
-/// Its keys, batches, scans, watches, leases, locks and timers are simulated. Its events and its published status are not.
-#[derive(Clone)]
-pub struct Cluster {
-    shared: Rc<RefCell<Shared>>,
-    /// Has the timers of the test.
-    outside: Handle,
-}
-
-/// What a test has asked for, and what it waits for.
-#[derive(Default)]
-struct Shared {
-    /// What runs in each process.
-    services: Vec<Rc<dyn Fn(Handle) -> Task>>,
-    /// What waits for a leader, to run there once.
-    calls: Vec<Box<dyn FnOnce(Handle) -> Task>>,
-    has_recovered: bool,
-    waiting: Vec<Waker>,
-}
-
-impl Cluster {
-    /// Runs a function in the process of each node. It is dropped when the process dies, and called again in the next one.
-    pub fn on_each_node<N: From<Handle>, F: Future<Output = ()> + 'static>(
-        &self,
-        service: impl Fn(N) -> F + 'static,
-    ) {
-        self.shared.borrow_mut().services.push(Rc::new(move |handle| Box::pin(service(handle.into()))));
-    }
-
-    /// Runs a function in the process of the leader, as soon as there is one. Returns `None` if that process dies first.
-    pub async fn on_leader<N: From<Handle>, F: Future<Output: 'static> + 'static>(
-        &self,
-        call: impl FnOnce(N) -> F + 'static,
-    ) -> Option<F::Output> {
-        let result = Rc::new(RefCell::new(None));
-        let (sent, end) = (result.clone(), WakesTest(self.shared.clone()));
-        self.shared.borrow_mut().calls.push(Box::new(move |handle| {
-            let running = call(handle.into());
-            Box::pin(async move {
-                let _end = end;
-                sent.replace(Some(running.await));
-            })
-        }));
-        // The task has the other reference until it ends or dies.
-        self.until(|_| Rc::strong_count(&result) == 1).await;
-        result.take()
-    }
-
-    /// Waits until the faults are over, and a majority serves again.
-    pub async fn recovered(&self) {
-        self.until(|shared| shared.has_recovered).await;
-    }
-
-    /// Waits for simulated time.
-    pub async fn sleep(&self, span: Duration) {
-        self.outside.sleep(span).await;
-    }
-
-    async fn until(&self, holds: impl Fn(&Shared) -> bool) {
-        let check = poll_fn(|context| {
-            let shared = &mut *self.shared.borrow_mut();
-            if holds(shared) {
-                return Poll::Ready(());
-            }
-            shared.waiting.push(context.waker().clone());
-            Poll::Pending
-        });
-        check.await;
-    }
-}
-
-/// Lets the test look at its conditions again when it is dropped.
-struct WakesTest(Rc<RefCell<Shared>>);
-
-impl Drop for WakesTest {
-    fn drop(&mut self) {
-        self.0.borrow_mut().waiting.drain(..).for_each(Waker::wake);
-    }
-}
-
 /// A test as a [`Program`], for a [`Sim`] with options of your own: `sim.assert_clean(0..100, || Test::new(&body))`.
 pub struct Test {
-    shared: Rc<RefCell<Shared>>,
-    outside: Process,
-    /// The process of each node that is up, and how many of the services it has started.
-    nodes: BTreeMap<usize, (Process, usize)>,
+    shared: Rc<Shared>,
+    processes: Processes,
+    body: JoinHandle<()>,
+    /// For the process of each node that is up, how many of the services it has started.
+    started: BTreeMap<usize, usize>,
+    /// What runs in the process of each remote client.
+    clients: BTreeMap<u64, Service>,
 }
 
 /// How often a call looks for a leader.
@@ -135,34 +56,42 @@ const LOOKS: u64 = 1;
 impl Test {
     /// Creates one run of a test.
     pub fn new<F: Future<Output = ()> + 'static>(body: impl FnOnce(Cluster) -> F) -> Test {
-        let (shared, mut outside) = (Rc::<RefCell<Shared>>::default(), Process::new(Place::Outside));
-        outside.spawn(body(Cluster { shared: shared.clone(), outside: outside.handle.clone() }));
-        Test { shared, outside, nodes: BTreeMap::new() }
+        let shared = Rc::new(Shared::new());
+        let mut processes = Processes::new(shared.executor.clone());
+        let outside = processes.begin(Place::Outside);
+        let cluster = Cluster::new(shared.clone(), outside.handle.clone());
+        let body = cluster.spawn(body(cluster.clone()));
+        shared.executor.spawned.take().into_iter().for_each(|task| outside.spawn(task));
+        Test { shared, processes, body, started: BTreeMap::new(), clients: BTreeMap::new() }
     }
 
-    /// Lets the process of a node go on, and then the test.
-    fn run(&mut self, hands: &mut Hands<'_, '_>, node: Option<usize>) {
-        // A test may look at the locks of all processes.
-        self.nodes.values().for_each(|(process, _)| _ = process.set_clock(hands));
-        self.outside.set_clock(hands);
-        if let Some((process, _)) = node.and_then(|node| self.nodes.get_mut(&node)) {
-            process.run(hands);
+    /// Lets the test go on, and starts what it has asked for.
+    fn go_on(&mut self, hands: &mut Hands<'_, '_>) {
+        self.processes.run(hands, Place::Outside);
+        for (node, started) in &mut self.started {
+            let Some(process) = self.processes.get(Place::Node(*node)) else { continue };
+            let mut asked = self.shared.asked.borrow_mut();
+            for service in &asked.services[*started..] {
+                process.spawn(service(process.handle.clone()));
+            }
+            *started = asked.services.len();
+            if !asked.calls.is_empty() && hands.leader() == Some(*node) {
+                asked.calls.drain(..).for_each(|call| process.spawn(call(process.handle.clone())));
+            }
         }
-        self.outside.run(hands);
-        for (node, (process, started)) in &mut self.nodes {
-            let services = self.shared.borrow().services[*started..].to_vec();
-            *started += services.len();
-            let mut tasks: Vec<Task> =
-                services.iter().map(|service| service(process.handle.clone())).collect();
-            if !self.shared.borrow().calls.is_empty() && hands.leader() == Some(*node) {
-                let calls = core::mem::take(&mut self.shared.borrow_mut().calls);
-                tasks.extend(calls.into_iter().map(|call| call(process.handle.clone())));
-            }
-            if !tasks.is_empty() {
-                tasks.into_iter().for_each(|task| process.spawn(task));
-                // The process may be paused.
-                process.wake_in(hands, Duration::ZERO);
-            }
+        let clients = core::mem::take(&mut self.shared.asked.borrow_mut().new_clients);
+        for (number, service) in clients {
+            hands.wishes.push(Wish::AddClient(number));
+            self.clients.insert(number, service);
+            self.begin_client(number);
+        }
+        self.processes.schedule_woken(hands);
+    }
+
+    fn begin_client(&mut self, number: u64) {
+        if let Some(service) = self.clients.get(&number) {
+            let process = self.processes.begin(Place::Client(number));
+            process.spawn(service(process.handle.clone()));
         }
     }
 }
@@ -170,8 +99,7 @@ impl Test {
 impl Drop for Test {
     fn drop(&mut self) {
         // These may hold the cluster that holds them.
-        let shared = self.shared.take();
-        drop(shared);
+        drop((self.shared.asked.take(), self.shared.executor.spawned.take()));
     }
 }
 
@@ -185,45 +113,90 @@ impl Program for Test {
     }
 
     fn up(&mut self, hands: &mut Hands<'_, '_>, node: usize) {
-        self.nodes.insert(node, (Process::new(Place::Node(node)), 0));
-        self.run(hands, None);
+        self.processes.begin(Place::Node(node));
+        self.started.insert(node, 0);
+        self.go_on(hands);
     }
 
     fn down(&mut self, hands: &mut Hands<'_, '_>, node: usize) {
-        self.nodes.remove(&node);
-        self.run(hands, None);
+        self.processes.end(Place::Node(node));
+        self.started.remove(&node);
+        self.go_on(hands);
+    }
+
+    fn client_down(&mut self, hands: &mut Hands<'_, '_>, client: u64) {
+        self.begin_client(client);
+        self.go_on(hands);
     }
 
     fn wake(&mut self, hands: &mut Hands<'_, '_>, tag: u64) {
         match tag {
             LOOKS => hands.wake_in(LOOK, LOOKS),
-            _ => self.outside.is_due(),
+            _ => self.processes.is_due(hands, Place::of_timer(tag)),
         }
-        self.run(hands, None);
+        self.go_on(hands);
     }
 
     fn wake_node(&mut self, hands: &mut Hands<'_, '_>, node: usize, _: u64) {
-        self.nodes.get_mut(&node).into_iter().for_each(|(process, _)| process.is_due());
-        self.run(hands, Some(node));
+        self.processes.is_due(hands, Place::Node(node));
+        self.go_on(hands);
     }
 
-    fn lease(&mut self, _: &mut Hands<'_, '_>, node: usize, number: u64, valid_until: Option<Duration>) {
-        self.nodes.get(&node).into_iter().for_each(|(process, _)| process.lease(number, valid_until));
+    fn lease(&mut self, hands: &mut Hands<'_, '_>, node: usize, number: u64, valid_until: Option<Duration>) {
+        self.processes.lease(hands, Place::Node(node), number, valid_until);
+    }
+
+    fn client_lease(
+        &mut self,
+        hands: &mut Hands<'_, '_>,
+        client: u64,
+        number: u64,
+        valid_until: Option<Duration>,
+    ) {
+        self.processes.lease(hands, Place::Client(client), number, valid_until);
     }
 
     fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, ticket: Ticket, answer: &Answer) {
-        if self.nodes.get_mut(&node).is_some_and(|(process, _)| process.answered(ticket, answer)) {
-            self.run(hands, Some(node));
+        self.processes.answered(hands, node, ticket, answer);
+        self.go_on(hands);
+    }
+
+    fn client_answered(&mut self, hands: &mut Hands<'_, '_>, ticket: Ticket, answer: &Answer) {
+        self.processes.client_answered(hands, ticket, answer);
+    }
+
+    fn event(&mut self, hands: &mut Hands<'_, '_>, node: usize, event: &Event) {
+        if let Some(process) = self.processes.get(Place::Node(node)) {
+            process.publish(hands);
+            process.handle.link().subscribers.publish(core::slice::from_ref(event));
         }
+        self.processes.schedule_woken(hands);
     }
 
     fn recovered(&mut self, hands: &mut Hands<'_, '_>) {
-        self.shared.borrow_mut().has_recovered = true;
-        drop(WakesTest(self.shared.clone()));
-        self.run(hands, None);
+        self.shared.recover();
+        self.go_on(hands);
     }
 
     fn done(&self) -> bool {
-        self.outside.is_done()
+        self.body.is_finished()
+    }
+
+    fn waits_for(&self) -> Option<String> {
+        let mut text = self.shared.waits().join(" and ");
+        if text.is_empty() {
+            text =
+                "a future that is not of the simulator, such as a channel or the timer of an executor".into();
+        }
+        let of_process = |(place, process): (&Place, &crate::tasks::Process)| {
+            let requests: Vec<String> = process.requests().take(3).map(describe).collect();
+            (!requests.is_empty()).then(|| format!("{place}: {}", requests.join(", ")))
+        };
+        let requests: Vec<String> = self.processes.iter().filter_map(of_process).collect();
+        Some(if requests.is_empty() {
+            text
+        } else {
+            format!("{text} (unanswered at {})", requests.join("; "))
+        })
     }
 }

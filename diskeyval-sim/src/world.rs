@@ -3,6 +3,7 @@
 //! There is one thread and one event queue. All randomness comes from one source, so the same plan always
 //! gives the same events.
 
+mod aims;
 mod byzantine;
 mod clients;
 mod clock;
@@ -42,9 +43,10 @@ use crate::plan::extra::ExtraSetting;
 use crate::plan::{Deed, Plan, Setting};
 use crate::program::{Program, Wish};
 use crate::recordings::Recorders;
+use aims::Aim;
 use byzantine::ByzantinePeer;
-pub(crate) use clients::Client;
 use clients::ClientDue;
+pub(crate) use clients::{CLIENTS_OF_TESTS, Client};
 use clock::Clock;
 use disk::Disk;
 use disks::Log;
@@ -102,6 +104,7 @@ pub(crate) struct World<'w, 'k, 'c> {
     /// The clients outside the cluster.
     clients: Vec<Client>,
     deeds: Vec<Deed>,
+    aims: Vec<Aim>,
     /// Rises when the recovery phase begins. Ends of faults that were scheduled in an earlier phase are
     /// ignored.
     phase: u32,
@@ -397,6 +400,7 @@ impl<'w, 'k, 'c> World<'w, 'k, 'c> {
             conns: Vec::new(),
             byzantine_peers: Vec::new(),
             deeds,
+            aims: Vec::new(),
             phase: 0,
             ready: 0,
             program,

@@ -29,15 +29,15 @@ use std::sync::OnceLock;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::host::{RecoverError, StartError};
+use diskeyval_core::host::{RecoverError, StartError, StoreConfig};
 use diskeyval_core::{ClientConfig, Config, NodeId, Tls};
 
 #[cfg(unix)]
 pub use broken_pipe::break_connections;
 pub use calls::{
-    Another, Awaited, Calls, Campaign, Change, Client, ClientCalls, Cluster, Drive, Events, Group, Lease,
-    Leased, Lock, Locked, Lost, METHODS, Node, Parcel, ParcelChange, Pending, Recoverable, Told, Watcher,
-    Watching,
+    Another, Awaited, Body, Calls, Campaign, Change, Client, ClientCalls, Cluster, Drive, Events, Group,
+    HolderWatcher, HolderWatcherCalls, Lease, Leased, Lock, Locked, Lost, METHODS, Mirror, MirrorCalls, Node,
+    Parcel, ParcelChange, Pending, Recoverable, Told, TryChange, TryParcelChange, Watcher, Watching,
 };
 pub use names::ALONE;
 
@@ -95,6 +95,15 @@ pub trait Product: Sync {
     fn connect(&self, config: ClientConfig) -> Result<Client, StartError> {
         let _ = config;
         panic!("this product does not have Client::connect")
+    }
+
+    /// `AnyStore::open`, then `AnyStore::node`.
+    ///
+    /// # Errors
+    /// Those of the product.
+    fn open(&self, config: StoreConfig) -> Result<Option<Node>, StartError> {
+        let _ = config;
+        panic!("this product does not have AnyStore::open")
     }
 
     /// `Cluster::dev`.

@@ -4,14 +4,15 @@ use arbitrary::{Arbitrary, Result, Unstructured};
 
 use super::Plan;
 use crate::choice::Choices;
-use crate::draw::{Wishes, draw};
+use crate::draw::Wishes;
+use crate::draw::programs::{LONGEST_FAULT, draw_for_program};
 
 /// Each choice of the plan consumes some bytes. When they run out, the remaining choices take the simplest
-/// value.
+/// value. In such a plan the store keeps all its guarantees, so it suits the tests of programs.
 impl<'a> Arbitrary<'a> for Plan {
     fn arbitrary(bytes: &mut Unstructured<'a>) -> Result<Plan> {
         let bytes = bytes.bytes(bytes.len())?;
-        Ok(draw(&mut Choices::from_bytes(bytes), &Wishes::default()))
+        Ok(draw_for_program(&mut Choices::from_bytes(bytes), &Wishes::default(), LONGEST_FAULT))
     }
 }
 
@@ -25,6 +26,7 @@ mod tests {
         for length in [0, 1, 10, 100, 2000] {
             let plan = Plan::arbitrary(&mut Unstructured::new(&bytes[..length])).expect("a plan");
             assert_eq!(plan.check(), Ok(()), "of {length} bytes");
+            assert!(!(plan.setting.ruin || plan.forgets() || plan.parts()), "of {length} bytes");
         }
     }
 }

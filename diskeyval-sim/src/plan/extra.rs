@@ -28,6 +28,13 @@ kinds! {
         Burst = "burst" { keys: u32 [1..=100_000] },
         /// The links of the target take `delay` longer, and carry `rate` bytes a second in each direction.
         FarLink = "far-link" { delay: Duration [SHORT], rate: u32 [1_000..=u32::MAX] },
+        /// The next process that has had a lock or lease for `steps` steps is paused, for the duration longer than that lives. If there
+        /// is none `within` a time, any holder is paused.
+        PauseHolder = "pause-holder" { steps: u32, within: Duration },
+        /// The same, but the process is cut off.
+        CutHolder = "cut-holder" { steps: u32, within: Duration },
+        /// After `writes` writes of programs, the next one gets no answer, for the duration longer than its time limit.
+        LoseAnswer = "lose-answer" { writes: u32 },
     }
 }
 

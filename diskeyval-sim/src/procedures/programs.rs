@@ -7,20 +7,20 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use diskeyval_core::host::{Handle, SimulatedRedis, WatchEvent};
+use diskeyval_core::host::{Handle, Lock, SimulatedRedis, WatchEvent};
 use diskeyval_core::{Error, Refusal};
 
 use super::Book;
 use crate::choice::Choices;
 use crate::tasks::{Place, Process};
 
-type Shared = Rc<RefCell<Book>>;
+pub(super) type Shared = Rc<RefCell<Book>>;
 
 /// What has to go on once a majority is undisturbed.
 pub(super) const ALL: &[&str] = &["lock", "update", "copy", "transaction", "script"];
 
 /// The pause of a program after an error.
-const PAUSE: Duration = Duration::from_millis(50);
+pub(super) const PAUSE: Duration = Duration::from_millis(50);
 
 /// How long a process takes part in an election.
 const CANDIDATE: Duration = Duration::from_secs(3);
@@ -51,21 +51,19 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
 }
 
 /// Returns a pause up to a number of milliseconds.
-fn span(choices: &mut Choices<'_>, longest: u64) -> Duration {
+pub(super) fn span(choices: &mut Choices<'_>, longest: u64) -> Duration {
     Duration::from_millis(choices.between(1, longest))
 }
 
 /// Takes a lock again and again, and holds it for a while.
 async fn take_locks(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
-    let mut campaign = handle.campaign("one", Duration::from_millis(600));
     loop {
         let ttl = Duration::from_millis(*choices.pick(&[300, 1_000, 3_000]));
         let taken = match choices.below(4) {
             0 => handle.try_lock("one", ttl).await,
             1 => handle.lock_timeout("one", ttl, span(&mut choices, 2_000)).await,
             2 => handle.lock("one", ttl).await.map(Some),
-            // Giving it up leaves the queue.
-            _ => handle.within(CANDIDATE, campaign.next()).await.flatten().transpose(),
+            _ => take_part(&handle, &mut choices).await,
         };
         if let Err(Error::Refused(Refusal::NotYet { .. })) = taken {
             // Nobody can have a lock while a member runs the release before.
@@ -85,6 +83,17 @@ async fn take_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
         }
         handle.sleep(span(&mut choices, 300)).await;
     }
+}
+
+/// Takes part in an election for a while, as a loop with `select!` and a tick does.
+async fn take_part(handle: &Handle, choices: &mut Choices<'_>) -> Result<Option<Lock>, Error> {
+    let (mut campaign, end) = (handle.campaign("one", Duration::from_millis(600)), handle.now() + CANDIDATE);
+    while handle.now() < end {
+        if let Some(elected) = handle.within(span(choices, 500), campaign.next()).await {
+            return elected.transpose();
+        }
+    }
+    Ok(None)
 }
 
 /// Takes a lock that no other process wants, and deletes its key. The holder has to learn that, or fail to renew its lease.
@@ -118,7 +127,7 @@ async fn count(handle: Handle, mut choices: Choices<'static>, book: Shared) {
 }
 
 /// Returns the number at the beginning of a value. What follows makes the value unique, as the rules of the store expect.
-fn number(text: &[u8]) -> u64 {
+pub(super) fn number(text: &[u8]) -> u64 {
     let digits = text.iter().take_while(|byte| byte.is_ascii_digit());
     digits.fold(0, |number, digit| number * 10 + u64::from(digit - b'0'))
 }

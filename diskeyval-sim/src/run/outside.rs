@@ -7,9 +7,9 @@ use diskeyval_core::{Answer, Op, Request};
 use super::{Bounds, LONGEST_BUDGET, must};
 use crate::observe::Violation;
 use crate::procedures;
-use crate::world::World;
+use crate::world::{CLIENTS_OF_TESTS, World};
 
-const KEY: &str = "outside";
+pub(crate) const KEY: &str = "outside";
 
 /// How long a client may stay with a node that cannot serve it, with the time to notice that and to dial the next one.
 const PER_NODE: Duration = Duration::from_secs(6);
@@ -33,7 +33,8 @@ pub(super) fn clients_go_on(
         return Ok(false);
     }
     // Their programs always wait for something.
-    if !procedures::are_in(&world.setting) {
+    if !procedures::are_in(&world.setting) && !clients.iter().any(|client| CLIENTS_OF_TESTS.contains(client))
+    {
         must(
             world,
             "V2",

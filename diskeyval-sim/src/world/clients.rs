@@ -1,5 +1,6 @@
 //! Clients outside the cluster: each is a program with an engine of its own, and a connection to one node at a time.
 
+use core::ops::Range;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -22,6 +23,9 @@ use crate::plan::Setting;
 
 /// How long the cluster remembers a client that says nothing. A pause can be longer.
 const SESSION_TTL: Duration = Duration::from_secs(3);
+
+/// The numbers of the clients that a test can start. All nodes allow them.
+pub(crate) const CLIENTS_OF_TESTS: Range<u64> = 2001..2017;
 
 /// A client.
 #[derive(Clone, Hash)]
@@ -50,6 +54,8 @@ pub(super) enum ClientDue {
     /// A dial of this process has ended: at this node, or in silence.
     Dialled(u32, DialId, Option<usize>),
     Resume,
+    /// It loses its connection, and is paused.
+    Silence(Duration),
 }
 
 fn name_of(number: u64) -> String {
@@ -106,6 +112,11 @@ impl Client {
 
     pub(super) fn name(&self) -> String {
         name_of(self.number)
+    }
+
+    /// Returns whether it has this number, and a node serves it.
+    pub(crate) fn is_connected_as(&self, number: u64) -> bool {
+        self.number == number && self.engine.is_connected()
     }
 
     /// Returns what its clock shows, and whether it is paused, if it has this number.
@@ -212,6 +223,11 @@ impl World<'_, '_, '_> {
                 self.client_dialled(client, dial, to);
             }
             ClientDue::Dialled(..) => {}
+            ClientDue::Silence(lasting) if self.phase == 0 => {
+                (0..self.nodes.len()).for_each(|node| self.cut_clients_if(node, |other| other == client));
+                self.pause_client(client as u64, lasting);
+            }
+            ClientDue::Silence(_) => {}
         }
     }
 
@@ -273,9 +289,15 @@ impl World<'_, '_, '_> {
 
     /// Breaks the connections between a node and all clients.
     pub(super) fn cut_clients(&mut self, node: usize) {
+        self.cut_clients_if(node, |_| true);
+    }
+
+    fn cut_clients_if(&mut self, node: usize, is_cut: impl Fn(usize) -> bool) {
         let is_of_client = |conn: &usize| {
             let sides = self.conns[*conn].as_ref().map(|conn| &conn.sides);
-            sides.is_some_and(|sides| sides.iter().any(|side| matches!(side.party, Party::Client(_))))
+            sides.is_some_and(|sides| {
+                sides.iter().any(|side| matches!(side.party, Party::Client(client) if is_cut(client)))
+            })
         };
         let cut: Vec<usize> = self.nodes[node].conns.iter().copied().filter(is_of_client).collect();
         if !cut.is_empty() {
@@ -332,6 +354,24 @@ impl World<'_, '_, '_> {
         }
     }
 
+    /// Pauses the client with this number.
+    pub(super) fn silence_client(&mut self, number: u64, lasting: Duration) {
+        let client = self.clients.iter().position(|client| client.number == number);
+        client.into_iter().for_each(|client| self.pause_client(client as u64, lasting));
+    }
+
+    /// Cuts off a client, and pauses it, when what it sends now has arrived at the latest.
+    pub(super) fn silence_client_soon(&mut self, number: u64, lasting: Duration) {
+        if let Some(client) = self.clients.iter().position(|client| client.number == number) {
+            self.schedule_in(self.setting.delay.1, Due::Client(client, ClientDue::Silence(lasting)));
+        }
+    }
+
+    /// Starts a client that a test has asked for.
+    pub(super) fn add_client(&mut self, number: u64) {
+        self.clients.push(Client::new(number, &self.hosts, &self.setting, &mut self.noise));
+    }
+
     pub(super) fn resume_clients(&mut self) {
         for client in 0..self.clients.len() {
             self.client_is_due(client, ClientDue::Resume);
@@ -339,6 +379,13 @@ impl World<'_, '_, '_> {
     }
 
     // Requests.
+
+    /// Tells a client that its program no longer waits for a write.
+    pub(super) fn drop_write_of_client(&mut self, number: u64, ticket: Ticket) {
+        if let Some(client) = self.clients.iter().position(|client| client.number == number) {
+            self.give_client(client, Input::Dropped { ticket });
+        }
+    }
 
     pub(super) fn ask_client(&mut self, number: u64, ticket: Ticket, request: Request, budget: Duration) {
         let Some(client) = self.clients.iter().position(|client| client.number == number) else { return };

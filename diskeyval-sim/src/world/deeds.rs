@@ -100,10 +100,7 @@ impl World<'_, '_, '_> {
                 let pairs = self.pairs(|from, to| from != one && to != one && split(from, to));
                 self.block_for(pairs, lasting);
             }
-            Fault::Isolate => {
-                let pairs = self.pairs(|from, to| (from == one) != (to == one));
-                self.block_for(pairs, lasting);
-            }
+            Fault::Isolate => self.isolate(one, lasting),
             Fault::CutLink if one != other => self.cut(one, other),
             Fault::FlappingLink if one != other => {
                 for time in 1..=8 {
@@ -208,13 +205,17 @@ impl World<'_, '_, '_> {
         }
     }
 
-    fn pairs(&self, which: impl Fn(usize, usize) -> bool) -> Vec<(usize, usize)> {
+    pub(super) fn pairs(&self, which: impl Fn(usize, usize) -> bool) -> Vec<(usize, usize)> {
         let nodes = self.nodes.len();
         let all = (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to)));
         all.filter(|(from, to)| from != to && which(*from, *to)).collect()
     }
 
-    fn block_for(&mut self, pairs: Vec<(usize, usize)>, lasting: Duration) {
+    pub(super) fn isolate(&mut self, node: usize, lasting: Duration) {
+        self.block_for(self.pairs(|from, to| (from == node) != (to == node)), lasting);
+    }
+
+    pub(super) fn block_for(&mut self, pairs: Vec<(usize, usize)>, lasting: Duration) {
         self.block(&pairs);
         self.undo_in(lasting, Undo::Unblock(pairs));
     }
@@ -372,7 +373,7 @@ impl World<'_, '_, '_> {
         self.undo_in(Duration::from_millis(1), Undo::Exit { node, life, lasting });
     }
 
-    fn freeze(&mut self, node: usize, lasting: Duration) {
+    pub(super) fn freeze(&mut self, node: usize, lasting: Duration) {
         if self.up[node] && !self.nodes[node].frozen {
             self.nodes[node].frozen = true;
             self.nodes[node].thawed_at = Time(u64::MAX);
@@ -459,6 +460,7 @@ impl World<'_, '_, '_> {
     /// make progress by itself, and otherwise all nodes whose disk was not lost.
     pub(crate) fn begin_recovery_phase(&mut self) -> Vec<usize> {
         self.phase += 1;
+        self.aims.clear();
         self.note(Noted::Phase {
             text: "the recovery phase begins: no more faults for the surviving majority".into(),
         });

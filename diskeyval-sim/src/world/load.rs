@@ -5,6 +5,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use diskeyval_core::{Batch, Command, Op, Request, Ticket};
 
+use super::aims::Aim;
 use super::{Due, Time, World};
 use crate::notes::name;
 use crate::plan::extra::ExtraFault;
@@ -38,6 +39,9 @@ impl World<'_, '_, '_> {
             ExtraFault::FarLink { delay, rate } => {
                 self.move_away(node, delay, rate);
                 self.undo_in(lasting, super::Undo::FarLink(node));
+            }
+            ExtraFault::PauseHolder { .. } | ExtraFault::CutHolder { .. } | ExtraFault::LoseAnswer { .. } => {
+                self.aims.push(Aim { fault, since: self.now, beyond: lasting });
             }
         }
     }

@@ -56,7 +56,11 @@ pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: 
     config.max_clock_drift = setting.lease.then_some(DRIFT);
     config.limits = limits(setting.log_bytes);
     config.limits.state_bytes = ExtraSetting::quota_of(deeds, node);
-    config.clients = Plan::outside_clients(deeds).into_iter().map(clients::access).collect();
+    config.clients = Plan::outside_clients(deeds)
+        .into_iter()
+        .chain(clients::CLIENTS_OF_TESTS)
+        .map(clients::access)
+        .collect();
     let mut persistence = Persistence::in_dir("disk");
     persistence.compact_every = setting.compact_every;
     config.persistence = Some(persistence).filter(|_| !setting.memory);

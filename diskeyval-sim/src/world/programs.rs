@@ -2,15 +2,19 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Input, Request, RoleName, Term};
+use diskeyval_core::{Engine, Input, Request, RoleName, Term};
 
 use super::{Due, Node, World};
 use crate::notes::What;
 use crate::observe::Time;
 use crate::program::{Hands, Program, Wish};
+use crate::tasks::{Place, is_write};
 
 /// After this time, a timer that fired in a paused process is tried again.
 const PAUSED: Duration = Duration::from_millis(5);
+
+/// A node that its program has stopped starts again after this time.
+const RESTART: Duration = Duration::from_millis(200);
 
 impl<'c> World<'_, '_, 'c> {
     /// Calls the program. Its requests are carried out at the end of the step.
@@ -22,6 +26,7 @@ impl<'c> World<'_, '_, 'c> {
             clients: &self.clients,
             told: self.watchers.notes.is_some(),
             at_rest: self.program_has_ended,
+            has_aims: !self.aims.is_empty(),
             choices: &mut self.noise,
             next_ticket: &mut self.next_ticket,
             wishes: &mut self.wishes,
@@ -32,6 +37,11 @@ impl<'c> World<'_, '_, 'c> {
     /// Returns whether the program is done.
     pub(crate) fn program_is_done(&self) -> bool {
         self.program.done()
+    }
+
+    /// Returns what the program waits for, if it says so.
+    pub(crate) fn program_waits_for(&self) -> Option<String> {
+        self.program.waits_for()
     }
 
     /// Ends the program: its timers no longer fire, and it sends no requests, so that the cluster becomes
@@ -50,7 +60,18 @@ impl<'c> World<'_, '_, 'c> {
                     self.schedule_in(after, Due::ProgramOf { node, life, tag });
                 }
                 Wish::Say { node, text } => self.note(What::Event { node, text }),
+                Wish::AddClient(client) => self.add_client(client),
+                Wish::Stop(node) => self.stop(node, RESTART),
+                Wish::Holds { place, ttl, step } => self.aim_at_holder(place, ttl, step),
+                Wish::Dropped(Place::Node(node), ticket) if self.up[node] => {
+                    self.give(node, Input::Dropped { ticket })
+                }
+                Wish::Dropped(Place::Client(client), ticket) => self.drop_write_of_client(client, ticket),
+                Wish::Dropped(..) => {}
                 Wish::AskClient { client, ticket, request, budget } => {
+                    if is_write(&request) {
+                        self.aim_at_write(Place::Client(client), budget);
+                    }
                     self.ask_client(client, ticket, request, budget);
                 }
                 Wish::Ask { client, node, ticket, request, budget } => {
@@ -60,6 +81,9 @@ impl<'c> World<'_, '_, 'c> {
                     if self.watchers.notes.is_some() {
                         let text = crate::clients::describe(&request);
                         self.note(What::Ask { client, ticket: ticket.0, node, text });
+                    }
+                    if is_write(&request) && !self.own_answers.contains_key(&ticket) {
+                        self.aim_at_write(Place::Node(node), budget);
                     }
                     let now = self.now;
                     self.nodes[node].waiting += 1;
@@ -88,6 +112,11 @@ impl<'c> World<'_, '_, 'c> {
 }
 
 impl Node {
+    /// Returns its engine, while its process runs.
+    pub(crate) fn engine(&self) -> Option<&Engine> {
+        self.engine.as_ref()
+    }
+
     /// Returns what its clock shows.
     pub(crate) fn clock(&self, now: Time) -> Duration {
         Duration::from_nanos(self.clock.read(now).as_nanos())

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use diskeyval_core::{Answer, NodeId, Term, Ticket};
 use xxhash_rust::xxh3::Xxh3;
 
+use super::aims::Aim;
 use super::byzantine::ByzantinePeer;
 use super::net::{Conn, Routes};
 use super::turn::Scratch;
@@ -64,6 +65,7 @@ saved! {
         routes: Routes,
         byzantine_peers: Vec<ByzantinePeer>,
         clients: Vec<Client>,
+        aims: Vec<Aim>,
         ready: u64,
         asked_for: Vec<(Time, Vec<NodeId>)>,
         next_ticket: u64,

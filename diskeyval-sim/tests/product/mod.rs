@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use diskeyval_sim::api_methods;
 use diskeyval_sim::conformance::api::{
-    self, Campaign, Change, Client, Cluster, Drive, Events, Lease, Lock, Node, Parcel, ParcelChange, Pending,
-    Product, Recoverable, Watcher,
+    self, Body, Campaign, Change, Client, Cluster, Drive, Events, HolderWatcher, Lease, Lock, Mirror, Node,
+    Parcel, ParcelChange, Pending, Product, Recoverable, TryChange, TryParcelChange, Watcher,
 };
 
 use super::product::{self, *};
@@ -51,6 +51,10 @@ impl Product for Tested {
 
     fn connect(&self, config: ClientConfig) -> Result<Client, StartError> {
         now(product::Client::connect(config)).wrap()
+    }
+
+    fn open(&self, config: StoreConfig) -> Result<Option<Node>, StartError> {
+        Ok(now(AnyStore::open(config))?.node().map(Wrap::wrap))
     }
 
     fn dev(&self, nodes: usize) -> Result<Cluster, String> {
@@ -148,7 +152,14 @@ macro_rules! types {
     )* };
 }
 
+/// The values of a mirror.
+trait Value: Clone + Send + Sync {}
+
+impl<T: Clone + Send + Sync> Value for T {}
+
 types! {
+    MirrorCalls for Mirror<T: Value>;
+    HolderWatcherCalls for HolderWatcher;
     Calls for Node;
     ClientCalls for Client;
     Group for Cluster;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::host::{
-    Added, Commit, Deleted, Notice, RecoverError, Recovered, RenewalError, Swap, TooManyWatchers, TypedPage,
-    TypedUpdate, Watch, WatchEvent,
+    Added, ClusterError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recovered, RenewalError,
+    Swap, TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch, WatchEvent,
 };
 use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{
@@ -27,6 +27,15 @@ pub type Change = Box<dyn FnMut(Option<&[u8]>) -> Bytes>;
 
 /// Makes the new typed value from the old one.
 pub type ParcelChange = Box<dyn FnMut(Option<Parcel>) -> Parcel>;
+
+/// Makes the new value and a result from the old value, or refuses.
+pub type TryChange = Box<dyn FnMut(Option<&[u8]>) -> Result<(Bytes, usize), Error>>;
+
+/// The same for a typed value.
+pub type TryParcelChange = Box<dyn FnMut(Option<Parcel>) -> Result<(Parcel, u32), Error>>;
+
+/// The function of a transaction.
+pub type Body = Box<dyn FnMut(&mut Transaction) -> Result<usize, Error>>;
 
 /// The methods that were called so far.
 static CALLED: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
@@ -133,6 +142,16 @@ api_methods! { Watcher calls
     trait Watching for Watcher<U = Update>: Send;
 }
 
+api_methods! { Mirror calls
+    /// A local copy of the keys with a prefix.
+    trait MirrorCalls for Mirror<T>: Send;
+}
+
+api_methods! { HolderWatcher calls
+    /// Follows who holds a lock.
+    trait HolderWatcherCalls for HolderWatcher: Send;
+}
+
 api_methods! { Lease calls
     /// A lease.
     trait Leased for Lease: Send;
@@ -156,6 +175,8 @@ const OF_OTHERS: &[&str] = &[
     "Node::with_driver_on",
     "Node::typed",
     "Client::connect",
+    "AnyStore::open",
+    "AnyStore::node",
     "Cluster::dev",
     "Cluster::dev_with",
     "Recoverable::open",
@@ -170,6 +191,8 @@ pub static METHODS: LazyLock<Vec<&'static str>> = LazyLock::new(|| {
         Pending::<()>::METHODS,
         Events::METHODS,
         Watcher::<Update>::METHODS,
+        Mirror::<()>::METHODS,
+        HolderWatcher::METHODS,
         Lease::METHODS,
         Lock::METHODS,
         Recoverable::METHODS,

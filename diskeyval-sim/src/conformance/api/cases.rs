@@ -13,6 +13,7 @@ mod leaders;
 mod lives;
 mod members;
 mod ranges;
+mod ready_parts;
 mod recordings;
 mod redis;
 mod start;
@@ -85,6 +86,31 @@ pub(super) const CASES: &[Case] = &[
         "a-client-outside",
         "A client that is no member reads, writes, watches, and keeps leases and locks, also after its node has ended.",
         clients::outside,
+    ),
+    case(
+        "transactions",
+        "A transaction of a node or client commits all its changes or none, runs again after a conflict, and can refuse.",
+        ready_parts::transactions,
+    ),
+    case(
+        "many-updates-of-one-key",
+        "Updates of one key by many threads of a node all commit, and cause no conflicts among themselves.",
+        ready_parts::many_updates_of_one_key,
+    ),
+    case(
+        "mirrors",
+        "A mirror has whole batches, reports changes, survives a value of another type, and stays readable after its node has ended.",
+        ready_parts::mirrors,
+    ),
+    case(
+        "holders",
+        "Nodes and clients read and follow who holds a lock; a lock and a watcher keep their client running.",
+        ready_parts::holders,
+    ),
+    case(
+        "a-node-or-a-client",
+        "A configuration decides whether a store is a node or a client; nodes start from one list of members.",
+        ready_parts::a_node_or_a_client,
     ),
     case(
         "rights-of-clients",

@@ -17,7 +17,6 @@ macro_rules! api_methods {
         async snapshot(&self) -> Result<u64, Error>;
         fn events(&self) -> Result<Events, TooManyWatchers>;
         fn events_without_changes(&self) -> Result<Events, TooManyWatchers>;
-        fn id(&self) -> NodeId = self.0.id().clone();
         fn local_addr(&self) -> SocketAddr;
         fn monitor_addr(&self) -> Option<SocketAddr>;
         fn redis_addr(&self) -> Option<SocketAddr>;
@@ -71,6 +70,16 @@ macro_rules! api_methods {
             = self.0.typed().watch(watch), "Typed::watch";
         async typed_watch_prefix(&self, prefix: Bytes) -> Result<Watcher<TypedUpdate<Parcel>>, Error>
             = self.0.typed().watch_prefix(prefix), "Typed::watch_prefix";
+        async typed_try_update(&self, key: Bytes, change: TryParcelChange) -> Result<u32, Error>
+            = self.0.typed().try_update(key, change), "Typed::try_update";
+        async typed_get_and_expire(&self, key: Bytes, expiry: Expiry) -> Result<Option<Parcel>, Error>
+            = self.0.typed().get_and_expire(key, expiry), "Typed::get_and_expire";
+        async typed_get_in(&self, key: Bytes) -> Result<Option<Parcel>, Error>
+            = self.0.transaction(|tx| self.0.typed().get_in(tx, key.clone())), "Typed::get_in";
+        async typed_set_in(&self, key: Bytes, value: Parcel) -> Result<(), Error>
+            = self.0.transaction(|tx| self.0.typed().set_in(tx, key.clone(), &value)), "Typed::set_in";
+        async typed_mirror(&self, prefix: Bytes) -> Result<Mirror<Parcel>, Error>
+            = self.0.typed().mirror(prefix), "Typed::mirror";
         fn typed_set_op(&self, key: Bytes, value: Parcel) -> Result<Op, Error>
             = self.0.typed().set_op(key, &value), "Typed::set_op";
         fn typed_expect_value(&self, value: Parcel) -> Result<Expect, Error>
@@ -85,6 +94,7 @@ macro_rules! api_methods {
 
     // Those that nodes and clients have.
     (Store $of:ident $then:ident $($with:tt)*) => { $then! { $($with)* { self $of
+        fn id(&self) -> NodeId = self.0.id().clone();
         fn with_timeout(&self, budget: Duration) -> $of;
         async set(&self, key: Bytes, value: Bytes) -> Result<Commit, Error>;
         async delete(&self, key: Bytes) -> Result<Deleted, Error>;
@@ -98,6 +108,11 @@ macro_rules! api_methods {
             = self.0.typed_json().set(key, &value);
         async compare_and_delete(&self, key: Bytes, expect: Expect) -> Result<Swap, Error>;
         async update(&self, key: Bytes, change: Change) -> Result<Commit, Error>;
+        async try_update(&self, key: Bytes, change: TryChange) -> Result<usize, Error>;
+        async transaction(&self, body: Body) -> Result<usize, Error>;
+        async mirror(&self, prefix: Bytes) -> Result<Mirror<Bytes>, Error>;
+        async holder(&self, name: Bytes) -> Result<Option<Holder>, Error>;
+        async watch_holder(&self, name: Bytes) -> Result<HolderWatcher, Error>;
         async set_with(&self, key: Bytes, value: Bytes, expiry: Expiry) -> Result<Commit, Error>;
         async expire(&self, key: Bytes, expiry: Expiry) -> Result<bool, Error>;
         async get_and_expire(&self, key: Bytes, expiry: Expiry) -> Result<Option<Versioned>, Error>;
@@ -130,6 +145,7 @@ macro_rules! api_methods {
     (Cluster $then:ident $($with:tt)*) => { $then! { $($with)* { self Cluster
         fn node(&self, number: usize) -> Node;
         fn nodes(&self) -> Vec<Node>;
+        async client(&self) -> Result<Client, ClusterError>;
         async leader(&self, timeout: Duration) -> Result<Node, Error>;
         async end(&self) -> ();
     } } };
@@ -157,11 +173,24 @@ macro_rules! api_methods {
         fn end(&self) -> Option<Error> = self.0.end().cloned();
     } } };
 
+    (Mirror $then:ident $($with:tt)*) => { $then! { $($with)* { self Mirror
+        fn get(&self, key: Bytes) -> Result<Option<T>, Error>;
+        fn view(&self) -> MirrorView<T>;
+        fn age(&self) -> Duration;
+        async changed(&mut self) -> Result<MirrorView<T>, Error>;
+    } } };
+
+    (HolderWatcher $then:ident $($with:tt)*) => { $then! { $($with)* { self HolderWatcher
+        fn current(&self) -> Option<Holder>;
+        async changed(&mut self) -> Result<Option<Holder>, Error>;
+    } } };
+
     (Lease $then:ident $($with:tt)*) => { $then! { $($with)* { self Lease
         fn id(&self) -> LeaseId;
         fn remaining(&self) -> Duration;
         fn is_lost(&self) -> bool;
         async wait_lost(&self, span: Duration) -> bool;
+        async lost(&self) -> ();
         async revoke(move self) -> Result<(), Error>;
     } } };
 
@@ -170,6 +199,7 @@ macro_rules! api_methods {
         fn lease(&self) -> LeaseId = self.0.lease().id();
         fn is_lost(&self) -> bool;
         async wait_lost(&self, span: Duration) -> bool;
+        async lost(&self) -> ();
         async unlock(move self) -> Result<(), Error>;
     } } };
 

@@ -25,6 +25,10 @@ pub const ALONE: &[(&str, &str, &str)] = &[
         "async functions run in the simulator, which needs their timers; a thread sleeps by itself",
     ),
     ("smol", "Node::within", "as `Node::sleep`"),
+    ("smol", "Node::now", "as `Node::sleep`"),
+    ("smol", "Client::now", "as `Node::sleep`"),
+    ("mio", "Mirror::changed_timeout", "an async program drops the future of `changed`"),
+    ("mio", "HolderWatcher::changed_timeout", "as `Mirror::changed_timeout`"),
     ("smol", "Client::sleep", "as `Node::sleep`"),
     ("smol", "Client::within", "as `Node::sleep`"),
     (

@@ -56,7 +56,7 @@ macro_rules! kinds {
         $($(#[$doc:meta])* $kind:ident = $name:literal { $($field:ident: $type:ty $([$range:expr])?),* $(,)? },)*
     }) => {
         $(#[$about])*
-        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub(crate) enum $kinds {
             $($(#[$doc])* $kind { $($field: $type),* },)*
         }
