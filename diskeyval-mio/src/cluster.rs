@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
-use diskeyval_core::{Config, Error};
-use diskeyval_host::{ClusterError, dev_cluster, leader_among, wait};
+use diskeyval_core::{ClientConfig, Config, Error};
+use diskeyval_host::{ClusterError, DevCluster, leader_among, wait};
 
-use crate::store::Node;
+use crate::store::{Client, Node};
 
 /// A cluster of nodes named `node-1`, `node-2` and so on in this process. They are memory-only and use
 /// mutual TLS on loopback, with a certificate authority that exists only for this value.
 #[derive(Debug)]
 pub struct Cluster {
     nodes: Vec<Node>,
+    client: ClientConfig,
 }
 
 impl Cluster {
@@ -28,8 +29,9 @@ impl Cluster {
     /// # Errors
     /// A node cannot start. The others are stopped.
     pub fn dev_with(n: usize, adjust: impl Fn(Config) -> Config) -> Result<Cluster, ClusterError> {
-        let mut cluster = Cluster { nodes: Vec::with_capacity(n) };
-        for (listener, config) in dev_cluster(n, adjust)? {
+        let DevCluster { nodes, client } = DevCluster::prepare(n, adjust)?;
+        let mut cluster = Cluster { nodes: Vec::with_capacity(n), client };
+        for (listener, config) in nodes {
             // If this fails, dropping the cluster stops the nodes that are running.
             cluster.nodes.push(Node::start_on(listener, config)?);
         }
@@ -47,6 +49,14 @@ impl Cluster {
     /// Returns all nodes.
     pub fn nodes(&self) -> &[Node] {
         &self.nodes
+    }
+
+    /// Starts a remote client named `dev`, which may read and write all keys.
+    ///
+    /// # Errors
+    /// The client cannot start.
+    pub fn client(&self) -> Result<Client, ClusterError> {
+        Ok(Client::connect(self.client.clone())?)
     }
 
     /// Waits until a node leads, and returns it.

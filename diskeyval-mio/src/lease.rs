@@ -5,44 +5,61 @@ use std::time::Duration;
 use diskeyval_core::{Error, Expiry, LeaseId, host};
 use diskeyval_host::wait;
 
+use crate::store::{KeepsClient, Store};
+
 /// A lease: keys that are set with it ([`Node::set_with`](crate::Node::set_with)) are deleted when it ends.
 ///
 /// The node renews it every third of its time to live. It ends when it is dropped or [revoked](Lease::revoke), when the node
 /// stops, or when the node could not reach the cluster in time: then it [is lost](Lease::is_lost), and stays lost.
 ///
-/// A lease does not keep its node running.
+/// Dropping a lease in an outage is fine: it ends as soon as there is contact again.
+///
+/// A lease keeps its client running, but not its node.
 #[must_use = "the lease ends when it is dropped"]
 #[derive(Debug)]
-pub struct Lease(pub(crate) host::Lease);
+pub struct Lease {
+    lease: host::Lease,
+    /// This is dropped after the lease.
+    _keeps: KeepsClient,
+}
 
 impl Lease {
+    pub(crate) fn new<K>(lease: host::Lease, store: &Store<K>) -> Lease {
+        Lease { lease, _keeps: store.keep_client() }
+    }
+
     /// Returns the id of the lease. Any node can set keys with it.
     pub fn id(&self) -> LeaseId {
-        self.0.id()
+        self.lease.id()
     }
 
     /// Returns how long the lease is valid at least, if it is not renewed any more. Does not wait.
     pub fn remaining(&self) -> Duration {
-        self.0.remaining()
+        self.lease.remaining()
     }
 
     /// Returns `true` if the lease may have ended. Then its keys may be gone, and other processes may have them. Does not wait.
     pub fn is_lost(&self) -> bool {
-        self.0.is_lost()
+        self.lease.is_lost()
     }
 
     /// Waits until the lease is lost, for `span` at most. Returns whether it is.
     pub fn wait_lost(&self, span: Duration) -> bool {
-        wait(self.0.wait_lost(span))
+        wait(self.lease.wait_lost(span))
+    }
+
+    /// Waits until the lease is lost.
+    pub fn lost(&self) {
+        wait(self.lease.lost());
     }
 
     /// Ends the lease, and returns when its keys are deleted.
     ///
     /// # Errors
     /// - [`Refusal::LeaseEnded`](crate::Refusal::LeaseEnded): the lease was lost before, and its keys were deleted then.
-    /// - As [`Node::set`](crate::Node::set). The lease then ends with its time to live at the latest.
+    /// - As [`Node::set`](crate::Node::set). The lease then ends as soon as there is contact again.
     pub fn revoke(self) -> Result<(), Error> {
-        wait(self.0.revoke())
+        wait(self.lease.revoke())
     }
 }
 
@@ -66,9 +83,9 @@ pub struct Lock {
 }
 
 impl Lock {
-    pub(crate) fn new(taken: host::Lock) -> Lock {
+    pub(crate) fn new<K>(taken: host::Lock, store: &Store<K>) -> Lock {
         let (lease, token) = taken.into_parts();
-        Lock { lease: Lease(lease), token }
+        Lock { lease: Lease::new(lease, store), token }
     }
 
     /// Returns the fencing token. Each later holder of the lock has a higher one.
@@ -89,6 +106,11 @@ impl Lock {
     /// Waits until the lock is lost, for `span` at most. Returns whether it is.
     pub fn wait_lost(&self, span: Duration) -> bool {
         self.lease.wait_lost(span)
+    }
+
+    /// Waits until the lock is lost.
+    pub fn lost(&self) {
+        self.lease.lost();
     }
 
     /// Releases the lock, and returns when the next process can have it.

@@ -202,12 +202,6 @@ impl Node {
         self.handle.subscribe(Some(Backlog::without_changes())).map(Events)
     }
 
-    /// Returns the id of this node.
-    #[doc(alias = "nodeId")]
-    pub fn id(&self) -> &NodeId {
-        self.handle.id()
-    }
-
     /// Returns the address on which this node listens. If port 0 was configured, it has the real port.
     pub fn local_addr(&self) -> SocketAddr {
         self.inner.local_addr

@@ -17,7 +17,7 @@ use crate::notifier::Hub;
 ///
 /// Block for it with [`wait`](Pending::wait), check for it with [`try_take`](Pending::try_take), pass it to a callback
 /// with [`on_complete`](Pending::on_complete), or `.await` it on any executor. Dropping a `Pending` does not withdraw
-/// the request.
+/// the request. A write then counts as [`Error::Unknown`], so it never takes effect after a later one was acknowledged.
 ///
 /// The answer always arrives: within the time limit of the request, or when the node stops. It is returned once. After
 /// that, `wait`, `on_complete` and `.await` panic.

@@ -1,9 +1,11 @@
 //! The handle to a node or a client: keys, ranges, leases and locks.
 
+mod any;
 mod batches;
 mod expiry;
 mod ranges;
 mod tls;
+mod transactions;
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -13,7 +15,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::{Command, Error, Expect, IntoBytes, Outcome, Read, Versioned, View};
+use diskeyval_core::{Command, Error, Expect, IntoBytes, NodeId, Outcome, Read, Versioned, View};
 use diskeyval_host::{
     Commit, Control, Deleted, Encoding, Handle, Monitor, RedisPort, StartError, Swap, wait,
 };
@@ -23,10 +25,11 @@ use crate::lock;
 use crate::pending::Pending;
 use crate::typed::Typed;
 use crate::watcher::Watcher;
+pub use any::AnyStore;
 pub use expiry::Campaign;
 
 /// A handle to a linearizable map from bytes to bytes that all nodes of a cluster share. [`Node`] and [`Client`] are its two kinds,
-/// so a function can take either:
+/// so a function can take either. [`AnyStore`] is either one, as a configuration says.
 ///
 /// ```no_run
 /// use diskeyval_mio::{Error, Store};
@@ -47,12 +50,17 @@ pub struct Store<K> {
 /// The kinds of a [`Store`].
 pub mod kind {
     /// A member of the cluster.
-    #[derive(Debug)]
+    #[derive(Clone, Copy, Debug)]
     pub enum Node {}
 
     /// A program that uses a cluster without being a member.
-    #[derive(Debug)]
+    #[derive(Clone, Copy, Debug)]
     pub enum Client {}
+
+    /// A member or a client, as a configuration says.
+    #[derive(Clone, Copy, Debug)]
+    #[non_exhaustive]
+    pub enum Any {}
 }
 
 /// A running node: the handle to a linearizable map from bytes to bytes that all nodes of the cluster share.
@@ -103,8 +111,15 @@ pub type Node = Store<kind::Node>;
 ///
 /// A handle is cheap to clone. Calls block for the [timeout](crate::ClientConfig::timeout) at most, and fail as
 /// [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node has answered in time. If the nodes do not allow a
-/// call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). Dropping the last handle ends the client.
+/// call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The client ends when its last handle, lease, lock, watcher
+/// and mirror are dropped.
 pub type Client = Store<kind::Client>;
+
+/// Keeps a client running. A node is not kept: it is a member, and the program decides when it leaves.
+#[derive(Clone, Debug)]
+pub(crate) struct KeepsClient {
+    _client: Option<Client>,
+}
 
 /// What all handles share. Dropping the last one stops the node.
 pub(crate) struct Inner {
@@ -146,9 +161,20 @@ impl<K> Store<K> {
         Store { handle: self.handle.with_timeout(budget), inner: self.inner.clone(), kind: PhantomData }
     }
 
-    /// Returns the same handle, of whatever kind it is.
-    fn as_node(&self) -> Node {
+    /// Returns the id of this node, or the name of this client.
+    #[doc(alias = "nodeId")]
+    pub fn id(&self) -> &NodeId {
+        self.handle.id()
+    }
+
+    /// Returns the same handle as one of another kind.
+    fn cast<L>(&self) -> Store<L> {
         Store { handle: self.handle.clone(), inner: self.inner.clone(), kind: PhantomData }
+    }
+
+    /// Returns what a guard, a watcher or a mirror needs to keep its client running.
+    pub(crate) fn keep_client(&self) -> KeepsClient {
+        KeepsClient { _client: self.handle.is_client().then(|| self.cast()) }
     }
 
     pub(crate) fn pending<T>(&self, answer: diskeyval_host::Pending<T>) -> Pending<T> {
@@ -300,18 +326,14 @@ impl<K> Store<K> {
     /// Returns a handle to the same store for values of type `T`, which are serialized with postcard. **`T` must never change
     /// then**: see [`Typed`].
     pub fn typed<T>(&self) -> Typed<'static, T> {
-        Typed::new(self.as_node(), Encoding::Postcard)
+        Typed::new(self.cast(), Encoding::Postcard)
     }
 
     /// Returns a handle to the same store for values of type `T`, which are stored as JSON. `T` can gain fields, and programs in other
     /// languages can read it. JSON cannot store floats that are not finite, nor maps whose keys are no strings or numbers.
     pub fn typed_json<T>(&self) -> Typed<'static, T> {
-        Typed::new(self.as_node(), Encoding::Json)
+        Typed::new(self.cast(), Encoding::Json)
     }
-
-    // ---- What this node knows ---------------------------------------------------------------------
-
-    // ---- Leadership -------------------------------------------------------------------------------
 
     // ---- The end ----------------------------------------------------------------------------------
 

@@ -4,10 +4,11 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
-use diskeyval_host::{Commit, Deleted, Encoding, Swap, TypedPage, TypedUpdate, Watch, wait};
+use diskeyval_host::{Commit, Deleted, Encoding, Swap, Transaction, TypedPage, TypedUpdate, Watch, wait};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::mirror::Mirror;
 use crate::store::Node;
 use crate::watcher::Watcher;
 
@@ -80,6 +81,15 @@ impl<T: Serialize> Typed<'_, T> {
     /// [`Refusal::Codec`](crate::Refusal::Codec) if the value cannot be serialized.
     pub fn set_op(&self, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
         Ok(Op::set(key, self.encoding.encode(value)?))
+    }
+
+    /// Sets the value of a key in a [transaction](Node::transaction).
+    ///
+    /// # Errors
+    /// As [`set_op`](Typed::set_op).
+    pub fn set_in(&self, transaction: &mut Transaction, key: impl IntoBytes, value: &T) -> Result<(), Error> {
+        transaction.set(key, self.encoding.encode(value)?);
+        Ok(())
     }
 
     /// Returns the condition that a key has this value, for [`Op::check`] and [`Op::only_if`]. The serialized values are compared.
@@ -159,9 +169,74 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     pub fn update(&self, key: impl IntoBytes, change: impl FnMut(Option<T>) -> T) -> Result<Commit, Error> {
         wait(self.node.handle.update_typed(key, self.encoding, change))
     }
+
+    /// Replaces the value of a key, unless `change` refuses, as [`Node::try_update`] does.
+    ///
+    /// # Errors
+    /// The error of `change`, or as [`update`](Typed::update).
+    pub fn try_update<R, E: From<Error>>(
+        &self,
+        key: impl IntoBytes,
+        change: impl FnMut(Option<T>) -> Result<(T, R), E>,
+    ) -> Result<R, E> {
+        wait(self.node.handle.try_update_typed(key, self.encoding, change))
+    }
+}
+
+impl<T: DeserializeOwned + Send + Sync + 'static> Typed<'_, T> {
+    /// Returns a local copy of the keys with a prefix, which follows the store by itself. Each value is deserialized once.
+    ///
+    /// ```no_run
+    /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
+    /// let flags = node.typed_json::<bool>().mirror("flags/")?;
+    /// if flags.get("flags/dark-mode")? == Some(true) {
+    ///     println!("dark, as of {:?} ago at the latest", flags.age());
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Node::get`].
+    pub fn mirror(&self, prefix: impl IntoBytes) -> Result<Mirror<T>, Error> {
+        wait(self.node.handle.mirror_typed(prefix, self.encoding))
+            .map(|mirror| Mirror::new(mirror, &self.node))
+    }
 }
 
 impl<T: DeserializeOwned> Typed<'_, T> {
+    /// Returns the value of a key in a [transaction](Node::transaction).
+    ///
+    /// ```no_run
+    /// # fn example(node: &diskeyval_mio::Node) -> Result<(), Box<dyn std::error::Error>> {
+    /// let accounts = node.typed_json::<u64>();
+    /// let left = node.transaction(|tx| {
+    ///     let (ann, bob) = (accounts.get_in(tx, "ann")?.unwrap_or(0), accounts.get_in(tx, "bob")?.unwrap_or(0));
+    ///     let left = ann.checked_sub(50).ok_or("too little money")?;
+    ///     accounts.set_in(tx, "ann", &left)?;
+    ///     accounts.set_in(tx, "bob", &(bob + 50))?;
+    ///     Ok::<_, Box<dyn std::error::Error>>(left)
+    /// })?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Transaction::get`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
+    pub fn get_in(&self, transaction: &mut Transaction, key: impl IntoBytes) -> Result<Option<T>, Error> {
+        self.encoding.get_in(transaction, key)
+    }
+
+    /// Returns the value of a key, and changes when the key expires, as [`Node::get_and_expire`] does.
+    ///
+    /// # Errors
+    /// As [`Node::get_and_expire`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
+    pub fn get_and_expire(&self, key: impl IntoBytes, expiry: impl Into<Expiry>) -> Result<Option<T>, Error> {
+        let key = key.into_bytes();
+        let found = self.node.get_and_expire(key.clone(), expiry)?;
+        found.map(|found| Ok(self.encoding.decode(&key, &found)?.value)).transpose()
+    }
+
     /// Returns the value of a key, as [`Node::get`] does.
     ///
     /// # Errors
@@ -247,35 +322,16 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// continues.
     pub fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher<TypedUpdate<T>>, Error> {
         wait(self.node.handle.watch(watch))
-            .map(|watcher| Watcher::converting(watcher, self.encoding.of_updates()))
+            .map(|watcher| Watcher::new(watcher, self.encoding.of_updates(), &self.node))
     }
 
-    /// Reports the present keys with a prefix, then every update of them, as [`Node::watch_prefix`] does.
-    ///
-    /// ```no_run
-    /// use std::collections::HashMap;
-    /// use diskeyval_mio::WatchEvent;
-    ///
-    /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
-    /// let mut flags = HashMap::<_, bool>::new();
-    /// for event in node.typed_json().watch_prefix("flags/")? {
-    ///     match event {
-    ///         WatchEvent::Update(update) => match update.value? {
-    ///             Some(value) => drop(flags.insert(update.key, value)),
-    ///             None => drop(flags.remove(&update.key)),
-    ///         },
-    ///         WatchEvent::Gap { .. } => flags.clear(),
-    ///         _ => {}
-    ///     }
-    /// }
-    /// # Ok(())
-    /// # }
-    /// ```
+    /// Reports the present keys with a prefix, then every update of them, as [`Node::watch_prefix`] does. To keep a copy,
+    /// use [`mirror`](Typed::mirror).
     ///
     /// # Errors
     /// As [`watch`](Typed::watch).
     pub fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher<TypedUpdate<T>>, Error> {
         wait(self.node.handle.watch_prefix(prefix))
-            .map(|watcher| Watcher::converting(watcher, self.encoding.of_updates()))
+            .map(|watcher| Watcher::new(watcher, self.encoding.of_updates(), &self.node))
     }
 }

@@ -7,6 +7,8 @@ use std::time::Duration;
 use diskeyval_core::{Error, Position, Update};
 use diskeyval_host::{self as host, WatchEvent, wait};
 
+use crate::store::{KeepsClient, Store};
+
 /// The updates of a range of keys, each once and in order ([`Node::watch`](crate::Node::watch)). This iterator blocks until the next
 /// event, and ends when the node has stopped, or with another error that stays ([`end`](Watcher::end)).
 ///
@@ -15,20 +17,19 @@ use diskeyval_host::{self as host, WatchEvent, wait};
 /// ([`Limits::history_bytes`](crate::Limits::history_bytes)).
 ///
 /// The updates of a typed watch ([`Typed::watch`](crate::Typed::watch)) are [`TypedUpdate`](crate::TypedUpdate)s.
+///
+/// A watcher keeps its client running, but not its node.
 #[doc(alias = "Subscription")]
 #[must_use = "a watcher reports nothing unless it is asked for the next event"]
 pub struct Watcher<U = Update> {
     watcher: host::Watcher,
     convert: fn(Update) -> U,
+    _keeps: KeepsClient,
 }
 
 impl<U: From<Update>> Watcher<U> {
-    pub(crate) fn new(watcher: host::Watcher) -> Watcher<U> {
-        Watcher::converting(watcher, U::from)
-    }
-
-    pub(crate) fn converting(watcher: host::Watcher, convert: fn(Update) -> U) -> Watcher<U> {
-        Watcher { watcher, convert }
+    pub(crate) fn new<K>(watcher: host::Watcher, convert: fn(Update) -> U, store: &Store<K>) -> Watcher<U> {
+        Watcher { watcher, convert, _keeps: store.keep_client() }
     }
 
     /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was none in time, or if the watch
@@ -51,8 +52,8 @@ impl<U: From<Update>> Watcher<U> {
         self.watcher.position()
     }
 
-    /// Returns `false` while there are present keys that were not returned yet, at the beginning and after a
-    /// [`Gap`](WatchEvent::Gap). Only a watch [with the present keys](crate::Watch::with_present) has any.
+    /// Returns `true` if the events so far add up to one revision of the keys. That is not so after a part of a batch, nor while there
+    /// are [present keys](crate::Watch::with_present) that were not returned yet, at the beginning and after a [`Gap`](WatchEvent::Gap).
     pub fn is_complete(&self) -> bool {
         self.watcher.is_complete()
     }
@@ -63,6 +64,7 @@ impl<U: From<Update>> Watcher<U> {
     }
 
     /// Returns why the watch has ended, or `None` while it goes on. An error that passes, such as a lost quorum, ends no watch.
+    #[must_use = "this ends nothing: drop the watcher to end the watch"]
     pub fn end(&self) -> Option<&Error> {
         self.watcher.end()
     }

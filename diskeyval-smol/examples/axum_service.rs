@@ -11,16 +11,14 @@
 
 use axum::http::{HeaderMap, StatusCode, header::AUTHORIZATION};
 use axum::{Router, extract::State, routing::get, routing::post};
-use diskeyval_smol::{Bytes, Cluster, Error, Lock, Node, Typed};
+use diskeyval_smol::{Cluster, Error, Lock, Node, Typed};
 use serde::{Deserialize, Serialize};
 use tokio::{net::TcpListener, signal::ctrl_c, task::JoinSet, time, time::Duration};
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 type Answer<T> = Result<T, (StatusCode, &'static str)>;
 
-/// The key with the name of the instance that runs the job.
-pub(crate) const RUNNER: &str = "job/runner";
-/// If that instance dies, another one continues after this time.
+/// If the instance that runs the job dies, another one continues after this time.
 const TTL: Duration = Duration::from_secs(4);
 /// A user who does nothing for this long has to log in again.
 const SESSION: Duration = Duration::from_secs(30 * 60);
@@ -71,7 +69,7 @@ pub(crate) async fn serve(
     let server = axum::serve(listener, routes.with_state(app)).with_graceful_shutdown(stop);
     tokio::select! {
         served = server.into_future() => served?,
-        never = run_job_on_one_instance(&node) => never,
+        ended = run_job_on_one_instance(&node) => ended?,
     }
     node.end().await;
     Ok(())
@@ -87,11 +85,8 @@ async fn log_in(State(app): State<App>, user: String) -> Answer<String> {
 }
 
 async fn who_am_i(State(app): State<App>, headers: HeaderMap) -> Answer<String> {
-    let key = session_key(&headers)?;
-    let session = app.sessions.get(key.as_str()).await.map_err(answer)?;
-    let session = session.ok_or((StatusCode::UNAUTHORIZED, "log in first"))?;
-    app.node.expire(key, SESSION).await.map_err(answer)?;
-    Ok(session.user)
+    let session = app.sessions.get_and_expire(session_key(&headers)?, SESSION).await.map_err(answer)?;
+    Ok(session.ok_or((StatusCode::UNAUTHORIZED, "log in first"))?.user)
 }
 
 async fn log_out(State(app): State<App>, headers: HeaderMap) -> Answer<&'static str> {
@@ -99,8 +94,8 @@ async fn log_out(State(app): State<App>, headers: HeaderMap) -> Answer<&'static 
     Ok("logged out")
 }
 
-async fn who_runs_the_job(State(app): State<App>) -> Answer<Bytes> {
-    app.node.get(RUNNER).await.map_err(answer)?.ok_or((StatusCode::NOT_FOUND, "nobody yet"))
+async fn who_runs_the_job(State(app): State<App>) -> Answer<String> {
+    Ok(app.node.holder("job").await.map_err(answer)?.ok_or((StatusCode::NOT_FOUND, "nobody yet"))?.name)
 }
 
 fn session_key(headers: &HeaderMap) -> Answer<String> {
@@ -117,28 +112,21 @@ fn answer(error: Error) -> (StatusCode, &'static str) {
     }
 }
 
-async fn run_job_on_one_instance(node: &Node) -> ! {
+async fn run_job_on_one_instance(node: &Node) -> Result<(), Error> {
     let mut campaign = node.campaign("job", TTL);
-    while let Some(elected) = campaign.next().await {
-        let ran = match elected {
-            Ok(leadership) => run_job(node, &leadership).await,
-            Err(error) => Err(error),
-        };
-        if let Err(error) = ran {
-            println!("{} does not run the job: {error}", node.id());
-            time::sleep(TTL).await;
+    while let Some(leadership) = campaign.next().await.transpose()? {
+        tokio::select! {
+            () = leadership.lost() => println!("{} no longer runs the job", node.id()),
+            () = run_job(node, &leadership) => {}
         }
     }
-    std::future::pending().await
+    Ok(())
 }
 
-/// Does a part of the work each second, until another instance may have been elected.
-async fn run_job(node: &Node, leadership: &Lock) -> Result<(), Error> {
-    // This key goes with the leadership.
-    node.set_with(RUNNER, node.id().as_str(), leadership.lease()).await?;
-    while !leadership.wait_lost(Duration::from_secs(1)).await {
+async fn run_job(node: &Node, leadership: &Lock) {
+    loop {
         // Systems that it writes to should refuse a token lower than the highest they have seen.
         println!("{} runs the job, with token {}", node.id(), leadership.token());
+        time::sleep(Duration::from_secs(1)).await;
     }
-    Ok(())
 }

@@ -11,6 +11,9 @@ impl Client {
     ///
     /// # Errors
     /// The configuration or the certificates are invalid.
+    ///
+    /// # Cancellation
+    /// Dropping the future stops the client.
     pub async fn connect(config: ClientConfig) -> Result<Client, StartError> {
         Client::spawn(start::connect(config).await?).await
     }

@@ -5,10 +5,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use diskeyval_host::{Notice, Subscription, within};
+use diskeyval_host::{Handle, Notice, Subscription};
 use futures_lite::Stream;
-
-use crate::start::Timers;
 
 /// The events of a node since the subscription, in order ([`Node::events`](crate::Node::events)). This stream ends when
 /// the node has stopped.
@@ -19,7 +17,11 @@ use crate::start::Timers;
 #[doc(alias = "Watcher")]
 #[must_use = "dropping this ends the subscription"]
 #[derive(Debug)]
-pub struct Events(pub(crate) Subscription);
+pub struct Events {
+    pub(crate) subscription: Subscription,
+    /// For its timers.
+    pub(crate) handle: Handle,
+}
 
 impl Events {
     /// Waits for the next event and returns it, or `None` when the node has stopped.
@@ -27,7 +29,7 @@ impl Events {
     /// # Cancellation
     /// Dropping the future loses no event.
     pub async fn next(&mut self) -> Option<Notice> {
-        poll_fn(|context| self.0.poll(context)).await
+        poll_fn(|context| self.subscription.poll(context)).await
     }
 
     /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was none in time, or if
@@ -36,17 +38,17 @@ impl Events {
     /// # Cancellation
     /// As [`next`](Events::next).
     pub async fn next_timeout(&mut self, span: Duration) -> Option<Notice> {
-        within(&Timers, span, self.next()).await?
+        self.handle.within(span, poll_fn(|context| self.subscription.poll(context))).await?
     }
 
     /// Returns the next event if one is waiting. Does not wait.
     pub fn try_next(&mut self) -> Option<Notice> {
-        self.0.try_next()
+        self.subscription.try_next()
     }
 
     /// Returns `true` if the node has stopped and all its events were read.
     pub fn is_over(&self) -> bool {
-        self.0.is_over()
+        self.subscription.is_over()
     }
 }
 
@@ -54,6 +56,6 @@ impl Stream for Events {
     type Item = Notice;
 
     fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Notice>> {
-        self.0.poll(context)
+        self.subscription.poll(context)
     }
 }

@@ -2,14 +2,15 @@
 //!
 //! # The API at a glance
 //!
-//! Most programs need only the first three rows.
+//! Most programs need only the first four rows.
 //!
 //! | Task | Items |
 //! |---|---|
-//! | Start a node, or connect to one | [`Node`] with a [`Config`]; [`Client`] with a [`ClientConfig`]. [`Store`] has the methods of both |
+//! | Start a node, or connect to one | [`Node`] with a [`Config`]; [`Client`] with a [`ClientConfig`]. [`Store`] has the methods of both; [`AnyStore`] is either, by a [`StoreConfig`] |
 //! | Write and read | [`Commit`], [`Deleted`], [`Expect`] → [`Swap`], [`Added`], [`Versioned`], [`Read`], [`Typed`]; [`Error`] |
-//! | Locks, elections, expiring keys | [`Lock`], [`Campaign`], [`Lease`], [`Expiry`] |
-//! | Several keys at once | [`Batch`] of [`Op`]s → [`BatchResult`], [`OpResult`] |
+//! | Locks, elections, expiring keys | [`Lock`], [`Campaign`], [`Lease`], [`Expiry`]; [`Holder`], [`HolderWatcher`] |
+//! | Configuration and flags | [`Mirror`] → [`MirrorView`] |
+//! | Several keys at once | [`Transaction`]; [`Batch`] of [`Op`]s → [`BatchResult`], [`OpResult`] |
 //! | Scan | [`KeyRange`], [`Scan`] → [`Page`], [`TypedPage`]; [`View`] |
 //! | Watch keys | [`Watch`] → [`Watcher`] → [`WatchEvent`], [`Update`], [`TypedUpdate`]; [`Position`] |
 //! | Follow the node | [`Events`] → [`Notice`], [`Event`], [`Change`] |
@@ -37,7 +38,9 @@ mod cluster;
 mod disk;
 mod driver;
 mod events;
+mod holder;
 mod lease;
+mod mirror;
 mod net;
 mod node;
 mod pending;
@@ -66,18 +69,20 @@ pub use diskeyval_core::{
     storage,
 };
 pub use diskeyval_host::{
-    Added, BackupError, Commit, Deleted, Notice, RecoverError, Recovered, RenewalError, StartError, Swap,
-    TooManyWatchers, TypedPage, TypedUpdate, Watch, WatchEvent, openmetrics, raise_file_limit, read_backup,
-    restore, save_backup,
+    Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recovered, RenewalError,
+    StartError, StoreConfig, Swap, TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch, WatchEvent,
+    openmetrics, raise_file_limit, read_backup, restore, save_backup,
 };
 #[cfg(feature = "dev-certs")]
 pub use diskeyval_host::{ClusterError, certs};
 pub use driver::Driver;
 pub use events::Events;
+pub use holder::HolderWatcher;
 pub use lease::{Lease, Lock};
+pub use mirror::Mirror;
 pub use pending::Pending;
 pub use recover::Recoverable;
-pub use store::{Campaign, Client, Node, Store, kind};
+pub use store::{AnyStore, Campaign, Client, Node, Store, kind};
 pub use typed::Typed;
 pub use watcher::Watcher;
 

@@ -136,6 +136,9 @@ impl Node {
     ///
     /// # Errors
     /// As [`get`](Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     #[doc(alias = "snapshot")]
     pub async fn backup(&self, read: Read) -> Result<BackupStream, Error> {
         self.handle.backup(read).await
@@ -170,7 +173,9 @@ impl Node {
     /// The node has the maximum number of event readers already ([`Limits::max_watchers`](crate::Limits)).
     #[doc(alias = "subscribe")]
     pub fn events(&self) -> Result<Events, TooManyWatchers> {
-        self.handle.subscribe(Some(Backlog::default())).map(Events)
+        self.handle
+            .subscribe(Some(Backlog::default()))
+            .map(|subscription| Events { subscription, handle: self.handle.clone() })
     }
 
     /// Subscribes to the events of this node, as [`events`](Node::events) does, but not to changes of keys. Use it to follow leaders
@@ -179,7 +184,9 @@ impl Node {
     /// # Errors
     /// As [`events`](Node::events).
     pub fn events_without_changes(&self) -> Result<Events, TooManyWatchers> {
-        self.handle.subscribe(Some(Backlog::without_changes())).map(Events)
+        self.handle
+            .subscribe(Some(Backlog::without_changes()))
+            .map(|subscription| Events { subscription, handle: self.handle.clone() })
     }
 
     /// Transfers leadership to `to`, or to the most up-to-date other voter if `None`. Works on any node. Returns once

@@ -2,13 +2,14 @@
 
 use std::fmt;
 use std::future::{Future, poll_fn};
+use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use diskeyval_core::{Error, host};
 
-use crate::start::Timers;
+use crate::store::Store;
 
 /// The pending answer to a request that was sent, for example by [`Node::submit`](crate::Node::submit). It can be
 /// awaited on any executor.
@@ -18,16 +19,24 @@ use crate::start::Timers;
 ///
 /// # Cancellation
 /// The request was sent when this value was created. Dropping a `Pending`, polled or not, does not withdraw the
-/// request.
+/// request. A write then counts as [`Error::Unknown`].
 #[doc(alias = "future")]
 #[doc(alias = "promise")]
 #[must_use = "the request has been made; dropping this only means not to learn what became of it"]
-pub struct Pending<T>(pub(crate) host::Pending<T>);
+pub struct Pending<T> {
+    answer: host::Pending<T>,
+    /// Only its timers are used, which a panic leaves intact.
+    handle: AssertUnwindSafe<host::Handle>,
+}
 
 impl<T> Pending<T> {
+    pub(crate) fn new<K>(answer: host::Pending<T>, store: &Store<K>) -> Pending<T> {
+        Pending { answer, handle: AssertUnwindSafe(store.handle.clone()) }
+    }
+
     /// Returns the answer if it has arrived and was not returned before. Does not wait.
     pub fn try_take(&mut self) -> Option<Result<T, Error>> {
-        self.0.try_take()
+        self.answer.try_take()
     }
 
     /// Waits for the answer, for `span` at most. Returns `None` if it has not arrived; you can then wait again. If the
@@ -36,7 +45,7 @@ impl<T> Pending<T> {
     /// # Cancellation
     /// Dropping the future does not lose the answer: you can wait again.
     pub async fn wait_timeout(&mut self, span: Duration) -> Option<Result<T, Error>> {
-        host::within(&Timers, span, poll_fn(|context| self.0.poll_answer(context))).await
+        self.handle.within(span, poll_fn(|context| self.answer.poll_answer(context))).await
     }
 }
 
@@ -44,7 +53,7 @@ impl<T> Future for Pending<T> {
     type Output = Result<T, Error>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.0).poll(context)
+        Pin::new(&mut self.answer).poll(context)
     }
 }
 
@@ -56,17 +65,21 @@ impl<T> fmt::Debug for Pending<T> {
 
 #[cfg(test)]
 mod tests {
-    use diskeyval_core::Answer;
-    use diskeyval_host::Promise;
+    use diskeyval_core::{Answer, Limits, NodeId};
+    use diskeyval_host::{Handle, Link, NodeInfo, Promise};
     use futures_lite::future::{block_on, poll_once};
 
     use super::*;
+    use crate::Node;
+    use crate::start::Timers;
 
     #[test]
     fn who_waits_for_some_time_only_may_wait_again() {
         let (promise, pending) =
             Promise::new(|answer| if let Answer::Snapshot(result) = answer { Some(result) } else { None });
-        let mut pending = Pending(pending);
+        let about = NodeInfo::client(NodeId::new("web").expect("a good name"));
+        let link = Link::new(about, &Limits::default(), None, Timers, || ());
+        let mut pending = Pending::new(pending, &Node::from(Handle::new(link.into(), Duration::ZERO)));
         block_on(async {
             assert_eq!(pending.wait_timeout(Duration::ZERO).await, None);
             assert_eq!(

@@ -1,9 +1,11 @@
 //! The handle to a node or a client: keys, ranges, leases and locks.
 
+mod any;
 mod batches;
 mod expiry;
 mod ranges;
 mod tls;
+mod transactions;
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -12,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::{Command, Error, Expect, IntoBytes, Outcome, Read, Versioned, View};
+use diskeyval_core::{Command, Error, Expect, IntoBytes, NodeId, Outcome, Read, Versioned, View};
 use diskeyval_host::{Commit, Control, Deleted, Encoding, Handle, Monitor, RedisPort, StartError, Swap};
 
 use crate::blocking::undertake;
@@ -20,10 +22,11 @@ use crate::driver::{Driver, Shared};
 use crate::pending::Pending;
 use crate::typed::Typed;
 use crate::watcher::Watcher;
+pub use any::AnyStore;
 pub use expiry::Campaign;
 
 /// A handle to a linearizable map from bytes to bytes that all nodes of a cluster share. [`Node`] and [`Client`] are its two kinds,
-/// so a function can take either:
+/// so a function can take either. [`AnyStore`] is either one, as a configuration says.
 ///
 /// ```no_run
 /// use diskeyval_smol::{Error, Store};
@@ -44,12 +47,17 @@ pub struct Store<K> {
 /// The kinds of a [`Store`].
 pub mod kind {
     /// A member of the cluster.
-    #[derive(Debug)]
+    #[derive(Clone, Copy, Debug)]
     pub enum Node {}
 
     /// A program that uses a cluster without being a member.
-    #[derive(Debug)]
+    #[derive(Clone, Copy, Debug)]
     pub enum Client {}
+
+    /// A member or a client, as a configuration says.
+    #[derive(Clone, Copy, Debug)]
+    #[non_exhaustive]
+    pub enum Any {}
 }
 
 /// A running node: the handle to a linearizable map from bytes to bytes that all nodes of the cluster share.
@@ -61,8 +69,8 @@ pub mod kind {
 /// on any executor. Reads and writes end after `proposal_timeout` at most (2 s by default);
 /// [`with_timeout`](Node::with_timeout) returns a handle with another limit.
 ///
-/// The future of a method that only reads or waits can be dropped at any time. Dropping others does not always cancel their
-/// request: see *Cancellation* at each.
+/// Every future can be dropped at any point, for example by `select!` or a timeout. A dropped write counts as [`Error::Unknown`], and a
+/// dropped lock is released. *Cancellation* at each method has the details.
 ///
 /// [`end`](Node::end) stops the node, and completes when its directory is free for another one. Dropping the last
 /// handle stops it, too, but does not wait.
@@ -93,11 +101,18 @@ pub type Node = Store<kind::Node>;
 ///
 /// A handle is cheap to clone. Calls end after the [timeout](crate::ClientConfig::timeout) at most, and fail as
 /// [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node has answered in time. If the nodes do not allow a
-/// call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). Dropping the last handle ends the client.
+/// call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The client ends when its last handle, lease, lock, watcher
+/// and mirror are dropped.
 ///
 /// The client runs on the executor of smol, which has threads of its own. Dropping a future has the effect that *Cancellation*
 /// describes at the method of [`Node`].
 pub type Client = Store<kind::Client>;
+
+/// Keeps a client running. A node is not kept: it is a member, and the program decides when it leaves.
+#[derive(Clone, Debug)]
+pub(crate) struct KeepsClient {
+    _client: Option<Client>,
+}
 
 /// What all handles share. Dropping the last one stops the node.
 pub(crate) struct Inner {
@@ -144,19 +159,42 @@ impl<K> Store<K> {
         Store { handle: self.handle.with_timeout(budget), inner: self.inner.clone(), kind: PhantomData }
     }
 
+    /// Returns the time by the clock of the node, since an arbitrary moment. It never goes back. Unlike `Instant::now`, this also works
+    /// in `diskeyval_sim::test`.
+    pub fn now(&self) -> Duration {
+        Duration::from_nanos(self.handle.now().as_nanos())
+    }
+
     /// Pauses, by the clock of the node. Unlike the timers of an executor, this also works in `diskeyval_sim::test`.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn sleep(&self, span: Duration) {
         self.handle.sleep(span).await;
     }
 
     /// Waits for a future, for `span` at most by the clock of the node. Returns `None` if it was not ready by then.
+    ///
+    /// # Cancellation
+    /// Dropping the future drops `future`, as the end of `span` does.
     pub async fn within<T>(&self, span: Duration, future: impl Future<Output = T>) -> Option<T> {
         self.handle.within(span, future).await
     }
 
-    /// Returns the same handle, of whatever kind it is.
-    fn as_node(&self) -> Node {
+    /// Returns the id of this node, or the name of this client.
+    #[doc(alias = "nodeId")]
+    pub fn id(&self) -> &NodeId {
+        self.handle.id()
+    }
+
+    /// Returns the same handle as one of another kind.
+    fn cast<L>(&self) -> Store<L> {
         Store { handle: self.handle.clone(), inner: self.inner.clone(), kind: PhantomData }
+    }
+
+    /// Returns what a guard, a watcher or a mirror needs to keep its client running.
+    pub(crate) fn keep_client(&self) -> KeepsClient {
+        KeepsClient { _client: self.handle.is_client().then(|| self.cast()) }
     }
 
     // ---- Writes -----------------------------------------------------------------------------------
@@ -181,8 +219,8 @@ impl<K> Store<K> {
     ///   same node settles it: if the unknown one is not visible by then, it never will be.
     ///
     /// # Cancellation
-    /// The write is sent when the future is first polled. Dropping the future later does not withdraw the write, whose
-    /// outcome is then as unknown as after [`Error::Unknown`].
+    /// The write is sent when the future is first polled. Dropping the future later does not withdraw the write. It
+    /// counts as [`Error::Unknown`], so it never takes effect after a later write of this node was acknowledged.
     #[doc(alias = "put")]
     pub async fn set(&self, key: impl IntoBytes, value: impl IntoBytes) -> Result<Commit, Error> {
         self.handle.set(key, value).await
@@ -242,7 +280,7 @@ impl<K> Store<K> {
     /// Writes that one task submits without waiting can commit in another order.
     #[doc(alias = "propose")]
     pub fn submit(&self, command: Command) -> Pending<Outcome> {
-        Pending(self.handle.submit(command))
+        Pending::new(self.handle.submit(command), self)
     }
 
     // ---- Reads ------------------------------------------------------------------------------------
@@ -264,6 +302,9 @@ impl<K> Store<K> {
     /// # Errors
     /// [`Error::Refused`]: no majority responded in time, or this node cannot serve. A read never ends as
     /// [`Error::Unknown`].
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn get(&self, key: impl IntoBytes) -> Result<Option<Bytes>, Error> {
         self.handle.get(key).await
     }
@@ -273,13 +314,16 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`get`](Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn get_with(&self, key: impl IntoBytes, read: Read) -> Result<Option<Versioned>, Error> {
         self.handle.get_with(key, read).await
     }
 
     /// Sends a read at once, before the returned future is polled. The [`Pending`] returns the value.
     pub fn submit_get(&self, key: impl IntoBytes, read: Read) -> Pending<Option<Versioned>> {
-        Pending(self.handle.get_with(key, read))
+        Pending::new(self.handle.get_with(key, read), self)
     }
 
     /// Returns all keys and values as this node has applied them, frozen at one revision. No data is copied. Like
@@ -287,6 +331,9 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// [`Error::Refused`] if the node has stopped.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     #[doc(alias = "state")]
     pub async fn view(&self) -> Result<View, Error> {
         self.handle.view().await
@@ -307,6 +354,9 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// [`Error::Refused`]: no majority responded in time, or this node cannot serve. The error says why.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
         self.handle.wait_serving(timeout).await
     }
@@ -314,16 +364,14 @@ impl<K> Store<K> {
     /// Returns a handle to the same store for values of type `T`, which are serialized with postcard. **`T` must never change
     /// then**: see [`Typed`].
     pub fn typed<T>(&self) -> Typed<'static, T> {
-        Typed::new(self.as_node(), Encoding::Postcard)
+        Typed::new(self.cast(), Encoding::Postcard)
     }
 
     /// Returns a handle to the same store for values of type `T`, which are stored as JSON. `T` can gain fields, and programs in other
     /// languages can read it. JSON cannot store floats that are not finite, nor maps whose keys are no strings or numbers.
     pub fn typed_json<T>(&self) -> Typed<'static, T> {
-        Typed::new(self.as_node(), Encoding::Json)
+        Typed::new(self.cast(), Encoding::Json)
     }
-
-    // ---- Leadership -------------------------------------------------------------------------------
 
     // ---- The end ----------------------------------------------------------------------------------
 
@@ -378,6 +426,20 @@ impl From<Handle> for Node {
     }
 }
 
+/// Makes a client of one that something else drives. Dropping it does not stop that client.
+impl From<Handle> for Client {
+    fn from(handle: Handle) -> Client {
+        Node::from(handle).cast()
+    }
+}
+
+/// Makes a store of a node or client that something else drives.
+impl From<Handle> for AnyStore {
+    fn from(handle: Handle) -> AnyStore {
+        Node::from(handle).cast()
+    }
+}
+
 impl<K> Clone for Store<K> {
     fn clone(&self) -> Store<K> {
         Store { handle: self.handle.clone(), inner: self.inner.clone(), kind: PhantomData }
@@ -408,6 +470,9 @@ const _: fn() = || {
         sent(node.set("k", "v"));
         sent(node.lock("k", Duration::ZERO));
         sent(node.update("k", |_| "v"));
+        sent(node.transaction(|tx| tx.get("k")));
+        sent(node.try_update("k", |_| Ok::<_, Error>(("v", ()))));
+        sent(async { node.mirror("k").await?.changed().await });
         sent(node.end());
     }
     let _ = futures_are_sent;
@@ -415,5 +480,5 @@ const _: fn() = || {
     are_sent::<Pending<Outcome>>();
     are_sent::<Driver>();
     fn are_lent<T: Send + Sync>() {}
-    are_lent::<Watcher>();
+    are_lent::<(Watcher, Campaign, crate::Mirror, crate::Lock)>();
 };

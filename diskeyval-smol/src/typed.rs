@@ -4,10 +4,11 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
-use diskeyval_host::{Commit, Deleted, Encoding, Swap, TypedPage, TypedUpdate, Watch};
+use diskeyval_host::{Commit, Deleted, Encoding, Swap, Transaction, TypedPage, TypedUpdate, Watch};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::mirror::Mirror;
 use crate::store::Node;
 use crate::watcher::Watcher;
 
@@ -16,8 +17,6 @@ use crate::watcher::Watcher;
 /// **With [`Node::typed`], `T` must never change.** Postcard stores no names or types: after a new field, old and new programs
 /// cannot read each other's values, and a value of another type, such as a [counter](Node::counter), may be read as a wrong one.
 /// With [`Node::typed_json`], add fields with `#[serde(default)]`. An old program ignores them, and drops them if it writes the value.
-///
-/// Dropping the future of a method has the effect that it has for the method of [`Node`] with that name.
 ///
 /// It is cheap to clone, and keeps its node running. In the state of an application, use `Typed<'static, T>`: it
 /// borrows nothing.
@@ -54,6 +53,9 @@ impl<T> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::delete`].
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
     pub async fn delete(&self, key: impl IntoBytes) -> Result<Deleted, Error> {
         self.node.delete(key).await
     }
@@ -62,6 +64,9 @@ impl<T> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::get`].
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn exists(&self, key: impl IntoBytes) -> Result<bool, Error> {
         self.node.exists(key).await
     }
@@ -84,6 +89,15 @@ impl<T: Serialize> Typed<'_, T> {
         Ok(Op::set(key, self.encoding.encode(value)?))
     }
 
+    /// Sets the value of a key in a [transaction](Node::transaction).
+    ///
+    /// # Errors
+    /// As [`set_op`](Typed::set_op).
+    pub fn set_in(&self, transaction: &mut Transaction, key: impl IntoBytes, value: &T) -> Result<(), Error> {
+        transaction.set(key, self.encoding.encode(value)?);
+        Ok(())
+    }
+
     /// Returns the condition that a key has this value, for [`Op::check`] and [`Op::only_if`]. The serialized values are compared.
     ///
     /// # Errors
@@ -96,6 +110,9 @@ impl<T: Serialize> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::batch`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
     pub async fn compare_and_delete(&self, key: impl IntoBytes, expect: &T) -> Result<Swap, Error> {
         self.node.compare_and_delete(key, self.expect_value(expect)?).await
     }
@@ -104,6 +121,9 @@ impl<T: Serialize> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
     pub async fn set(&self, key: impl IntoBytes, value: &T) -> Result<Commit, Error> {
         self.node.set(key, self.encoding.encode(value)?).await
     }
@@ -112,6 +132,9 @@ impl<T: Serialize> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::set_with`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
     pub async fn set_with(
         &self,
         key: impl IntoBytes,
@@ -129,6 +152,9 @@ impl<T: Serialize> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
     pub async fn compare_and_set(
         &self,
         key: impl IntoBytes,
@@ -147,6 +173,9 @@ impl<T: Serialize> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
     pub async fn compare_and_set_with(
         &self,
         key: impl IntoBytes,
@@ -163,6 +192,9 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     /// # Errors
     /// As [`Node::update`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized or the stored bytes are
     /// not a `T`.
+    ///
+    /// # Cancellation
+    /// As [`Node::transaction`].
     pub async fn update(
         &self,
         key: impl IntoBytes,
@@ -170,13 +202,97 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     ) -> Result<Commit, Error> {
         self.node.handle.update_typed(key, self.encoding, change).await
     }
+
+    /// Replaces the value of a key, unless `change` refuses, as [`Node::try_update`] does.
+    ///
+    /// # Errors
+    /// The error of `change`, or as [`update`](Typed::update).
+    ///
+    /// # Cancellation
+    /// As [`Node::transaction`].
+    pub async fn try_update<R, E: From<Error>>(
+        &self,
+        key: impl IntoBytes,
+        change: impl FnMut(Option<T>) -> Result<(T, R), E>,
+    ) -> Result<R, E> {
+        self.node.handle.try_update_typed(key, self.encoding, change).await
+    }
+}
+
+impl<T: DeserializeOwned + Send + Sync + 'static> Typed<'_, T> {
+    /// Returns a local copy of the keys with a prefix, which follows the store by itself. Each value is deserialized once.
+    ///
+    /// ```no_run
+    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
+    /// let flags = node.typed_json::<bool>().mirror("flags/").await?;
+    /// if flags.get("flags/dark-mode")? == Some(true) {
+    ///     println!("dark, as of {:?} ago at the latest", flags.age());
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Node::get`].
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
+    pub async fn mirror(&self, prefix: impl IntoBytes) -> Result<Mirror<T>, Error> {
+        self.node
+            .handle
+            .mirror_typed(prefix, self.encoding)
+            .await
+            .map(|mirror| Mirror::new(mirror, &self.node))
+    }
 }
 
 impl<T: DeserializeOwned> Typed<'_, T> {
+    /// Returns the value of a key in a [transaction](Node::transaction).
+    ///
+    /// ```no_run
+    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), Box<dyn std::error::Error>> {
+    /// let accounts = node.typed_json::<u64>();
+    /// let left = node.transaction(|tx| {
+    ///     let (ann, bob) = (accounts.get_in(tx, "ann")?.unwrap_or(0), accounts.get_in(tx, "bob")?.unwrap_or(0));
+    ///     let left = ann.checked_sub(50).ok_or("too little money")?;
+    ///     accounts.set_in(tx, "ann", &left)?;
+    ///     accounts.set_in(tx, "bob", &(bob + 50))?;
+    ///     Ok::<_, Box<dyn std::error::Error>>(left)
+    /// }).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Transaction::get`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
+    pub fn get_in(&self, transaction: &mut Transaction, key: impl IntoBytes) -> Result<Option<T>, Error> {
+        self.encoding.get_in(transaction, key)
+    }
+
+    /// Returns the value of a key, and changes when the key expires, as [`Node::get_and_expire`] does.
+    ///
+    /// # Errors
+    /// As [`Node::get_and_expire`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
+    pub async fn get_and_expire(
+        &self,
+        key: impl IntoBytes,
+        expiry: impl Into<Expiry>,
+    ) -> Result<Option<T>, Error> {
+        let key = key.into_bytes();
+        let found = self.node.get_and_expire(key.clone(), expiry).await?;
+        found.map(|found| Ok(self.encoding.decode(&key, &found)?.value)).transpose()
+    }
+
     /// Returns the value of a key, as [`Node::get`] does.
     ///
     /// # Errors
     /// As [`Node::get`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn get(&self, key: impl IntoBytes) -> Result<Option<T>, Error> {
         self.get_with(key, Read::Linearizable).await
     }
@@ -185,6 +301,9 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::get`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn get_with(&self, key: impl IntoBytes, read: Read) -> Result<Option<T>, Error> {
         Ok(self.get_versioned(key, read).await?.map(|versioned| versioned.value))
     }
@@ -194,6 +313,9 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     ///
     /// # Errors
     /// As [`Node::get`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn get_versioned(
         &self,
         key: impl IntoBytes,
@@ -233,6 +355,9 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # Errors
     /// As [`Node::scan`]. If a value is not a `T`, its place has a [`Refusal::Codec`](crate::Refusal::Codec), and the others are
     /// returned.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn scan(&self, scan: impl Into<Scan>, read: Read) -> Result<TypedPage<T>, Error> {
         Ok(self.encoding.page(self.node.scan(scan, read).await?))
     }
@@ -261,44 +386,30 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # Errors
     /// As [`Node::watch`]. If a value is not a `T`, its update has a [`Refusal::Codec`](crate::Refusal::Codec), and the watch
     /// continues.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher<TypedUpdate<T>>, Error> {
         self.node
             .handle
             .watch(watch)
             .await
-            .map(|watcher| Watcher::converting(watcher, self.encoding.of_updates()))
+            .map(|watcher| Watcher::new(watcher, self.encoding.of_updates(), &self.node))
     }
 
-    /// Reports the present keys with a prefix, then every update of them, as [`Node::watch_prefix`] does.
-    ///
-    /// ```no_run
-    /// use std::collections::HashMap;
-    /// use diskeyval_smol::WatchEvent;
-    ///
-    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
-    /// let mut flags = HashMap::<_, bool>::new();
-    /// let mut events = node.typed_json().watch_prefix("flags/").await?;
-    /// while let Some(event) = events.next().await {
-    ///     match event {
-    ///         WatchEvent::Update(update) => match update.value? {
-    ///             Some(value) => drop(flags.insert(update.key, value)),
-    ///             None => drop(flags.remove(&update.key)),
-    ///         },
-    ///         WatchEvent::Gap { .. } => flags.clear(),
-    ///         _ => {}
-    ///     }
-    /// }
-    /// # Ok(())
-    /// # }
-    /// ```
+    /// Reports the present keys with a prefix, then every update of them, as [`Node::watch_prefix`] does. To keep a copy,
+    /// use [`mirror`](Typed::mirror).
     ///
     /// # Errors
     /// As [`watch`](Typed::watch).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher<TypedUpdate<T>>, Error> {
         self.node
             .handle
             .watch_prefix(prefix)
             .await
-            .map(|watcher| Watcher::converting(watcher, self.encoding.of_updates()))
+            .map(|watcher| Watcher::new(watcher, self.encoding.of_updates(), &self.node))
     }
 }

@@ -1,7 +1,7 @@
-//! Batches, counters, and writes that depend on the present value.
+//! Batches and counters.
 
 use diskeyval_core::{Batch, BatchResult, Error, Expect, IntoBytes};
-use diskeyval_host::{Added, Commit, Swap, wait};
+use diskeyval_host::{Added, Swap, wait};
 
 use super::Store;
 use crate::pending::Pending;
@@ -30,7 +30,6 @@ impl<K> Store<K> {
     /// As [`set`](crate::Node::set), and
     /// - [`Refusal::NotYet`](crate::Refusal::NotYet): a member runs an older version, or is not reached. The error names it.
     /// - [`Refusal::BadBatch`](crate::Refusal::BadBatch): the operations make no sense, whatever the store contains.
-    #[doc(alias = "transaction")]
     pub fn batch(&self, batch: impl Into<Batch>) -> Result<BatchResult, Error> {
         wait(self.handle.batch(batch))
     }
@@ -77,26 +76,5 @@ impl<K> Store<K> {
     /// As [`batch`](crate::Node::batch).
     pub fn compare_and_delete(&self, key: impl IntoBytes, expect: Expect) -> Result<Swap, Error> {
         wait(self.handle.compare_and_delete(key, expect))
-    }
-
-    /// Replaces the value of a key by what `change` makes of it. If another write comes in between, `change` is called again with
-    /// the new value. `None` means that there is no such key.
-    ///
-    /// ```no_run
-    /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
-    /// node.update("log", |old| [old.unwrap_or_default(), b"one more\n"].concat())?;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// As [`set`](crate::Node::set). Each attempt has the time limit of the node.
-    #[doc(alias = "fetch_update")]
-    pub fn update<V: IntoBytes>(
-        &self,
-        key: impl IntoBytes,
-        change: impl FnMut(Option<&[u8]>) -> V,
-    ) -> Result<Commit, Error> {
-        wait(self.handle.update(key, change))
     }
 }

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use diskeyval_core::{Error, Expiry, IntoBytes, Versioned};
-use diskeyval_host::{Commit, wait};
+use diskeyval_host::{Commit, Holder, wait};
 
 use super::{Node, Store};
+use crate::holder::HolderWatcher;
 use crate::lease::{Lease, Lock};
 
 impl<K> Store<K> {
@@ -72,7 +73,7 @@ impl<K> Store<K> {
     /// # Errors
     /// As [`batch`](Node::batch), and [`Refusal::BadTtl`](crate::Refusal::BadTtl) or [`Refusal::LeaseFull`](crate::Refusal::LeaseFull).
     pub fn lease(&self, ttl: Duration) -> Result<Lease, Error> {
-        wait(self.handle.lease(ttl)).map(Lease)
+        wait(self.handle.lease(ttl)).map(|lease| Lease::new(lease, self))
     }
 
     /// Takes a lock that one process of the cluster can hold at a time. Waits its turn, in the order of the calls.
@@ -93,20 +94,21 @@ impl<K> Store<K> {
     /// As [`lease`](Node::lease).
     #[doc(alias = "mutex")]
     pub fn lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Lock, Error> {
-        wait(self.handle.lock(name, ttl)).map(Lock::new)
+        wait(self.handle.lock(name, ttl)).map(|lock| Lock::new(lock, self))
     }
 
-    /// Takes a lock, as [`lock`](Node::lock) does, but waits for `timeout` at most. Returns `None` if it was not free by then.
+    /// Takes a lock, as [`lock`](Node::lock) does, but returns after `timeout` at the latest: with `None`, if the lock was not free
+    /// by then, or the cluster has not answered. With a `timeout` of zero, this is [`try_lock`](Node::try_lock).
     ///
     /// # Errors
-    /// As [`lock`](Node::lock).
+    /// As [`lock`](Node::lock), but never [`Error::Unknown`].
     pub fn lock_timeout(
         &self,
         name: impl IntoBytes,
         ttl: Duration,
         timeout: Duration,
     ) -> Result<Option<Lock>, Error> {
-        Ok(wait(self.handle.lock_timeout(name, ttl, timeout))?.map(Lock::new))
+        Ok(wait(self.handle.lock_timeout(name, ttl, timeout))?.map(|lock| Lock::new(lock, self)))
     }
 
     /// Takes a lock if no process holds it or waits for it.
@@ -114,7 +116,7 @@ impl<K> Store<K> {
     /// # Errors
     /// As [`lock`](Node::lock), and [`Refusal::LeaseEnded`](crate::Refusal::LeaseEnded) if `ttl` was over before the answer came.
     pub fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
-        Ok(wait(self.handle.try_lock(name, ttl))?.map(Lock::new))
+        Ok(wait(self.handle.try_lock(name, ttl))?.map(|lock| Lock::new(lock, self)))
     }
 
     /// Takes part in elections: of all processes that do so under the same name, one is the leader. Use it for work that has to
@@ -137,7 +139,35 @@ impl<K> Store<K> {
     /// Leadership is a [`Lock`] with this name and time to live.
     #[doc(alias = "election")]
     pub fn campaign(&self, name: impl IntoBytes, ttl: Duration) -> Campaign {
-        Campaign { campaign: self.handle.campaign(name, ttl), _node: self.as_node() }
+        Campaign { campaign: self.handle.campaign(name, ttl), node: self.cast() }
+    }
+
+    /// Returns who holds a lock, or has won an election; `None` if nobody does. The read is linearizable.
+    ///
+    /// # Errors
+    /// As [`get`](Node::get).
+    #[doc(alias = "leader")]
+    pub fn holder(&self, name: impl IntoBytes) -> Result<Option<Holder>, Error> {
+        wait(self.handle.holder(name))
+    }
+
+    /// Follows who holds a lock, or has won an election.
+    ///
+    /// ```no_run
+    /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
+    /// let mut leader = node.watch_holder("cleanup")?;
+    /// println!("now: {:?}", leader.current());
+    /// loop {
+    ///     println!("next: {:?}", leader.changed()?);
+    /// }
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`get`](Node::get).
+    #[doc(alias = "observe")]
+    pub fn watch_holder(&self, name: impl IntoBytes) -> Result<HolderWatcher, Error> {
+        wait(self.handle.watch_holder(name)).map(|watcher| HolderWatcher::new(watcher, self))
     }
 }
 
@@ -150,13 +180,13 @@ impl<K> Store<K> {
 pub struct Campaign {
     campaign: diskeyval_host::Campaign,
     /// It runs as long as its process is a candidate.
-    _node: Node,
+    node: Node,
 }
 
 impl Iterator for Campaign {
     type Item = Result<Lock, Error>;
 
     fn next(&mut self) -> Option<Result<Lock, Error>> {
-        wait(self.campaign.next()).map(|elected| elected.map(Lock::new))
+        wait(self.campaign.next()).map(|elected| elected.map(|lock| Lock::new(lock, &self.node)))
     }
 }

@@ -4,6 +4,7 @@ use diskeyval_core::{Backup, Error, IntoBytes, KeyRange, Page, Read, Scan, View}
 use diskeyval_host::{Watch, wait};
 
 use super::Store;
+use crate::mirror::Mirror;
 use crate::watcher::Watcher;
 
 impl<K> Store<K> {
@@ -110,12 +111,12 @@ impl<K> Store<K> {
     /// [`get`](crate::Node::get).
     #[doc(alias = "subscribe")]
     pub fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher, Error> {
-        wait(self.handle.watch(watch)).map(Watcher::new)
+        wait(self.handle.watch(watch)).map(|watcher| Watcher::new(watcher, From::from, self))
     }
 
     /// Reports the present keys with a prefix, then every update of them. After a [`Gap`](crate::WatchEvent::Gap) the present keys
-    /// are reported again. So a program can keep a copy, of feature flags for example, and use it whenever it
-    /// [is complete](Watcher::is_complete):
+    /// are reported again. So a program can keep an index of its own, and use it whenever it [is complete](Watcher::is_complete). For a
+    /// plain copy, use [`mirror`](Store::mirror).
     ///
     /// ```no_run
     /// use std::collections::HashMap;
@@ -144,7 +145,16 @@ impl<K> Store<K> {
     /// # Errors
     /// As [`get`](crate::Node::get).
     pub fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher, Error> {
-        wait(self.handle.watch_prefix(prefix)).map(Watcher::new)
+        wait(self.handle.watch_prefix(prefix)).map(|watcher| Watcher::new(watcher, From::from, self))
+    }
+
+    /// Returns a local copy of the keys with a prefix, which follows the store by itself. [`Typed::mirror`](crate::Typed::mirror) has
+    /// values of a Rust type.
+    ///
+    /// # Errors
+    /// As [`get`](crate::Node::get).
+    pub fn mirror(&self, prefix: impl IntoBytes) -> Result<Mirror, Error> {
+        wait(self.handle.mirror(prefix)).map(|mirror| Mirror::new(mirror, self))
     }
 
     /// Writes the keys of a backup to an empty store, and returns how many it has written. Use it for memory-only clusters, whose

@@ -11,12 +11,6 @@ use crate::store::Node;
 
 /// # Status
 impl Node {
-    /// Returns the id of this node.
-    #[doc(alias = "nodeId")]
-    pub fn id(&self) -> &NodeId {
-        self.handle.id()
-    }
-
     /// Returns the address on which this node listens. If port 0 was configured, it has the real port.
     pub fn local_addr(&self) -> SocketAddr {
         self.inner.local_addr
@@ -65,6 +59,9 @@ impl Node {
     ///
     /// # Errors
     /// [`Error::Refused`] if the node has stopped.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn status(&self) -> Result<Status, Error> {
         self.handle.status().await
     }
@@ -88,6 +85,9 @@ impl Node {
     ///
     /// # Errors
     /// The files in the directory belong to another node or cluster, or cannot be read. The node has then stopped.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn wait_open(&self) -> Result<(), StorageFault> {
         self.handle.wait_open().await
     }
@@ -97,6 +97,9 @@ impl Node {
     /// # Errors
     /// - [`Refusal::NoQuorum`](crate::Refusal::NoQuorum): no leader was known in time. The error says what is wrong with each member.
     /// - [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Refusal::Halted`](crate::Refusal::Halted): the node has stopped.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn wait_leader(&self, timeout: Duration) -> Result<NodeId, Error> {
         self.handle.wait_leader(timeout).await
     }
@@ -116,6 +119,9 @@ impl Node {
     /// # Errors
     /// - [`Refusal::NotAdmitted`](crate::Refusal::NotAdmitted): the node was not ready in time. The error says what it waits for.
     /// - [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Refusal::Halted`](crate::Refusal::Halted): the node has stopped.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn wait_ready(&self, timeout: Duration) -> Result<(), Error> {
         self.handle.wait_ready(timeout).await
     }

@@ -116,7 +116,7 @@ impl Node {
     /// Requests a membership change at once, before the returned future is polled. The [`Pending`] returns the revision
     /// at which it is in force.
     pub fn submit_change(&self, change: MemberChange) -> Pending<u64> {
-        Pending(self.handle.change(change))
+        Pending::new(self.handle.change(change), self)
     }
 
     /// Returns the members as this node knows them: ids, roles, addresses and admitted incarnations. The list can be
@@ -124,6 +124,9 @@ impl Node {
     ///
     /// # Errors
     /// [`Error::Refused`] if the node has stopped.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     #[doc(alias = "member_list")]
     pub async fn members(&self) -> Result<Vec<MemberStatus>, Error> {
         self.handle.members().await

@@ -1,7 +1,7 @@
-//! Batches, counters, and writes that depend on the present value.
+//! Batches and counters.
 
 use diskeyval_core::{Batch, BatchResult, Error, Expect, IntoBytes};
-use diskeyval_host::{Added, Commit, Swap};
+use diskeyval_host::{Added, Swap};
 
 use super::Store;
 use crate::pending::Pending;
@@ -33,14 +33,13 @@ impl<K> Store<K> {
     ///
     /// # Cancellation
     /// As [`set`](crate::Node::set).
-    #[doc(alias = "transaction")]
     pub async fn batch(&self, batch: impl Into<Batch>) -> Result<BatchResult, Error> {
         self.handle.batch(batch).await
     }
 
     /// Sends a batch and returns at once. The [`Pending`] returns its result.
     pub fn submit_batch(&self, batch: impl Into<Batch>) -> Pending<BatchResult> {
-        Pending(self.handle.batch(batch))
+        Pending::new(self.handle.batch(batch), self)
     }
 
     /// Adds a number to a counter, and returns the sum. A key that does not exist counts as 0.
@@ -75,7 +74,7 @@ impl<K> Store<K> {
     /// As [`get`](crate::Node::get), and [`Refusal::Codec`](crate::Refusal::Codec) if the value is no counter.
     ///
     /// # Cancellation
-    /// As [`get`](crate::Node::get).
+    /// Dropping the future changes nothing.
     pub async fn counter(&self, key: impl IntoBytes) -> Result<i64, Error> {
         self.handle.counter(key).await
     }
@@ -89,29 +88,5 @@ impl<K> Store<K> {
     /// As [`set`](crate::Node::set).
     pub async fn compare_and_delete(&self, key: impl IntoBytes, expect: Expect) -> Result<Swap, Error> {
         self.handle.compare_and_delete(key, expect).await
-    }
-
-    /// Replaces the value of a key by what `change` makes of it. If another write comes in between, `change` is called again with
-    /// the new value. `None` means that there is no such key.
-    ///
-    /// ```no_run
-    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
-    /// node.update("log", |old| [old.unwrap_or_default(), b"one more\n"].concat()).await?;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// As [`set`](crate::Node::set). Each attempt has the time limit of the node.
-    ///
-    /// # Cancellation
-    /// As [`set`](crate::Node::set).
-    #[doc(alias = "fetch_update")]
-    pub async fn update<V: IntoBytes>(
-        &self,
-        key: impl IntoBytes,
-        change: impl FnMut(Option<&[u8]>) -> V,
-    ) -> Result<Commit, Error> {
-        self.handle.update(key, change).await
     }
 }

@@ -1,11 +1,15 @@
 //! Keys that expire, leases and locks.
 
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use diskeyval_core::{Error, Expiry, IntoBytes, Versioned, host};
-use diskeyval_host::Commit;
+use diskeyval_host::{Commit, Holder};
+use futures_lite::Stream;
 
 use super::{Node, Store};
+use crate::holder::HolderWatcher;
 use crate::lease::{Lease, Lock};
 
 impl<K> Store<K> {
@@ -84,7 +88,7 @@ impl<K> Store<K> {
     /// # Cancellation
     /// Dropping the future ends the lease.
     pub async fn lease(&self, ttl: Duration) -> Result<Lease, Error> {
-        self.handle.lease(ttl).await.map(Lease)
+        self.handle.lease(ttl).await.map(|lease| Lease::new(lease, self))
     }
 
     /// Takes a lock that one process of the cluster can hold at a time. Waits its turn, in the order of the calls.
@@ -105,26 +109,27 @@ impl<K> Store<K> {
     /// As [`lease`](Node::lease).
     ///
     /// # Cancellation
-    /// Dropping the future gives up the place in the queue.
+    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens once there is contact again.
     #[doc(alias = "mutex")]
     pub async fn lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Lock, Error> {
-        self.handle.lock(name, ttl).await.map(Lock::new)
+        self.handle.lock(name, ttl).await.map(|lock| Lock::new(lock, self))
     }
 
-    /// Takes a lock, as [`lock`](Node::lock) does, but waits for `timeout` at most. Returns `None` if it was not free by then.
+    /// Takes a lock, as [`lock`](Node::lock) does, but returns after `timeout` at the latest: with `None`, if the lock was not free
+    /// by then, or the cluster has not answered. With a `timeout` of zero, this is [`try_lock`](Node::try_lock).
     ///
     /// # Errors
-    /// As [`lock`](Node::lock).
+    /// As [`lock`](Node::lock), but never [`Error::Unknown`].
     ///
     /// # Cancellation
-    /// Dropping the future gives up the place in the queue.
+    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens once there is contact again.
     pub async fn lock_timeout(
         &self,
         name: impl IntoBytes,
         ttl: Duration,
         timeout: Duration,
     ) -> Result<Option<Lock>, Error> {
-        Ok(self.handle.lock_timeout(name, ttl, timeout).await?.map(Lock::new))
+        Ok(self.handle.lock_timeout(name, ttl, timeout).await?.map(|lock| Lock::new(lock, self)))
     }
 
     /// Takes a lock if no process holds it or waits for it.
@@ -133,9 +138,9 @@ impl<K> Store<K> {
     /// As [`lock`](Node::lock), and [`Refusal::LeaseEnded`](crate::Refusal::LeaseEnded) if `ttl` was over before the answer came.
     ///
     /// # Cancellation
-    /// Dropping the future gives up the place in the queue.
+    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens once there is contact again.
     pub async fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
-        Ok(self.handle.try_lock(name, ttl).await?.map(Lock::new))
+        Ok(self.handle.try_lock(name, ttl).await?.map(|lock| Lock::new(lock, self)))
     }
 
     /// Takes part in elections: of all processes that do so under the same name, one is the leader. Use it for work that has to
@@ -159,17 +164,53 @@ impl<K> Store<K> {
     /// Leadership is a [`Lock`] with this name and time to live.
     #[doc(alias = "election")]
     pub fn campaign(&self, name: impl IntoBytes, ttl: Duration) -> Campaign {
-        Campaign { campaign: self.handle.campaign(name, ttl), _node: self.as_node() }
+        Campaign { campaign: self.handle.campaign(name, ttl), node: self.cast() }
+    }
+
+    /// Returns who holds a lock, or has won an election; `None` if nobody does. The read is linearizable.
+    ///
+    /// # Errors
+    /// As [`get`](Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
+    #[doc(alias = "leader")]
+    pub async fn holder(&self, name: impl IntoBytes) -> Result<Option<Holder>, Error> {
+        self.handle.holder(name).await
+    }
+
+    /// Follows who holds a lock, or has won an election.
+    ///
+    /// ```no_run
+    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
+    /// let mut leader = node.watch_holder("cleanup").await?;
+    /// println!("now: {:?}", leader.current());
+    /// loop {
+    ///     println!("next: {:?}", leader.changed().await?);
+    /// }
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`get`](Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
+    #[doc(alias = "observe")]
+    pub async fn watch_holder(&self, name: impl IntoBytes) -> Result<HolderWatcher, Error> {
+        self.handle.watch_holder(name).await.map(|watcher| HolderWatcher::new(watcher, self))
     }
 }
 
-/// The elections in which this process takes part ([`Node::campaign`]).
+/// The elections in which this process takes part ([`Node::campaign`]). As a stream, it returns what [`next`](Campaign::next) does.
+///
+/// From its first poll until it is elected, the process has a place in the queue. Keep polling it, or drop it: others wait behind it.
 #[derive(Debug)]
 #[must_use = "a process is only elected while it is asked for"]
 pub struct Campaign {
     campaign: host::Campaign,
     /// It runs as long as its process is a candidate.
-    _node: Node,
+    node: Node,
 }
 
 impl Campaign {
@@ -179,8 +220,18 @@ impl Campaign {
     /// It repeats what fails for a temporary reason, such as an outage, and returns other errors.
     ///
     /// # Cancellation
-    /// Dropping the future gives up the place in the queue.
+    /// Dropping the future keeps the place in the queue, so this can be a branch of `select!` in a loop. Dropping the campaign gives
+    /// it up.
     pub async fn next(&mut self) -> Option<Result<Lock, Error>> {
-        self.campaign.next().await.map(|elected| elected.map(Lock::new))
+        self.campaign.next().await.map(|elected| elected.map(|lock| Lock::new(lock, &self.node)))
+    }
+}
+
+impl Stream for Campaign {
+    type Item = Result<Lock, Error>;
+
+    fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let Campaign { campaign, node } = self.get_mut();
+        campaign.poll_next(context).map_ok(|lock| Lock::new(lock, node))
     }
 }

@@ -4,6 +4,7 @@ use diskeyval_core::{Backup, Error, IntoBytes, KeyRange, Page, Read, Scan, View}
 use diskeyval_host::Watch;
 
 use super::Store;
+use crate::mirror::Mirror;
 use crate::watcher::Watcher;
 
 impl<K> Store<K> {
@@ -23,6 +24,9 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`get`](crate::Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn view_with(&self, read: Read) -> Result<View, Error> {
         self.handle.view_with(read).await
     }
@@ -47,6 +51,9 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`get`](crate::Node::get), and [`Refusal::ReversedRange`](crate::Refusal::ReversedRange).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn scan(&self, scan: impl Into<Scan>, read: Read) -> Result<Page, Error> {
         self.handle.scan(scan, read).await
     }
@@ -55,6 +62,9 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`get`](crate::Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn exists(&self, key: impl IntoBytes) -> Result<bool, Error> {
         self.handle.exists(key).await
     }
@@ -63,6 +73,9 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`scan`](crate::Node::scan).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn count(&self, range: KeyRange) -> Result<u64, Error> {
         self.handle.count(range).await
     }
@@ -71,6 +84,9 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`get`](crate::Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn len(&self) -> Result<usize, Error> {
         self.handle.len().await
     }
@@ -79,6 +95,9 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`get`](crate::Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn is_empty(&self) -> Result<bool, Error> {
         self.handle.is_empty().await
     }
@@ -108,14 +127,17 @@ impl<K> Store<K> {
     /// # Errors
     /// [`Refusal::ReversedRange`](crate::Refusal::ReversedRange), or as [`view`](crate::Node::view). For a watch that begins with the present keys, as
     /// [`get`](crate::Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     #[doc(alias = "subscribe")]
     pub async fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher, Error> {
-        self.handle.watch(watch).await.map(Watcher::new)
+        self.handle.watch(watch).await.map(|watcher| Watcher::new(watcher, From::from, self))
     }
 
     /// Reports the present keys with a prefix, then every update of them. After a [`Gap`](crate::WatchEvent::Gap) the present keys
-    /// are reported again. So a program can keep a copy, of feature flags for example, and use it whenever it
-    /// [is complete](Watcher::is_complete):
+    /// are reported again. So a program can keep an index of its own, and use it whenever it [is complete](Watcher::is_complete). For a
+    /// plain copy, use [`mirror`](Store::mirror).
     ///
     /// ```no_run
     /// use std::collections::HashMap;
@@ -143,8 +165,23 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`get`](crate::Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
     pub async fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher, Error> {
-        self.handle.watch_prefix(prefix).await.map(Watcher::new)
+        self.handle.watch_prefix(prefix).await.map(|watcher| Watcher::new(watcher, From::from, self))
+    }
+
+    /// Returns a local copy of the keys with a prefix, which follows the store by itself. [`Typed::mirror`](crate::Typed::mirror) has
+    /// values of a Rust type.
+    ///
+    /// # Errors
+    /// As [`get`](crate::Node::get).
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
+    pub async fn mirror(&self, prefix: impl IntoBytes) -> Result<Mirror, Error> {
+        self.handle.mirror(prefix).await.map(|mirror| Mirror::new(mirror, self))
     }
 
     /// Writes the keys of a backup to an empty store, and returns how many it has written. Use it for memory-only clusters, whose

@@ -15,7 +15,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::common::AGES;
-use example::{RUNNER, serve};
+use example::serve;
 
 /// One instance of the service, on a port that was free.
 struct Instance {
@@ -58,14 +58,13 @@ impl Instance {
 
 /// The instance that runs the job, and is not `other`.
 async fn runs_the_job(node: &Node, other: &str) -> String {
-    let mut events = node.events().expect("few listen");
+    let mut holders = node.watch_holder("job").await.expect("it answers");
+    let mut holder = holders.current();
     loop {
-        let runner = node.get(RUNNER).await.expect("it answers");
-        let name = runner.map(|name| String::from_utf8(name.to_vec()).expect("a name"));
-        if let Some(name) = name.filter(|name| name != other) {
-            return name;
+        match holder {
+            Some(holder) if holder.name != other => return holder.name,
+            _ => holder = holders.changed().await.expect("the node runs"),
         }
-        events.next().await.expect("the node runs");
     }
 }
 
@@ -94,6 +93,7 @@ fn instances_share_sessions_and_one_runs_the_job() {
         name.expect("one instance has the job")
     };
     let first = runs_the_job(&instances[0], "");
+    assert_eq!(instances[1].ask("GET /job", "", ""), (200, first.clone()));
     let place = instances.iter().position(|instance| instance.node.id().as_str() == first);
     runtime.block_on(instances.remove(place.expect("one of the three")).end());
 

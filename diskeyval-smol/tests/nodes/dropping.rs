@@ -1,16 +1,19 @@
 //! Futures that are dropped, and drivers that are: no later operation is lost, and nobody waits in vain.
 
 use std::future::Future;
+use std::path::Path;
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use diskeyval_smol::{
-    Address, Command, Doubt, Error, Event, Expect, Member, MemberChange, Node, NodeId, Read, RecoverError,
-    Recoverable, Refusal,
+    Address, AnyStore, Client, ClientConfig, Cluster, Command, Doubt, Error, Event, Expect, Expiry, KeyRange,
+    Member, MemberChange, Node, NodeId, Op, Read, RecoverError, Recoverable, Refusal, Store, read_backup,
+    save_backup,
 };
 use smol::{Executor, block_on};
 
-use crate::common::{AGES, members, path};
+use crate::common::{AGES, members, path, until};
 
 /// A future that is given up after so many polls: `None` if it was not done by then.
 struct Polled<F> {
@@ -53,69 +56,239 @@ async fn dropped_everywhere<'n, C: Future<Output = ()>>(
     }
 }
 
+/// No test waits for this time to live.
+const TTL: Duration = Duration::from_secs(3600);
+
+/// Checks what a dropped call may have broken: a later write stays, and the lock is free.
+async fn check<K>(store: &Store<K>) {
+    let commit = store.set("k", "checked").await.expect("committed");
+    store.lock("l", TTL).await.expect("the lock is free").unlock().await.expect("it was held");
+    let found = store.get_with("k", Read::Linearizable).await.expect("read");
+    assert_eq!(found.map(|found| found.revision), Some(commit.revision), "a dropped write came later");
+}
+
+/// Drops each of some calls at each of its await points.
+macro_rules! dropped {
+    ($store:ident: $($call:expr;)*) => { $(
+        let call = || Box::pin(async { _ = $call.await }) as Call<'_>;
+        dropped_everywhere(stringify!($call), call, || check($store)).await;
+    )* };
+}
+
+async fn three_nodes() -> Cluster {
+    let patient = |mut config: diskeyval_smol::Config| {
+        config.proposal_timeout = AGES;
+        config
+    };
+    let cluster = Cluster::dev_with(3, patient).await.expect("three nodes");
+    for node in cluster.nodes() {
+        node.wait_ready(AGES).await.expect("admitted");
+    }
+    while cluster.node(0).add("first", 1).await.is_err() {}
+    cluster
+}
+
+/// Returns the leader, and a node that has to ask it.
+async fn leader_and_follower(cluster: &Cluster) -> [&Node; 2] {
+    let leader = cluster.leader(AGES).await.expect("a leader");
+    [leader, cluster.nodes().iter().find(|node| node.id() != leader.id()).expect("there are others")]
+}
+
+async fn drop_calls_of_any_store(store: &AnyStore, backup: &diskeyval_smol::Backup) {
+    let (typed, moment) = (&store.typed::<u8>(), Duration::from_millis(1));
+    let (lease, lock) = (|| store.lease(TTL), || store.lock("l", TTL));
+    dropped! { store:
+        store.set("k", "v");
+        store.set_with("k", "v", TTL);
+        store.delete("k");
+        store.compare_and_set("k", Expect::value("checked"), "w");
+        store.compare_and_delete("k", Expect::value("checked"));
+        store.submit(Command::delete("k"));
+        store.batch([Op::delete("k")]);
+        store.submit_batch([Op::delete("k")]);
+        store.add("n", 1);
+        store.counter("n");
+        store.expire("k", TTL);
+        store.get_and_expire("k", Expiry::Never);
+        store.update("k", |_| "v");
+        store.try_update("k", |_| Ok::<_, Error>(("v", ())));
+        store.transaction(|tx| tx.get("k").and(tx.get("n")).map(|_| tx.delete("k")));
+        store.load(backup);
+        store.get("k");
+        store.get_with("k", Read::Local);
+        store.exists("k");
+        store.view();
+        store.view_with(Read::Linearizable);
+        store.scan(KeyRange::all(), Read::Linearizable);
+        store.count(KeyRange::all());
+        store.len();
+        store.is_empty();
+        store.wait_serving(AGES);
+        store.sleep(moment);
+        store.within(moment, store.delete("k"));
+        async { store.submit(Command::delete("k")).wait_timeout(AGES).await };
+        async { store.watch(KeyRange::all()).await.expect("read").next_timeout(moment).await };
+        async { store.watch_prefix("k").await.expect("read").next().await };
+        store.mirror("k");
+        store.holder("l");
+        store.watch_holder("l");
+        async { lease().await.expect("granted").revoke().await };
+        async { lock().await.expect("free").unlock().await };
+        async { lock().await.expect("free").wait_lost(moment).await };
+        async { store.within(moment, lock().await.expect("free").lost()).await };
+        store.lock_timeout("l", TTL, AGES);
+        store.try_lock("l", TTL);
+        async { store.campaign("l", TTL).next().await };
+        typed.set("k", &7);
+        typed.compare_and_set_with("k", Expect::value("checked"), &7);
+        typed.get_versioned("k", Read::Linearizable);
+        store.reload();
+        store.reload_tls("", "", "");
+    }
+}
+
 #[test]
-fn a_call_that_is_dropped_anywhere_loses_no_later_one() {
+fn calls_of_nodes_and_clients_can_be_dropped_anywhere() {
+    let scratch = tempfile::tempdir().expect("a directory");
     block_on(async {
-        let mut nodes = Vec::new();
-        for (listener, config) in members(3, |config| config) {
-            nodes.push(Node::start_on(listener, config).await.expect("it starts"));
+        let cluster = three_nodes().await;
+        let file = path(&scratch, "backup");
+        save_backup(cluster.node(0).backup(Read::Local).await.expect("read"), &file).expect("written");
+        let backup = read_backup(&file).expect("a backup");
+        let client = cluster.client().await.expect("a client");
+        let nodes = leader_and_follower(&cluster).await.map(|node| AnyStore::from(node.clone()));
+        for store in nodes.into_iter().chain([client.into()]) {
+            drop_calls_of_any_store(&store, &backup).await;
         }
-        for node in &nodes {
-            node.wait_ready(AGES).await.expect("admitted");
-        }
-        // One that leads, and one that has to ask it.
-        let leader = nodes[0].wait_leader(AGES).await.expect("a leader");
-        for node in [true, false].map(|leads| nodes.iter().find(|node| (*node.id() == leader) == leads)) {
-            let node = node.expect("there are both");
-            let mut serial = 0;
-            let mut check = || {
-                serial += 1;
-                let value = serial.to_string();
-                async move {
-                    node.set("check", value.clone()).await.expect("committed");
-                    let found = node.get("check").await.expect("read");
-                    assert_eq!(found.as_deref(), Some(value.as_bytes()));
-                }
-            };
-            macro_rules! dropped {
-                ($($call:tt)*) => {
-                    dropped_everywhere(
-                        stringify!($($call)*),
-                        || Box::pin(async { let _ = node.$($call)*.await; }),
-                        &mut check,
-                    )
-                    .await;
-                };
+        cluster.end().await;
+    });
+}
+
+#[test]
+fn calls_of_operators_can_be_dropped_anywhere() {
+    block_on(async {
+        let cluster = three_nodes().await;
+        let n9 = &NodeId::new("n9").expect("a good name");
+        let newcomer = || Member { node: n9.clone(), address: None };
+        let voters = || cluster.nodes().iter().map(|node| Member { node: node.id().clone(), address: None });
+        for node in leader_and_follower(&cluster).await {
+            dropped! { node:
+                node.backup(Read::Linearizable);
+                node.snapshot();
+                node.status();
+                node.members();
+                node.wait_open();
+                node.wait_leader(AGES);
+                node.wait_ready(AGES);
+                node.transfer_leadership(None, AGES);
+                node.add_learner(newcomer());
+                node.promote(node.id());
+                node.update_address(n9, Address::new("127.0.0.1", 1).expect("a good address"));
+                node.remove(n9);
+                node.submit_change(MemberChange::Remove { node: n9.clone() });
+                node.reconfigure(voters());
+                cluster.leader(AGES);
+                cluster.client();
+                Cluster::dev(1);
+                async { AnyStore::open(ClientConfig::new("web").expect("a good name")).await };
+                async { Client::connect(ClientConfig::new("web").expect("a good name")).await };
             }
-            dropped!(set("k", "v"));
-            dropped!(delete("k"));
-            dropped!(compare_and_set("k", Expect::Absent, "w"));
-            dropped!(submit(Command::Delete { key: "k".into() }));
-            dropped!(get("k"));
-            dropped!(get_with("k", Read::Local));
-            dropped!(submit_get("k", Read::Linearizable));
-            dropped!(view());
-            dropped!(snapshot());
-            dropped!(status());
-            dropped!(members());
-            dropped!(wait_open());
-            dropped!(wait_leader(AGES));
-            dropped!(wait_ready(AGES));
-            dropped!(typed::<u32>().set("typed", &7));
-            dropped!(typed::<u32>().get("typed"));
-            dropped!(transfer_leadership(None, AGES));
-            let n9 = NodeId::new("n9").expect("a good name");
-            let newcomer = || Member { node: n9.clone(), address: None };
-            let address = || Address::new("127.0.0.1", 1).expect("a good address");
-            dropped!(add_learner(newcomer()));
-            dropped!(update_address(&n9, address()));
-            dropped!(remove(&n9));
-            dropped!(submit_change(MemberChange::Remove { node: n9.clone() }));
         }
-        for node in &nodes {
+        for node in cluster.nodes() {
             dropped_everywhere("end", || Box::pin(node.end()), || async {}).await;
         }
     });
+}
+
+#[test]
+fn changes_that_were_waited_for_in_vain_are_reported_later() {
+    block_on(async {
+        let cluster = three_nodes().await;
+        let node = cluster.node(0);
+        let (mut mirror, mut holders) =
+            (node.mirror("k").await.expect("read"), node.watch_holder("l").await.expect("read"));
+        let mut campaign = node.campaign("l", TTL);
+        assert!(Polled { future: Box::pin(mirror.changed()), left: 1 }.await.is_none());
+        assert!(Polled { future: Box::pin(holders.changed()), left: 1 }.await.is_none());
+        node.set("k", "v").await.expect("committed");
+        let before = node.metrics().proposals_committed;
+        let lock = loop {
+            if let Some(elected) = (Polled { future: Box::pin(campaign.next()), left: 1 }).await {
+                break elected.expect("it runs").expect("elected");
+            }
+            smol::future::yield_now().await;
+        };
+        assert_eq!(node.metrics().proposals_committed - before, 2, "one lease and one place in the queue");
+        assert_eq!(mirror.changed().await.expect("it runs").len(), 1);
+        assert_eq!(holders.changed().await.expect("it runs").map(|holder| holder.token), Some(lock.token()));
+        cluster.end().await;
+    });
+}
+
+#[test]
+fn a_recovery_that_was_polled_once_takes_its_course() {
+    let scratch = tempfile::tempdir().expect("a directory");
+    block_on(async {
+        let mut nodes = Vec::new();
+        for (listener, config) in members(2, |config| {
+            config.clone().persist_at(scratch.path().join(config.node_id.as_str())).expect("text")
+        }) {
+            nodes.push(Node::start_on(listener, config).await.expect("it starts"));
+        }
+        for node in &nodes {
+            node.set("k", "v").await.expect("committed");
+        }
+        nodes[1].end().await;
+        until("the first node knows no leader", || nodes[0].leader_id().is_none()).await;
+        _ = Polled { future: Box::pin(nodes[0].recover_accepting_data_loss(AGES)), left: 1 }.await;
+        nodes[0].wait_serving(AGES).await.expect("it goes on alone");
+        nodes[0].end().await;
+
+        let open = || Recoverable::open(path(&scratch, "node-2"));
+        let found = open().await.expect("a directory");
+        let former = found.report().former;
+        _ = Polled { future: Box::pin(found.accept_data_loss()), left: 1 }.await;
+        let after = loop {
+            match open().await {
+                Err(RecoverError::Directory(_)) => {}
+                after => break after,
+            }
+        };
+        assert!(
+            !after.is_ok_and(|after| after.report().former == former),
+            "the directory is of a new cluster"
+        );
+    });
+}
+
+/// Returns each async method in the sources below a folder, and whether its documentation has a section on cancellation.
+fn async_methods(folder: &Path) -> Vec<(String, bool)> {
+    let mut found = Vec::new();
+    for path in std::fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()) {
+        if path.is_dir() {
+            found.extend(async_methods(&path));
+            continue;
+        }
+        let text = std::fs::read_to_string(path).expect("a source");
+        for (at, head) in text.match_indices("pub async fn ") {
+            let name = text[at + head.len()..].split(['(', '<']).next().expect("a name");
+            let docs = text[..at].rsplit("\n\n").next().expect("text");
+            found.push((name.to_owned(), docs.contains("/// # Cancellation")));
+        }
+    }
+    found
+}
+
+#[test]
+fn every_async_method_says_what_dropping_it_does_and_is_called_here() {
+    let methods = async_methods(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
+    assert!(methods.len() > 80, "{methods:?}");
+    for (name, is_documented) in methods {
+        assert!(is_documented, "`{name}` needs a section `# Cancellation`");
+        let is_called =
+            ['.', ':'].iter().any(|before| include_str!("dropping.rs").contains(&format!("{before}{name}(")));
+        assert!(is_called, "no test drops `{name}`");
+    }
 }
 
 #[test]

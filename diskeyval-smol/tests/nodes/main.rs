@@ -7,6 +7,8 @@ mod axum_service;
 mod common;
 mod dropping;
 mod examples;
+mod five_bugs;
 mod no_threads;
 mod simulated;
+mod simulated_calls;
 mod simulated_service;
