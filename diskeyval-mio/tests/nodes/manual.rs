@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use diskeyval_mio::{Config, Metrics};
 use serde_json::{Value, json};
 
-use crate::common::{run, text};
+use crate::common::{run, text, until};
 
 // ---- The tests ----------------------------------------------------------------------------------------
 
@@ -53,6 +53,7 @@ fn every_metric_is_in_the_table_and_no_other() {
 fn alerts_use_metrics_that_exist_and_the_manual_names_the_gauges() {
     let cluster = diskeyval_mio::Cluster::dev(2).expect("a cluster");
     let node = cluster.leader(std::time::Duration::from_secs(60)).expect("a leader");
+    until("the node has chosen its quota", || node.status().expect("it runs").quota().is_some());
     let metrics = diskeyval_mio::openmetrics(&node.status().expect("it runs"), &node.metrics());
     let names = |text: &str| -> BTreeSet<String> {
         let words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
