@@ -219,6 +219,12 @@ impl Node {
         self.inner.redis.as_ref().map(RedisPort::local_addr)
     }
 
+    /// Returns the address of the sentinel port, if one is configured ([`Redis::sentinel`](crate::Redis::sentinel)). If port 0 was
+    /// configured, this has the real port.
+    pub fn redis_sentinel_addr(&self) -> Option<SocketAddr> {
+        self.inner.redis.as_ref()?.sentinel_addr()
+    }
+
     /// Returns the peers from the configuration of this node. For the present members, use [`members`](Node::members).
     #[doc(alias = "getPeers")]
     pub fn peers(&self) -> Vec<Peer> {

@@ -82,7 +82,7 @@ pub mod kind {
 ///   ([`with_driver`](Node::with_driver)).
 /// - `dkv-<id>-events` runs callbacks: the functions given to [`on`](Node::on) and [`Pending::on_complete`].
 /// - `dkv-<id>-disk` reads and writes files, if the node has a directory (`persistence`).
-/// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`).
+/// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). `dkv-<id>-redis-files` watches its files.
 /// - `dkv-<id>-certs` checks for renewed certificates, if the node has certificate files (`tls_files`).
 pub type Node = Store<kind::Node>;
 

@@ -6,6 +6,8 @@
 mod dropping;
 mod programs;
 mod ready_parts;
+mod redis;
+mod redis_port;
 
 use core::time::Duration;
 use std::cell::RefCell;
@@ -102,9 +104,10 @@ impl Book {
 
     /// Returns the programs that still have to complete rounds.
     fn behind(&self) -> impl Iterator<Item = &'static str> {
-        let all = programs::ALL.iter().chain(ready_parts::ALL).chain(dropping::ALL).copied();
+        let all =
+            programs::ALL.iter().chain(ready_parts::ALL).chain(dropping::ALL).chain(redis::ALL).copied();
         // Scripts need Lua.
-        let all = all.filter(|program| cfg!(feature = "simulator") || *program != "script");
+        let all = all.filter(|program| cfg!(feature = "simulator") || !program.ends_with("script"));
         all.filter(|program| self.rounds.get(program).is_none_or(|rounds| *rounds < 3))
     }
 
@@ -169,6 +172,10 @@ impl Procedures {
         programs::begin(process, place, seed, &self.book);
         ready_parts::begin(process, place, seed, &self.book);
         dropping::begin(process, place, seed, &self.book);
+        // Only nodes have a port for Redis clients.
+        if let Place::Node(_) = place {
+            redis::begin(process, place, seed, &self.book);
+        }
         self.processes.schedule_woken(hands);
     }
 

@@ -180,7 +180,7 @@ impl Engine {
             return self.transport.deadline().into_iter().chain(self.recovery.deadline()).min();
         }
         let request =
-            earlier(earlier(self.requests.deadline(), self.admin.deadline()), self.state.watches.deadline());
+            earlier(earlier(self.requests.deadline(), self.admin.deadline()), self.state.deadline());
         if let Some(opener) = &self.disk.opening {
             let request = request.map(|at| Deadline { at, why: Timer::Request });
             let disk = opener.opening.deadline().map(|at| Deadline { at, why: Timer::Disk });
@@ -314,6 +314,7 @@ impl Engine {
                 let watch = PendingWatch { range, after, deadline };
                 self.state.watch(ticket, watch, self.settings.limits.max_reads, &mut self.requests);
             }
+            Request::Journal(scope) => self.state.read_journal(ticket, scope, deadline, &mut self.requests),
             Request::Status => self.requests.answer(ticket, Answer::Status(Box::new(self.status()))),
             Request::Snapshot => {
                 if !self.snapshots.ask(ticket, budget, &self.raft, &self.state.kv) {

@@ -9,6 +9,7 @@ pub mod fixtures;
 mod id_hasher;
 mod shared_map;
 
+use alloc::vec::Vec;
 use core::net::IpAddr;
 use core::time::Duration;
 
@@ -18,19 +19,23 @@ pub use self::access::{Access, Change};
 pub use self::id_hasher::{BuildIdHasher, IdHasher};
 pub use self::shared_map::SharedMap;
 use crate::io::{Answer, Request};
-pub use crate::kv::Usage;
 use crate::kv::{Backup, View};
+pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage};
 pub use crate::mutants::Mutant;
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub use crate::tls::provider;
 pub use crate::types::config::MIN_MEMORY;
 pub use crate::types::{
-    Action, BUCKETS, Begun, Condition, Latencies, Measured, TOUCHED, TTLS, compact, counter, millis, whole,
+    Action, BUCKETS, Begun, Condition, Kept, Latencies, Measured, Patch, TOUCHED, TTLS, compact, counter,
+    millis, whole,
 };
 use crate::types::{
-    Address, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange, Limits, Op,
-    Position, Redis, Refusal, Settings, Status, Update, Versioned,
+    Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange, Limits,
+    Op, Position, Redis, Refusal, Settings, Status, Update, Versioned,
 };
+
+#[cfg(feature = "tls")]
+pub use crate::tls::validity::{check_dates, status as certificate_status};
 
 #[cfg(feature = "tls")]
 pub mod pem {
@@ -67,6 +72,10 @@ extend!(BackupExt for Backup {
     fn view_at(&self, since_1970: Duration) -> View { self.view_at(since_1970) }
 });
 
+extend!(BatchExt for Batch {
+    fn operations(&self) -> Vec<Op> { self.operations().collect() }
+});
+
 extend!(BatchResultExt for BatchResult {
     fn value_mut(&mut self) -> &mut Option<Bytes> { &mut self.value }
 });
@@ -84,6 +93,7 @@ extend!(LimitsExt for Limits {
 extend!(OpExt for Op {
     fn new(key: impl IntoBytes, action: Action) -> Self { Op::new(key, action) }
     fn read_back(key: impl IntoBytes) -> Op { Op::read_back(key) }
+    fn with_condition(self, condition: Condition) -> Op { self.with_condition(condition) }
     fn key(&self) -> &Bytes { &self.key }
     fn action(&self) -> &Action { &self.action }
     fn into_parts(self) -> (Bytes, Action, Option<Condition>) { (self.key, self.action, self.condition) }
@@ -94,7 +104,7 @@ extend!(PositionExt for Position {
 });
 
 extend!(RedisExt for Redis {
-    fn check_password(&self, ip: IpAddr) -> Result<(), ConfigError> { self.check_password(ip) }
+    fn check_password(&self, address: &Address, ip: IpAddr) -> Result<(), ConfigError> { self.check_password(address, ip) }
 });
 
 extend!(RequestExt for Request {
@@ -122,6 +132,9 @@ extend!(ViewExt for View {
     fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.touch(keys) }
     fn has_lease(&self, key: &[u8]) -> bool { self.has_lease(key) }
     fn grows_by(&self, op: &Op) -> bool { self.grows_by(op) }
-    fn expiring(&self) -> usize { self.expiring() }
+    fn is_absent_since(&self, key: &[u8], revision: u64) -> bool { self.is_absent_since(key, revision) }
+    fn count(&self, range: &KeyRange) -> usize { self.count(range) }
+    fn count_expiring(&self, range: &KeyRange) -> usize { self.count_expiring(range) }
+    fn nth(&self, range: &KeyRange, place: usize) -> Option<&Bytes> { self.nth(range, place) }
     fn usage(&self) -> Usage { self.usage }
 });

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::identity::Identity;
-use crate::kv::{Backup, BackupStream, Page, Scan, View};
+use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Page, Scan, View};
 use crate::types::{
     Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId, Error,
     Fault, FileName, Index, Instant, KeyRange, LeaseId, MemberChange, NodeId, OpId, Outcome, Position,
@@ -219,6 +219,9 @@ pub enum Request {
     /// Until then, it still serves local reads ([`Read::Local`]). Answered by [`Answer::Stopped`] within an election timeout. The driver then closes all connections.
     #[doc(alias = "shutdown")]
     Stop,
+    /// Waits for the next page of the journal, for the Redis port. Without a scope, it ends the journal.
+    #[doc(hidden)]
+    Journal(Option<JournalScope>),
 }
 
 /// What a request needs. A node that no longer has it refuses the request.
@@ -461,6 +464,9 @@ pub enum Answer {
     LinksRenewed,
     /// Confirmation of [`Request::Stop`]: the driver can close all connections.
     Stopped,
+    /// A page of the journal, for the Redis port.
+    #[doc(hidden)]
+    Journal(Result<Box<JournalPage>, Error>),
 }
 
 /// What a [`Request::Watch`] has found.

@@ -294,6 +294,14 @@ mutants! {
     TransactionMixesStates, "transaction-mixes-states", "90k", "A transaction of a client reads each key at another revision.";
     ScriptChecksNothing, "script-checks-nothing", "90f", "What a Redis script has read is not checked when it commits.";
     RedisCommitsApart, "redis-commits-apart", "90g", "Redis requests that have used the changes of others are answered although those are not committed.";
+    AbsentSinceIgnoresDeletions, "absent-since-ignores-deletions", "H12", "A commit does not check whether a watched key has come and gone.";
+    DeletionsNotInSnapshot, "deletions-not-in-snapshot", "H12", "A node forgets the latest deletions when it loads a snapshot.";
+    WatchMissesDeletions, "watch-misses-deletions", "H12", "`EXEC` does not see that a watched key has come and gone.";
+    TimeLimitIsScriptError, "time-limit-is-script-error", "H13", "A transaction goes on after one of its scripts has run out of time.";
+    TtlByTimeOfDay, "ttl-by-time-of-day", "H14", "The time that a key has left is calculated by the time of day.";
+    RedisEventsMerged, "redis-events-merged", "H15", "Of the commands that share a batch, only the last for each key reports its event.";
+    ClientsStayWithoutMajority, "clients-stay-without-majority", "H16", "Redis clients stay connected to a node that has no majority.";
+    PatchKeepsChangedBytes, "patch-keeps-changed-bytes", "H17", "A patch of several edits has only the last one.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";
 }
 

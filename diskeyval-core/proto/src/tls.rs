@@ -43,7 +43,7 @@ mod own;
 pub(crate) mod pem;
 #[cfg(all(test, any(feature = "ring", feature = "aws-lc-rs")))]
 mod tests;
-mod validity;
+pub(crate) mod validity;
 
 use explain::TooMany;
 pub use explain::explain;

@@ -21,7 +21,7 @@ mod update;
 
 #[cfg(any(test, feature = "record"))]
 pub(crate) use batch::BatchParts;
-pub use batch::{Action, Batch, BatchResult, Condition, MAX_OPERATIONS, Op, OpResult};
+pub use batch::{Action, Batch, BatchResult, Condition, Kept, MAX_OPERATIONS, Op, OpResult, Patch};
 pub(crate) use batch::{ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, WriteResult};
 pub use command::{Command, Expect, Outcome, Versioned, counter};
 pub use compact::{TOUCHED, compact};

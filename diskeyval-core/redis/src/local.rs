@@ -1,17 +1,17 @@
 //! A server without sockets, for tests and fuzzing.
 
-use alloc::string::ToString;
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use diskeyval_proto::inspect::state::State;
+use diskeyval_proto::internal::fixtures::{set_journal, take_journal};
 use diskeyval_proto::{Batch, BatchResult, Incarnation, Instant, NodeId};
 
-use super::common::Settings;
-use super::server::{Answer, Ask, Server};
-use crate::{ClientId, RequestId};
+use crate::{Answer, Ask, ClientId, Endpoints, RequestId, Server, Settings};
 
-pub(super) const CLIENT: ClientId = ClientId(7);
+pub(crate) const CLIENT: ClientId = ClientId(7);
 
 /// Any time since 1970.
 const NOW: Duration = Duration::from_secs(1_800_000_000);
@@ -19,12 +19,14 @@ const NOW: Duration = Duration::from_secs(1_800_000_000);
 /// Serves one client, with a cluster of one node that answers at once.
 #[derive(Debug)]
 pub struct LocalRedis {
-    pub(super) server: Server,
-    pub(super) store: State,
+    pub(crate) server: Server,
+    pub(crate) store: State,
     session: u64,
     writes: u64,
+    /// The request that waits for the journal.
+    journal: Option<RequestId>,
     /// How many requests the node has got.
-    pub(super) asked: usize,
+    pub(crate) asked: usize,
 }
 
 impl Default for LocalRedis {
@@ -35,14 +37,17 @@ impl Default for LocalRedis {
 
 impl LocalRedis {
     /// With these limits for keys and values.
-    pub(super) fn new(max_key: usize, max_value: usize) -> LocalRedis {
+    pub(crate) fn new(max_key: usize, max_value: usize) -> LocalRedis {
         let mut store = State::founded(NodeId::new("n1").expect("a good name"));
         let session = store.open_session(Incarnation(1), 1).expect("it is a member");
         let settings = Settings { max_key, max_value, ..Settings::default() };
         let mut server = Server::new(settings, Duration::from_secs(1), NOW, 1);
         server.set_time(Instant::ZERO, NOW);
-        server.connect(CLIENT, "127.0.0.1:1".to_string(), "127.0.0.1:6379".to_string());
-        LocalRedis { server, store, session, writes: 0, asked: 0 }
+        server.connect(
+            CLIENT,
+            Endpoints { client: "127.0.0.1:1".into(), local: "127.0.0.1:6379".into(), is_sentinel: false },
+        );
+        LocalRedis { server, store, session, writes: 0, journal: None, asked: 0 }
     }
 
     /// Takes bytes of the client, and returns what it gets.
@@ -52,28 +57,32 @@ impl LocalRedis {
     }
 
     /// Carries out what can be, and returns what the client gets.
-    pub(super) fn read(&mut self) -> Vec<u8> {
+    pub(crate) fn read(&mut self) -> Vec<u8> {
+        self.read_as(CLIENT)
+    }
+
+    pub(crate) fn read_as(&mut self, client: ClientId) -> Vec<u8> {
         let mut replies = Vec::new();
         loop {
             self.work();
-            let unread = self.server.unread(CLIENT);
+            let unread = self.server.unread(client);
             if unread.is_empty() {
                 return replies;
             }
             let len = unread.len();
             replies.extend_from_slice(unread);
-            self.server.sent(CLIENT, len);
+            self.server.sent(client, len);
         }
     }
 
     /// Stops where the thread of a port would sleep.
-    pub(super) fn work(&mut self) {
+    pub(crate) fn work(&mut self) {
         while self.server.has_work() {
             self.server.work().into_iter().for_each(|(number, ask)| self.answer(number, ask));
         }
     }
 
-    pub(super) fn answer(&mut self, number: RequestId, ask: Ask) {
+    pub(crate) fn answer(&mut self, number: RequestId, ask: Ask) {
         self.asked += 1;
         match ask {
             Ask::View(_) => self.server.answered(number, Answer::Viewed(Ok(self.store.view()))),
@@ -81,15 +90,31 @@ impl LocalRedis {
                 let result = self.write(batch);
                 self.server.answered(number, Answer::Batched(Ok(result)));
             }
-            Ask::Run(job) => self.server.answered(number, Answer::Done(Some(job.run().into()))),
-            // Nothing changes meanwhile.
-            Ask::Watch(_) => {}
+            Ask::Run(job) => self.server.answered(number, Answer::Ran(Some(job.run().into()))),
+            Ask::Members => self.server.answered(number, Answer::Members(Ok(BTreeMap::new()))),
+            Ask::Journal(scope) => {
+                let ended = self.journal.take().into_iter().chain(scope.is_none().then_some(number));
+                ended.for_each(|request| self.server.answered(request, Answer::Journal(Ok(Box::default()))));
+                self.journal = scope.is_some().then_some(number);
+                set_journal(&mut self.store, scope);
+                self.answer_journal();
+            }
         }
     }
 
-    pub(super) fn write(&mut self, batch: Batch) -> BatchResult {
+    fn answer_journal(&mut self) {
+        if let Some(request) = self.journal
+            && let Some(page) = take_journal(&mut self.store)
+        {
+            self.journal = None;
+            self.server.answered(request, Answer::Journal(Ok(Box::new(page))));
+        }
+    }
+
+    pub(crate) fn write(&mut self, batch: Batch) -> BatchResult {
         self.writes += 1;
         let result = self.store.batch(self.session, self.writes, self.writes, batch);
+        self.answer_journal();
         result.expect("a batch without a mistake").0
     }
 }

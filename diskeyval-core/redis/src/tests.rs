@@ -1,13 +1,18 @@
-//! Replies are compared with those of a real Redis, which are recorded in `tests/redis/`.
+//! Replies are compared with those of a real Redis, which are recorded in `tests/`.
 //!
 //! With `DISKEYVAL_REDIS=HOST:PORT`, the recorded ones are compared with those of that server (add `--test-threads 1`).
 //! **It loses all its keys.** With `UPDATE=1` as well, the files are written anew.
 
 mod contention;
+mod costs;
+mod failover;
+mod libraries;
 mod quota;
 #[cfg(feature = "scripts")]
 mod scripts;
 mod spaces;
+mod subscribers;
+mod watch;
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -21,10 +26,9 @@ use std::{env, fs};
 use bytes::{Bytes, BytesMut};
 use diskeyval_proto::{Instant, Op, Read, Refusal};
 
+use super::commands::{Run, SMALL_REPLY, table};
 use super::local::CLIENT;
-use super::reply::{Reply, Version};
-use super::request::{Bounds, Parser, Words};
-use super::server::Answer;
+use super::protocol::{Bounds, Parser, Reply, Version, Words};
 use super::*;
 
 /// Sends requests, and returns the replies.
@@ -39,6 +43,30 @@ fn expect(local: &mut LocalRedis, dialogue: &[(&str, &str)]) {
         let reply = ask(local, &request(line));
         assert!(reply.starts_with(expected), "{line}: {reply}");
     }
+}
+
+/// Adds a client.
+fn connect(local: &mut LocalRedis, number: u64) -> ClientId {
+    local.server.connect(
+        ClientId(number),
+        Endpoints { client: format!("127.0.0.1:{number}"), ..Endpoints::default() },
+    );
+    ClientId(number)
+}
+
+/// Sends requests of any client at once, and returns all that it has not read yet.
+fn ask_as(local: &mut LocalRedis, id: ClientId, lines: &[&str]) -> String {
+    lines.iter().for_each(|line| local.server.receive(id, &request(line)));
+    String::from_utf8_lossy(&local.read_as(id)).into_owned()
+}
+
+/// Answers the requests that the server has now, and none that follow from those.
+fn step(local: &mut LocalRedis) {
+    local.server.work().into_iter().for_each(|(number, ask)| local.answer(number, ask));
+}
+
+fn set_clock(local: &mut LocalRedis, millis: u64) {
+    local.server.set_time(Instant::ZERO + Duration::from_millis(millis), Duration::from_secs(1_800_000_000));
 }
 
 fn typed(line: &str) -> Words {
@@ -181,8 +209,8 @@ fn a_command_does_the_same_in_a_transaction() {
     let mut compared = 0;
     for Recorded { request: line, .. } in recorded(&text.expect("it is there")) {
         let words = typed(&line);
-        let command = command::of(&words).map(|command| command.run);
-        let Ok(command::Run::Write(_) | command::Run::Update(_)) = command else { continue };
+        let command = table::of(&words).map(|command| command.run);
+        let Ok(Run::Write(_) | Run::Update(_)) = command else { continue };
         let expected = ask(&mut plain, &request(&line));
         ask(&mut queued, &request("MULTI"));
         ask(&mut queued, &request(&line));
@@ -247,7 +275,7 @@ fn a_client_can_send_everything_before_it_reads() {
     assert_eq!(replies.len(), 20_000 * reply.len());
     assert!(replies.chunks(reply.len()).all(|found| found == reply.as_bytes()));
     // Each request is carried out once, when there is room for its answer.
-    assert!(local.asked < 20_000 * reply.len() / client::MOST_UNREAD + 10, "{} views", local.asked);
+    assert!(local.asked < 20_000 * reply.len() / SMALL_REPLY + 10, "{} views", local.asked);
 }
 
 #[test]
@@ -267,7 +295,7 @@ fn reads_and_writes_in_turn_share_their_rounds() {
 fn a_long_pipeline_lets_others_have_their_turn() {
     let mut local = spacious();
     let other = ClientId(CLIENT.0 + 1);
-    local.server.connect(other, "127.0.0.1:2".to_string(), String::new());
+    local.server.connect(other, Endpoints::default());
     local.server.receive(CLIENT, &request("GET k").repeat(20_000));
     local.server.receive(other, &request("STRLEN k"));
     let [(number, _)] = &local.server.work()[..] else { panic!("one view for both") };
@@ -281,31 +309,83 @@ fn a_long_pipeline_lets_others_have_their_turn() {
 fn a_client_that_never_reads_is_disconnected() {
     let mut local = spacious();
     let echo = request(&format!("ECHO {}", "v".repeat(50_000)));
+    const MAX_KEPT: usize = 32 << 20;
     let mut taken = 0;
     while send(&mut local, &echo) {
         taken += echo.len();
-        assert!(taken < 3 * client::MOST_KEPT, "it holds only so much memory");
+        assert!(taken < 3 * MAX_KEPT, "it holds only so much memory");
     }
-    assert!(taken > client::MOST_KEPT);
-    let wakes_at = local.server.wakes_at().expect("it is blocked");
-    local.server.set_time(wakes_at - Duration::from_millis(1), Duration::ZERO);
+    assert!(taken > MAX_KEPT);
+    set_clock(&mut local, 29_999);
     assert!(!local.server.has_ended(CLIENT));
     // It reads a little, and so has time again.
     local.server.sent(CLIENT, 1);
     local.work();
-    local.server.set_time(wakes_at, Duration::ZERO);
+    set_clock(&mut local, 30_000);
     assert!(!local.server.has_ended(CLIENT));
-    let wakes_at = local.server.wakes_at().expect("it is blocked again");
-    local.server.set_time(wakes_at, Duration::ZERO);
-    assert!(local.server.has_ended(CLIENT) && local.server.wakes_at().is_none());
+    set_clock(&mut local, 60_000);
+    assert!(local.server.has_ended(CLIENT));
 }
 
 #[test]
 fn a_connection_that_is_ending_waits_only_so_long_for_its_client() {
     let mut local = spacious();
     send(&mut local, &request("QUIT"));
-    local.server.set_time(local.server.wakes_at().expect("an answer is unread"), Duration::ZERO);
+    assert!(!local.server.has_ended(CLIENT));
+    set_clock(&mut local, 30_000);
     assert!(local.server.has_ended(CLIENT));
+}
+
+#[test]
+fn requests_before_a_close_are_answered() {
+    let mut local = LocalRedis::default();
+    local.server.receive(CLIENT, b"HSET h f 1\r\nSET k v\r\nGET k\r\nSET half");
+    local.server.end_input(CLIENT);
+    assert_eq!(local.read(), b":1\r\n+OK\r\n$1\r\nv\r\n");
+    assert!(local.server.has_ended(CLIENT));
+}
+
+/// Whether a write shares a transaction with others depends on how its bytes arrive.
+#[test]
+fn limits_and_types_give_the_same_errors_on_every_path() {
+    let (long_key, long_value) = ("k".repeat(104), "v".repeat(1001));
+    for lines in [
+        &["GETEX k EX 0", &format!("DEL k other {long_key}")][..],
+        &["SET k v", "GET k", &format!("SET k {long_value} NX")],
+        &["HSET h f v", "INCR h", "DEL h"],
+        &["GETSET k v", &format!("GET {long_key}")],
+    ] {
+        let (mut apart, mut together) = (LocalRedis::default(), LocalRedis::default());
+        let replies: String = lines.iter().map(|line| ask_as(&mut apart, CLIENT, &[line])).collect();
+        assert_eq!(ask_as(&mut together, CLIENT, lines), replies);
+    }
+    let mut local = LocalRedis::default();
+    expect(&mut local, &[("HSET h f v", ":1")]);
+    assert!(ask_as(&mut local, CLIENT, &["INCR h", "DEL h"]).starts_with("-WRONGTYPE"));
+}
+
+#[test]
+fn a_revision_is_that_of_the_last_change() {
+    let mut local = LocalRedis::default();
+    assert_eq!(ask_as(&mut local, CLIENT, &["REVISION k", "SET k v", "REVISION k"]), "$-1\r\n+OK\r\n:3\r\n");
+    let replies = ask_as(&mut local, CLIENT, &["MULTI", "SET k w", "REVISION k", "EXEC"]);
+    assert!(replies.contains("+OK\r\n-ERR the key gets its revision when"), "{replies}");
+}
+
+#[test]
+fn commands_of_the_connection_take_effect_with_their_transaction() {
+    let mut local = LocalRedis::default();
+    let replies =
+        ask_as(&mut local, CLIENT, &["MULTI", "CLIENT SETNAME a", "SET k v", "CLIENT LIST", "EXEC"]);
+    assert!(replies.contains(" name=a "), "{replies}");
+    let too_many: String = (0..1025).map(|key| format!(" k{key} v")).collect();
+    let mut local = spacious();
+    ask_as(
+        &mut local,
+        CLIENT,
+        &["MULTI", "CLIENT SETNAME a", "SELECT 1", &format!("MSET{too_many}"), "EXEC"],
+    );
+    expect(&mut local, &[("CLIENT GETNAME", "$-1"), ("EXISTS k", ":1")]);
 }
 
 #[test]
@@ -388,7 +468,12 @@ fn a_key_expires_at_the_time_that_was_set() {
         lines.iter().for_each(|line| _ = ask(&mut local, &request(line)));
         local.server.set_time(Instant::ZERO, Duration::from_millis(end - left + 500));
         assert_eq!(ask(&mut local, &request("PEXPIRETIME k")), format!(":{end}\r\n"), "{lines:?}");
-        assert_eq!(ask(&mut local, &request("PTTL k")), format!(":{}\r\n", left - 500));
+        assert_eq!(
+            ask(&mut local, &request("PTTL k")),
+            format!(":{left}\r\n"),
+            "the time of day does not count"
+        );
+        assert_eq!(ask(&mut local, &request(&format!("PEXPIREAT k {end} LT"))), ":0\r\n");
     }
     // Another node has set another time.
     local.server.set_time(Instant::ZERO, Duration::from_millis(now));
@@ -405,7 +490,7 @@ fn info_replication_and_sentinel_need_a_majority() {
         for (number, ask) in local.server.work() {
             let why = Refusal::NoQuorum { why: "n2 does not answer".into() };
             match ask {
-                server::Ask::View(Read::Linearizable) => {
+                Ask::View(Read::Linearizable) => {
                     local.server.answered(number, Answer::Viewed(Err(why.into())));
                 }
                 ask => local.answer(number, ask),
@@ -424,8 +509,6 @@ fn info_replication_and_sentinel_need_a_majority() {
     let master = "SENTINEL get-master-addr-by-name any";
     assert_eq!(without_majority(&mut local, master), "*-1\r\n");
     expect(&mut local, &[(master, "*2\r\n$9\r\n127.0.0.1\r\n$4\r\n6379\r\n")]);
-    without_majority(&mut local, "INFO replication");
-    assert!(local.server.has_ended(CLIENT), "so that it asks its sentinels again");
 }
 
 #[test]
@@ -437,7 +520,7 @@ fn a_connection_chooses_how_it_reads() {
         for (line, expected) in [("GET k", read), ("GETDEL k", Read::Linearizable)] {
             local.server.receive(CLIENT, &request(line));
             let (number, ask) = local.server.work().remove(0);
-            assert!(matches!(ask, server::Ask::View(read) if read == expected), "{line}: {ask:?}");
+            assert!(matches!(ask, Ask::View(read) if read == expected), "{line}: {ask:?}");
             local.answer(number, ask);
             assert_eq!(local.read(), b"$-1\r\n");
         }

@@ -1,366 +1,304 @@
-//! The keys as one client sees them while its requests are carried out: a view, with its own changes on top.
+//! A transaction: the keys as one client sees them on a view, with its read set and its write set.
 //!
-//! Requests that read and then write commit their changes on condition that all keys that they have read are still the same.
-//! If they are not, the requests are carried out again.
+//! One transaction serves the next requests of a client's pipeline. Each request is kept or undone as a whole.
 
-use alloc::borrow::Cow;
-use alloc::collections::BTreeMap;
+mod delta;
+mod events;
+mod groups;
+mod keyspace;
+mod listing;
+mod sets;
+
 use alloc::format;
-use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Access, Action, Change, Condition, KeyRangeExt, Mutant, OpExt, is};
-use diskeyval_proto::{Expiry, KeyRange, MAX_OPERATIONS, Op, OpResult, View};
+use diskeyval_proto::internal::{Change, Mutant, ViewExt, is};
+use diskeyval_proto::{Expiry, MAX_OPERATIONS, View};
 
-use super::command::{Way, Write};
-use super::common::Common;
-use super::groups::Groups;
-use super::hashes::is_hash;
-use super::reply::Reply;
-use super::request::integer;
-use super::round::OPERATION;
-use super::space::{RESERVED, Space};
+use crate::protocol::Failure;
+use delta::Delta;
+pub(crate) use delta::{Edited, Editor};
+pub(crate) use events::{Event, events_of};
+pub(crate) use groups::{Group, Groups, Uncommitted};
+pub(crate) use keyspace::{DATABASES, Keyspace, RESERVED, locate};
+use sets::Entry;
+pub(crate) use sets::{Limits, OPERATION, ReadWriteSet};
 
-pub(super) struct Transaction<'t> {
-    pub(super) view: &'t View,
-    pub(super) common: &'t mut Common,
-    /// What other clients have changed on the same view. A key from there counts as an own change: it is not committed yet.
-    earlier: &'t Groups,
-    /// What the present command sees.
-    pub(super) space: Space,
-    keys: Keys,
-    /// What the keys of this request were before it, and before each of its scripts.
-    former: Vec<(Bytes, Option<Key>)>,
-    /// Counts requests and scripts.
-    step: u64,
-    /// The number of keys that have changed, and how many bytes all operations take.
+pub(crate) struct Transaction<'t> {
+    pub(crate) view: &'t View,
+    pub(crate) limits: Limits,
+    /// The changes of other clients on the same view. A key from there counts as an own change, since it is not committed yet.
+    uncommitted: &'t Uncommitted,
+    set: ReadWriteSet,
+    /// The entries as they were before this request, and before each of its scripts.
+    undo_log: Vec<(Bytes, Option<Entry>)>,
+    /// The number of events before this request.
+    events_before: usize,
+    /// Counts requests and scripts. An entry is in the undo log once for each.
+    savepoint: u64,
+    /// The number of entries with a change.
     changes: usize,
-    bytes: usize,
-    /// Whether it has used changes of other clients.
-    pub(super) depends: bool,
-    /// How often this request has looked at all keys.
-    pub(super) listings: usize,
-    /// Whether this request has a script that takes too long to be carried out between other clients.
-    pub(super) is_long: bool,
+    /// How many bytes edits have copied.
+    pub(crate) copied: usize,
+    /// Whether the transaction has used changes of other clients.
+    pub(crate) depends_on_others: bool,
+    /// How often this request has listed keys. No read set covers a list.
+    pub(crate) listings: usize,
+    /// Whether this request has asked for the revision of a change that is not committed.
+    pub(crate) lacks_revision: bool,
 }
 
-pub(super) type Keys = BTreeMap<Bytes, Key>;
-
-/// A key that was read or changed. It takes one operation.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Key {
-    access: Access,
-    /// The step that has used it last.
-    step: u64,
-}
-
-impl Key {
-    pub(super) fn bytes(&self, key: &[u8]) -> usize {
-        let value = if let Some(Change::Set(value, _)) = &self.access.change { value.len() } else { 0 };
-        key.len() + value + OPERATION
-    }
-
-    pub(super) fn has_changed(&self) -> bool {
-        self.access.change.is_some()
-    }
-
-    /// Adds what a later request on the same view has done with the key.
-    pub(super) fn merge(&mut self, later: Key) {
-        self.access.read = self.access.read.or(later.access.read);
-        self.access.change = later.access.change.or(self.access.change.take());
-    }
-
-    /// Returns for how long it lives, if that was set.
-    pub(super) fn ttl(&self) -> Option<Duration> {
-        if let Some(Change::Set(_, Expiry::After(ttl))) = self.access.change { Some(ttl) } else { None }
-    }
-
-    /// Returns the operation that checks and changes it.
-    pub(super) fn into_operation(mut self, key: Bytes) -> Op {
-        if self.has_changed() && self.access.read.is_some() && is(Mutant::RedisChecksNothing) {
-            self.access.read = None;
-        }
-        self.access.into_operation(key)
-    }
+/// A key of `WATCH`.
+#[derive(Clone, Debug)]
+pub(crate) struct WatchedKey {
+    pub(crate) key: Bytes,
+    /// The revision of the view on which the key was watched.
+    pub(crate) since: u64,
+    pub(crate) existed: bool,
 }
 
 impl<'t> Transaction<'t> {
-    pub(super) fn new(view: &'t View, earlier: &'t Groups, common: &'t mut Common) -> Transaction<'t> {
-        let (space, keys, former) = Default::default();
+    pub(crate) fn new(view: &'t View, uncommitted: &'t Uncommitted, limits: Limits) -> Transaction<'t> {
         Transaction {
             view,
-            common,
-            earlier,
-            space,
-            keys,
-            former,
-            step: 0,
+            limits,
+            uncommitted,
+            set: ReadWriteSet::default(),
+            undo_log: Vec::new(),
+            events_before: 0,
+            savepoint: 0,
             changes: 0,
-            bytes: 0,
-            depends: false,
+            copied: 0,
+            depends_on_others: false,
             listings: 0,
-            is_long: false,
+            lacks_revision: false,
         }
     }
 
     fn change_of(&self, key: &[u8]) -> Option<&Change> {
-        self.keys.get(key).and_then(|key| key.access.change.as_ref())
+        self.set.entries.get(key).and_then(|entry| entry.access.change.as_ref())
     }
 
-    /// Returns what is known of a key so far.
-    fn known(&mut self, key: &[u8]) -> Key {
-        let earlier = || self.earlier.changed(key).inspect(|_| self.depends = true);
-        self.keys.get(key).or_else(earlier).cloned().unwrap_or_default()
+    /// Returns a copy of the entry of a key, to change it.
+    fn entry(&mut self, key: &[u8]) -> Entry {
+        let of_others = || self.uncommitted.get(key).inspect(|_| self.depends_on_others = true);
+        self.set.entries.get(key).or_else(of_others).cloned().unwrap_or_default()
     }
 
-    /// Replaces what is known of a key.
-    fn put(&mut self, key: &Bytes, next: Option<Key>) -> Option<Key> {
-        let measure = |found: &Option<Key>| {
-            found
-                .as_ref()
-                .map_or((0, 0), |found| (usize::from(found.access.change.is_some()), found.bytes(key)))
-        };
-        let (changes, bytes) = measure(&next);
-        let former = match next {
-            Some(next) => self.keys.insert(key.clone(), next),
-            None => self.keys.remove(key),
-        };
-        let (former_changes, former_bytes) = measure(&former);
-        self.changes = self.changes + changes - former_changes;
-        self.bytes = self.bytes + bytes - former_bytes;
+    /// Replaces or removes the entry of a key. Returns the former entry.
+    fn replace(&mut self, key: &Bytes, next: Option<Entry>) -> Option<Entry> {
+        let has_change = |entry: &Option<Entry>| usize::from(entry.as_ref().is_some_and(Entry::has_change));
+        self.changes += has_change(&next);
+        let former = self.set.replace(key, next);
+        self.changes -= has_change(&former);
         former
     }
 
-    fn note(&mut self, key: &Bytes, next: Key) {
-        let former = self.put(key, Some(Key { step: self.step, ..next }));
-        if former.as_ref().is_none_or(|former| former.step != self.step) {
-            self.former.push((key.clone(), former));
+    /// Replaces the entry of a key, so that this can be undone.
+    fn record(&mut self, key: &Bytes, next: Entry) {
+        let former = self.replace(key, Some(Entry { savepoint: self.savepoint, ..next }));
+        if former.as_ref().is_none_or(|former| former.savepoint != self.savepoint) {
+            self.undo_log.push((key.clone(), former));
         }
     }
 
-    /// Expects that a key has this revision. Returns `false` if it has another one.
-    pub(super) fn expect(&mut self, key: &Bytes, revision: Option<u64>) -> bool {
-        self.get(key);
-        self.keys.get(key).is_some_and(|known| !known.has_changed() && known.access.read == Some(revision))
-    }
-
-    pub(super) fn get(&mut self, key: &Bytes) -> Option<Bytes> {
-        let mut known = self.known(key);
-        let value = known.access.get(|| self.view.get(key));
-        self.note(key, known);
+    pub(crate) fn get(&mut self, key: &Bytes) -> Option<Bytes> {
+        // No batch could check such a key, and none can set it.
+        if key.len() > self.limits.max_key && self.view.get(key).is_none() {
+            return None;
+        }
+        let mut entry = self.entry(key);
+        let value = entry.access.get(|| self.view.get(key));
+        self.record(key, entry);
         value
     }
 
-    /// Returns for how long a key still lives, as a client asks for it. `None`: it does not expire, or does not exist.
-    pub(super) fn expires_in(&self, key: &Bytes) -> Option<Duration> {
+    /// Returns the revision of a key, or `None` if the key is absent.
+    pub(crate) fn revision(&mut self, key: &Bytes) -> Result<Option<u64>, Failure> {
+        let exists = self.get(key).is_some();
+        if exists && self.change_of(key).is_some() {
+            self.lacks_revision = true;
+            return Err(
+                "ERR the key gets its revision when this request commits: ask in a later request".into()
+            );
+        }
+        Ok(self.view.get(key).map(|found| found.revision).filter(|_| exists))
+    }
+
+    /// Returns `true` if a watched key has not changed. The commit checks that again.
+    pub(crate) fn is_unchanged(&mut self, WatchedKey { key, since, existed }: &WatchedKey) -> bool {
+        self.get(key);
+        let Some(entry) = self.set.entries.get_mut(key) else { return !existed };
+        entry.stays_absent |= !existed;
+        !entry.has_change()
+            && match self.view.get(key) {
+                Some(found) => found.revision <= *since,
+                None => {
+                    !existed && (self.view.is_absent_since(key, *since) || is(Mutant::WatchMissesDeletions))
+                }
+            }
+    }
+
+    /// Returns how long a key still lives, by the clock of the store. `None`: it does not expire, or is absent.
+    pub(crate) fn expires_in(&self, key: &Bytes) -> Option<Duration> {
         match self.change_of(key) {
             Some(Change::Set(_, Expiry::After(ttl))) => Some(*ttl),
+            // The store lets a key live a millisecond longer than it was asked to.
             Some(Change::Set(_, Expiry::Keep)) | None => {
-                let left = self.view.expires_in(key)?;
-                let revision = self.view.get(key).map(|found| found.revision);
-                Some(match self.common.ends.get(key) {
-                    Some((set, at)) if Some(*set) == revision => {
-                        Duration::from_millis(at.saturating_sub(self.common.unix_ms))
-                    }
-                    // The store lets it live a millisecond longer.
-                    _ => left.saturating_sub(Duration::from_millis(1)),
-                })
+                Some(self.view.expires_in(key)?.saturating_sub(Duration::from_millis(1)))
             }
             Some(_) => None,
         }
     }
 
-    pub(super) fn set(&mut self, key: &Bytes, value: Bytes, expiry: Expiry) {
-        let mut found = self.known(key);
-        if expiry == Expiry::Keep && !found.has_changed() {
-            // Later commands take its time from the view.
-            found.access.read = Some(self.view.get(key).map(|found| found.revision));
+    /// Returns the revision of a key that this transaction has not changed.
+    pub(crate) fn committed_revision(&self, key: &[u8]) -> Option<u64> {
+        self.view.get(key).filter(|_| self.change_of(key).is_none()).map(|found| found.revision)
+    }
+
+    pub(crate) fn set(&mut self, key: &Bytes, value: Bytes, expiry: Expiry, event: Event) {
+        self.write(key, Edited { value, delta: None }, expiry, event);
+    }
+
+    /// Replaces the value that `get` has returned by an edited one, which expires as before.
+    pub(crate) fn edit(&mut self, key: &Bytes, edited: Edited, event: Event) {
+        self.copied += edited.value.len();
+        self.write(key, edited, Expiry::Keep, event);
+    }
+
+    /// Changes when a key expires. Returns `false` if the key is absent.
+    pub(crate) fn expire(&mut self, key: &Bytes, expiry: Expiry) -> bool {
+        let Some(value) = self.get(key) else { return false };
+        let event = if expiry == Expiry::Never { Event::Persist } else { Event::Expire };
+        self.write(key, Edited { delta: Some(Delta::whole(value.len())), value }, expiry, event);
+        true
+    }
+
+    fn write(&mut self, key: &Bytes, Edited { value, delta }: Edited, expiry: Expiry, event: Event) {
+        let mut entry = self.entry(key);
+        if entry.has_change()
+            && !(delta.is_some() && entry.delta.is_some() && is(Mutant::PatchKeepsChangedBytes))
+        {
+            entry.delta = entry.delta.zip(delta).map(|(first, second)| first.then(&second));
+        } else {
+            entry.delta = delta;
         }
-        found.access.set(value, expiry);
-        self.note(key, found);
+        if expiry == Expiry::Keep && !entry.has_change() {
+            // Later commands take the time to live from the view.
+            entry.access.read = Some(self.view.get(key).map(|found| found.revision));
+        }
+        entry.access.set(value, expiry);
+        self.record(key, entry);
+        self.report(key, event);
     }
 
     /// Deletes a key. Returns whether it existed.
-    pub(super) fn delete(&mut self, key: &Bytes) -> bool {
+    pub(crate) fn delete(&mut self, key: &Bytes, event: Event) -> bool {
         let exists = self.get(key).is_some();
         if exists {
-            let mut found = self.known(key);
-            found.access.change = Some(Change::Deleted);
-            self.note(key, found);
+            let mut entry = self.entry(key);
+            if self.view.get(key).is_none() {
+                // By this condition, the commit says that the key came and went.
+                entry.access.read = Some(None);
+            }
+            (entry.access.change, entry.delta) = (Some(Change::Deleted), None);
+            self.record(key, entry);
+            self.report(key, event);
         }
         exists
     }
 
-    /// Carries out a command that writes.
-    pub(super) fn write(&mut self, write: Write, words: &[Bytes]) -> Result<Reply, Failure> {
-        let mut ops = Vec::new();
-        match write(words, self.common, &mut ops)? {
-            Way::Directly(shape) => {
-                let results: Vec<OpResult> = ops.into_iter().map(|op| self.apply(op)).collect();
-                Ok(shape.reply(&results, |key| self.get(key).is_some_and(|value| is_hash(&value))))
-            }
-            Way::AfterReading(run) => run(self, words),
-        }
+    /// Adds an event of a key that has just changed.
+    pub(crate) fn report(&mut self, key: &Bytes, event: Event) {
+        self.set.events.push((key.clone(), event));
     }
 
-    /// Carries out an operation of a command.
-    fn apply(&mut self, op: Op) -> OpResult {
-        let (key, action, condition) = op.into_parts();
-        // Commands have no other condition than whether the key exists.
-        let exists = condition.map(|condition| condition == Condition::Exists);
-        if exists.is_some_and(|exists| exists != self.get(&key).is_some()) {
-            return OpResult::Mismatch { actual: None };
-        }
-        match action {
-            Action::Set(value, expiry) => {
-                self.set(&key, value, expiry);
-                OpResult::Set
-            }
-            Action::Delete => OpResult::Deleted { found: self.delete(&key) },
-            Action::Expire(expiry) => {
-                let found = self.get(&key).map(|value| self.set(&key, value, expiry)).is_some();
-                OpResult::Expires { found }
-            }
-            Action::Add { by, .. } => {
-                let former = self.get(&key).map_or(Some(0), |value| integer(&value));
-                let Some(value) = former else { return OpResult::NotANumber };
-                let Some(sum) = value.checked_add(by) else { return OpResult::OutOfRange { value } };
-                self.set(&key, sum.to_string().into(), Expiry::Keep);
-                OpResult::Value(sum)
-            }
-            Action::Check | Action::CheckNone | Action::Lease(_) => OpResult::Skipped,
-        }
-    }
-
-    /// Returns the number of keys that the connection sees.
-    pub(super) fn len(&mut self) -> usize {
-        if self.space.database > 0 || !self.space.may_read(b"") {
-            return self.list(&Bytes::new(), None).count();
-        }
-        self.listings += 1;
-        let changed =
-            self.keys.iter().filter(|(key, found)| found.has_changed() && self.space.name(key).is_some());
-        let is_set = |found: &Key| matches!(found.access.change, Some(Change::Set(..)));
-        let stored = self.view.len() - self.view.range(&KeyRange::prefix(RESERVED)).count();
-        changed.fold(stored, |len, (key, found)| {
-            len + usize::from(is_set(found)) - usize::from(self.view.get(key).is_some())
-        })
-    }
-
-    /// Returns the names with a prefix that the connection sees after a name, sorted, with their values.
-    pub(super) fn list<'k>(
-        &'k mut self,
-        prefix: &Bytes,
-        after: Option<Bytes>,
-    ) -> impl Iterator<Item = (Bytes, &'k Bytes)> + use<'k, 't> {
-        self.listings += 1;
-        let (this, after) = (&*self, after.map(|after| self.space.stored(&after)));
-        let ranges = this.space.ranges(prefix).filter_map(move |range| match &after {
-            Some(after) if after >= range.start() => range.contains(after).then(|| range.rest(after, false)),
-            _ => Some(range),
-        });
-        let found = ranges.flat_map(|range| this.range(range));
-        found.filter_map(|(key, value)| Some((key.slice_ref(this.space.name(key)?), value)))
-    }
-
-    /// Returns the keys of a range of the store, sorted, with their values.
-    fn range(&self, range: KeyRange) -> impl Iterator<Item = (&Bytes, &Bytes)> {
-        let stored = self.view.range(&range).map(|(key, found)| (key, &found.value));
-        let mut stored = stored.filter(|(key, _)| self.change_of(key).is_none()).peekable();
-        let set = self.keys.iter().filter_map(move |(key, found)| match &found.access.change {
-            Some(Change::Set(value, _)) if range.contains(key) => Some((key, value)),
-            _ => None,
-        });
-        let mut set = set.peekable();
-        core::iter::from_fn(move || match (set.peek(), stored.peek()) {
-            (Some(new), Some(old)) if new > old => stored.next(),
-            (Some(_), _) => set.next(),
-            (None, _) => stored.next(),
-        })
-    }
-
-    pub(super) fn has_changes(&self) -> bool {
+    pub(crate) fn has_changes(&self) -> bool {
         self.changes > 0
     }
 
-    /// Checks that the changes of the last request can be committed, and with those before it (`others`).
-    pub(super) fn check(&self, others: bool) -> Result<(), Failure> {
+    /// Refuses to go on with a request whose changes no commit would take, before they fill the memory.
+    pub(crate) fn check_memory(&self) -> Result<(), Failure> {
+        match self.has_changes() && self.set.bytes > 2 * self.limits.max_batch() {
+            true => {
+                Err("ERR the keys and changes of the request take too many bytes: change less at once".into())
+            }
+            false => Ok(()),
+        }
+    }
+
+    /// Checks that the changes fit into a batch. `is_shared`: they are those of several requests.
+    pub(crate) fn check_size(&self, is_shared: bool) -> Result<(), Failure> {
+        let keys = self.set.entries.len();
         if !self.has_changes() {
-            return Ok(());
+            Ok(())
+        } else if keys > MAX_OPERATIONS {
+            Err(format!("ERR a request can change {MAX_OPERATIONS} keys, and this one has {keys} with those that it reads").into())
+        } else if is_shared && !self.set.size().can_be_shared(self.limits) {
+            // The node checks the bytes of a single request itself.
+            Err("ERR the changes take too many bytes".into())
+        } else {
+            Ok(())
         }
-        for (key, _) in &self.former {
-            let value = if let Some(Change::Set(value, _)) = self.change_of(key) { value.len() } else { 0 };
-            self.common.settings.check(key.len(), value)?;
-        }
-        if self.keys.len() > MAX_OPERATIONS {
-            let keys = self.keys.len();
-            return Err(format!("ERR a request can change {MAX_OPERATIONS} keys, and this one has {keys} with those that it reads").into());
-        }
-        // The node itself checks how many bytes one request has.
-        let fits = !others || self.bytes <= self.common.settings.max_batch();
-        fits.then_some(()).ok_or_else(|| "ERR the changes take too many bytes".into())
     }
 
-    /// Ends a request. What it has read is of no interest if nothing has changed so far.
-    pub(super) fn keep(&mut self) {
-        self.former.clear();
-        (self.step, self.listings) = (self.step + 1, 0);
+    /// Ends a request. Its read set is of no interest if nothing has changed so far.
+    pub(crate) fn keep(&mut self) {
+        self.undo_log.clear();
         if !self.has_changes() {
-            self.keys.clear();
-            self.bytes = 0;
+            self.set.clear();
+        }
+        (self.savepoint, self.events_before) = (self.savepoint + 1, self.set.events.len());
+        (self.listings, self.lacks_revision) = (0, false);
+    }
+
+    /// Forgets what the present request has read and changed.
+    pub(crate) fn undo(&mut self) {
+        self.set.events.truncate(self.events_before);
+        while let Some((key, former)) = self.undo_log.pop() {
+            self.replace(&key, former);
         }
     }
 
-    /// Forgets what the last request has read and changed.
-    pub(super) fn undo(&mut self) {
-        while let Some((key, former)) = self.former.pop() {
-            self.put(&key, former);
-        }
+    /// Returns what has to be committed: nothing, if no key has changed.
+    pub(crate) fn finish(self) -> ReadWriteSet {
+        if self.has_changes() { self.set } else { ReadWriteSet::default() }
     }
+}
 
-    /// Returns all keys that were read or changed, if any has changed.
-    pub(super) fn into_keys(self) -> Keys {
-        if self.has_changes() { self.keys } else { Keys::new() }
-    }
+/// The start of a script within its request.
+#[cfg(feature = "scripts")]
+pub(crate) struct Savepoint {
+    undo_log: usize,
+    events: usize,
 }
 
 #[cfg(feature = "scripts")]
 impl Transaction<'_> {
-    /// Returns how many bytes its keys and changes take.
-    pub(super) fn bytes(&self) -> usize {
-        self.bytes
+    pub(crate) fn begin_script(&mut self) -> Savepoint {
+        self.savepoint += 1;
+        Savepoint { undo_log: self.undo_log.len(), events: self.set.events.len() }
     }
 
-    /// Runs a script. If it fails, its changes are taken back. What it has read is still checked: the error depends on that.
-    pub(super) fn all_or_nothing(
-        &mut self,
-        script: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
-    ) -> Result<Reply, Failure> {
-        self.step += 1;
-        let start = self.former.len();
-        let result = script(self);
-        if result.is_err() {
-            for place in start..self.former.len() {
-                let (key, former) = self.former[place].clone();
-                let change = former
-                    .as_ref()
-                    .or(self.earlier.changed(&key))
-                    .and_then(|former| former.access.change.clone());
-                let mut known = self.known(&key);
-                known.access.change = change;
-                self.put(
+    /// Ends a script. The changes of a failed one are undone. Its reads stay in the read set, since the error depends on them.
+    pub(crate) fn end_script(&mut self, start: &Savepoint, has_failed: bool) {
+        if has_failed {
+            self.set.events.truncate(start.events);
+            for place in start.undo_log..self.undo_log.len() {
+                let (key, former) = self.undo_log[place].clone();
+                let former = former.or_else(|| self.uncommitted.get(&key).cloned()).unwrap_or_default();
+                let mut entry = self.entry(&key);
+                (entry.access.change, entry.delta) = (former.access.change, former.delta);
+                self.replace(
                     &key,
-                    Some(known).filter(|known| known.access.read.is_some() || known.has_changed()),
+                    Some(entry).filter(|entry| entry.access.read.is_some() || entry.has_change()),
                 );
             }
-        } else if is(Mutant::ScriptChecksNothing) {
-            self.keys.values_mut().filter(|key| key.has_changed()).for_each(|key| key.access.read = None);
+        } else if self.has_changes() && is(Mutant::ScriptChecksNothing) {
+            let changed = self.set.entries.values_mut().filter(|entry| entry.has_change());
+            changed.for_each(|entry| entry.access.read = None);
         }
-        result
     }
 }
-
-/// An error of a command, with the word that it begins with.
-pub(super) type Failure = Cow<'static, str>;

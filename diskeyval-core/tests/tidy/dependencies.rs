@@ -21,7 +21,8 @@ const MAY_DEPEND_ON: &[(&str, &[&str], &str)] = &[
             "hashbrown",
             "mlua",
             "postcard",
-            "serde_json",
+            "rustc_apfloat",
+            "serde",
             "sha1_smol",
             "tracing",
             "xxhash-rust",
@@ -126,7 +127,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
         "it reads inputs, effects and messages, and no part of the engine knows of it",
     ),
     ("internal.rs", &["io", "kv", "tls", "types"], "what the host and the Redis server need"),
-    ("internal/", &["kv", "testkit", "types"], "the same"),
+    ("internal/", &["inspect", "kv", "testkit", "types"], "the same"),
     ("lib.rs", &[], "the public API"),
 ];
 

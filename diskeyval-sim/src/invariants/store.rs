@@ -13,6 +13,8 @@
 //! 5. A batch of a client also has a number in the client's session. It takes effect once, whatever nodes it was sent to.
 //! 6. Batches and ticks have a time. A key can expire at a time, or with its lease; a tick deletes what is due, up to
 //!    4096 keys and the other keys of the last lease. Any other write of a key lets it stay, except an addition.
+//! 7. An operation can patch a value, or demand that its key is absent and was not deleted after a revision. That revision must not
+//!    lie before the first entry with such an operation.
 
 mod batch;
 mod clients;
@@ -22,6 +24,7 @@ mod sizes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use diskeyval_core::inspect::operation::level_three;
 use diskeyval_core::inspect::{OfClient, What};
 use diskeyval_core::{
     Batch, BatchResult, Change, Command, Expect, Incarnation, NodeId, OpResult, Outcome, Versioned,
@@ -44,6 +47,10 @@ pub(crate) struct Store {
     /// The outcomes of writes, by index.
     decisions: BTreeMap<u64, Decision>,
     changes: Vec<Change>,
+    /// The revision of the last deletion of each key.
+    deleted_at: BTreeMap<Bytes, u64>,
+    /// The first entry with an operation of level 3.
+    level_three_at: Option<u64>,
     sizes: Sizes,
     expiries: expiry::Expiries,
     /// What has expired with the last entry, and what is wrong with its time.
@@ -138,6 +145,9 @@ impl Store {
             }
             What::Batch { session, seq, floor, time, client, batch } => {
                 self.advance(*time);
+                if level_three(batch).any(|more| more.patch.is_some() || more.absent_since.is_some()) {
+                    self.level_three_at.get_or_insert(self.applied);
+                }
                 self.write(*session, *seq, *floor, *client, || Sent::batch(batch))
             }
         };
@@ -256,6 +266,7 @@ impl Store {
         let former = versions.last().and_then(|(_, value)| value.as_ref());
         self.sizes.change(key.len(), former.map(Bytes::len), value.as_ref().map(Bytes::len));
         versions.push((revision, value.clone()));
+        self.deleted_at.extend(value.is_none().then(|| (key.clone(), revision)));
         self.changes.push(Change { key: key.clone(), value, revision });
     }
 

@@ -1,13 +1,11 @@
 //! What the programs do.
 
-use core::future::poll_fn;
-use core::task::{Context, Poll};
 use core::time::Duration;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use diskeyval_core::host::{Handle, Lock, SimulatedRedis, WatchEvent};
+use diskeyval_core::host::{Handle, Lock, WatchEvent};
 use diskeyval_core::{Error, Refusal};
 
 use super::Book;
@@ -17,7 +15,7 @@ use crate::tasks::{Place, Process};
 pub(super) type Shared = Rc<RefCell<Book>>;
 
 /// What has to go on once a majority is undisturbed.
-pub(super) const ALL: &[&str] = &["lock", "update", "copy", "transaction", "script"];
+pub(super) const ALL: &[&str] = &["lock", "update", "copy"];
 
 /// The pause of a program after an error.
 pub(super) const PAUSE: Duration = Duration::from_millis(50);
@@ -44,10 +42,6 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     process.spawn(keep_copy(handle.clone(), place, book.clone()));
     process.spawn(write(handle.clone(), choices(3), book.clone()));
     process.spawn(lose_locks(handle.clone(), place, choices(5), book.clone()));
-    // Only nodes have a port for Redis clients.
-    if let Place::Node(_) = place {
-        process.spawn(transact(handle.clone(), choices(4), book.clone()));
-    }
 }
 
 /// Returns a pause up to a number of milliseconds.
@@ -162,107 +156,4 @@ async fn keep_copy(handle: Handle, place: Place, book: Shared) {
             }
         }
     }
-}
-
-/// Counts by Redis transactions that read first, and reads both keys that they change.
-async fn transact(handle: Handle, mut choices: Choices<'static>, book: Shared) {
-    let redis = &RefCell::new(SimulatedRedis::new(handle.clone(), Duration::from_secs(1)));
-    (1..=MOVERS).for_each(|client| redis.borrow_mut().connect(client));
-    loop {
-        move_by_scripts(&handle, redis, &book).await;
-        let found = ask(&handle, redis, "WATCH a b\r\nMGET a b\r\n", 2).await;
-        if !found.iter().any(|line| line.starts_with('-')) {
-            // A text has its length before it, and there is none for a key that does not exist.
-            let values: Vec<&String> =
-                found.iter().filter(|line| !line.starts_with(['+', '*', '$'])).collect();
-            let is_same = matches!(values[..], [a, b] if a == b) || values.is_empty();
-            if !is_same {
-                let what = format!("two keys that only change together are read as {found:?}");
-                book.borrow_mut().blame("H5", what);
-            }
-            let next = values.first().map_or(0, |found| number(found.as_bytes())) + 1;
-            let value = format!("{next}-{}", book.borrow_mut().unique());
-            let transaction = format!("MULTI\r\nSET a {value}\r\nSET b {value}\r\nEXEC\r\n");
-            let done = ask(&handle, redis, &transaction, 4).await;
-            if done.ends_with(&["*2", "+OK", "+OK"].map(String::from)) {
-                book.borrow_mut().counted("transaction", next);
-            } else if done.iter().any(|line| line.contains("takes no batches")) {
-                book.borrow_mut().complete("transaction");
-            }
-        }
-        handle.sleep(span(&mut choices, 500)).await;
-    }
-}
-
-/// The number of clients of a node that run [`MOVE`] at once.
-const MOVERS: u64 = 3;
-
-/// Moves a value to the other of two keys, and returns how often it has moved. If it were lost, a number would come again.
-const MOVE: &str = "local from, to = KEYS[1], KEYS[2] \
-    if redis.call('exists', to) == 1 then from, to = to, from end \
-    local moves = (redis.call('getdel', from) or '0'):match('%d+') + 1 \
-    return redis.call('set', to, moves .. '-' .. ARGV[1], 'nx') and moves";
-
-async fn move_by_scripts(handle: &Handle, redis: &RefCell<SimulatedRedis>, book: &Shared) {
-    for client in 1..=MOVERS {
-        let request = format!("EVAL \"{MOVE}\" 2 left right {}\r\n", book.borrow_mut().unique());
-        redis.borrow_mut().receive(client, request.as_bytes());
-    }
-    for client in 1..=MOVERS {
-        let reply = answers(handle, redis, client, 1).await.concat();
-        let mut book = book.borrow_mut();
-        match reply.split_at(1) {
-            (":", moves) => book.counted("script", number(moves.as_bytes())),
-            ("-", why) if why.contains("takes no batches") => book.complete("script"),
-            ("-", _) => {}
-            _ => book.blame("H6", "a value that scripts move between two keys is in both".into()),
-        }
-    }
-}
-
-/// Sends requests, and returns the answers to so many of them.
-async fn ask(handle: &Handle, redis: &RefCell<SimulatedRedis>, sent: &str, count: usize) -> Vec<String> {
-    redis.borrow_mut().receive(1, sent.as_bytes());
-    answers(handle, redis, 1, count).await
-}
-
-/// Waits for so many answers to a client.
-async fn answers(handle: &Handle, redis: &RefCell<SimulatedRedis>, client: u64, count: usize) -> Vec<String> {
-    let mut read = String::new();
-    poll_fn(|context: &mut Context<'_>| {
-        let mut redis = redis.borrow_mut();
-        let clock = handle.now().since(diskeyval_core::Instant::ZERO);
-        loop {
-            redis.poll(clock, clock, context);
-            let more = redis.take(client);
-            if more.is_empty() {
-                break;
-            }
-            read.push_str(&String::from_utf8_lossy(&more));
-        }
-        if replies(&read) >= count { Poll::Ready(()) } else { Poll::Pending }
-    })
-    .await;
-    read.lines().map(String::from).collect()
-}
-
-/// Returns the number of complete replies. An array of texts counts as one.
-fn replies(read: &str) -> usize {
-    let (mut lines, mut count) = (read.split_inclusive("\r\n").filter(|line| line.ends_with("\r\n")), 0);
-    while let Some(line) = lines.next() {
-        let parts = line.strip_prefix('*').map_or(0, |parts| number(parts.trim_end().as_bytes()));
-        for _ in 0..parts {
-            match lines.next() {
-                Some(part) if part.starts_with('$') && !part.starts_with("$-") => {
-                    if lines.next().is_none() {
-                        return count;
-                    }
-                }
-                Some(_) => {}
-                None => return count,
-            }
-        }
-        count += 1;
-    }
-    count
 }

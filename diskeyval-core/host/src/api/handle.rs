@@ -53,7 +53,6 @@ pub use transaction::Transaction;
 use update_queues::UpdateQueues;
 pub use watcher::Watcher;
 
-use crate::ports::redis::RedisFiles;
 use crate::sync::lock;
 use crate::{FlightHandle, Inbox, InboxMessage, NodeState, Renewal, StopReason, TimeSource};
 use diskeyval_proto::record::FlightRecording;
@@ -113,8 +112,6 @@ pub struct Link {
     runtime: Box<dyn Runtime>,
     /// The certificates in use, and their files.
     renewal: Option<Mutex<Renewal>>,
-    /// The files of the port for Redis clients.
-    pub(crate) redis: Mutex<Option<RedisFiles>>,
     /// The locks that commands have taken.
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
     /// The numbers of the leases that the program has, by themselves or with a lock. Those of waiting processes are not here.
@@ -179,7 +176,6 @@ impl Link {
             held_leases: Mutex::default(),
             key_watches: KeyWatches::default(),
             update_queues: UpdateQueues::default(),
-            redis: Mutex::default(),
             flight: None,
         }
     }

@@ -2,12 +2,13 @@
 
 use std::fmt;
 use std::mem;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request, Ticket};
 
+use crate::ports::redis::RedisFiles;
 use crate::sync::lock;
 use crate::{Clock, DroppedWrites, RenewalError, StopReason};
 
@@ -60,6 +61,8 @@ pub trait Requester {
 pub struct Inbox<R> {
     state: Mutex<State<R>>,
     wake: Box<dyn Fn() + Send + Sync>,
+    /// The files of the port for Redis clients. The handle reloads them, and the driver reports their dates.
+    pub(crate) redis_files: OnceLock<Arc<RedisFiles>>,
 }
 
 struct State<R> {
@@ -95,7 +98,7 @@ impl<R: Requester> Inbox<R> {
             clock: None,
             first_at: None,
         };
-        Inbox { state: Mutex::new(state), wake: Box::new(wake) }
+        Inbox { redis_files: OnceLock::new(), state: Mutex::new(state), wake: Box::new(wake) }
     }
 
     /// Adds a request, or refuses it at once.

@@ -333,6 +333,9 @@ impl<R: Requester> Turns<R> {
                 Effect::Answer { ticket, mut answer } => {
                     if let Answer::Status(status) = &mut answer {
                         status.certificates = Some(adapter.certificates());
+                        let redis = adapter.inbox().redis_files.get();
+                        status.redis_certificates =
+                            redis.map(|files| files.certificates()).unwrap_or_default();
                         status.latencies_mut().add(&mut self.latencies, now);
                     }
                     if let Answer::Backup(Ok(backup)) = &mut answer {

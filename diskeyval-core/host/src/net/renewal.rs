@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use diskeyval_proto::identity::Identity;
 use diskeyval_proto::tls::Policy;
-use diskeyval_proto::{Certificates, ClientConfig, Config, ConfigError, Error, Event, Tls, TlsFiles};
+use diskeyval_proto::{
+    CertificateStatus, Certificates, ClientConfig, Config, ConfigError, Error, Event, Tls, TlsFiles,
+};
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::disk::text_files::{read_pem, shown};
@@ -175,22 +177,21 @@ impl ExpiryWarnings {
     /// Returns the warnings that are due ([`Event::CertExpires`]): for each certificate one when less than 30 days, 7
     /// days and 1 day are left, and one when it has expired.
     pub fn due(&mut self, certificates: &Certificates) -> Vec<Event> {
-        let mut due = Vec::new();
         let nodes = [&certificates.own].into_iter().chain(&certificates.peers);
         let nodes = nodes.map(|one| (one.name.clone(), one));
         let cas = certificates.ca.iter().map(|one| (format!("CA {}", one.name), one));
-        for (whose, one) in nodes.chain(cas) {
-            let days_left = one.days_left;
-            let Some(within) = WARNING_DAYS.into_iter().find(|days| days_left < *days) else { continue };
-            if self.warned.len() > MAX_WARNINGS {
-                self.warned.clear();
-            }
-            let warned = self.warned.insert((whose.clone(), one.not_after), within);
-            if warned.is_none_or(|warned| within < warned) {
-                due.push(Event::CertExpires { whose, days_left });
-            }
+        nodes.chain(cas).filter_map(|(whose, one)| self.due_for(whose, one)).collect()
+    }
+
+    /// Returns the warning that is due for one certificate.
+    pub(crate) fn due_for(&mut self, whose: String, certificate: &CertificateStatus) -> Option<Event> {
+        let days_left = certificate.days_left;
+        let within = WARNING_DAYS.into_iter().find(|days| days_left < *days)?;
+        if self.warned.len() > MAX_WARNINGS {
+            self.warned.clear();
         }
-        due
+        let warned = self.warned.insert((whose.clone(), certificate.not_after), within);
+        warned.is_none_or(|warned| within < warned).then_some(Event::CertExpires { whose, days_left })
     }
 }
 
@@ -221,7 +222,9 @@ impl From<Error> for RenewalError {
 impl fmt::Display for RenewalError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-RenewalError::Bad(error @ ConfigError::BadRedisFile { .. }) => write!(f, "{error}; their former passwords and certificates stay in force"),
+            RenewalError::Bad(error @ ConfigError::BadRedisFile { .. }) => {
+                write!(f, "{error}; the former content of this file stays in force")
+            }
             RenewalError::Bad(error) => write!(f, "{error}; the former certificates stay in force"),
             RenewalError::NoFiles => f.write_str(
                 "this node was given its certificates as text, and has no files to look at: give it others by \
@@ -246,7 +249,6 @@ impl std::error::Error for RenewalError {
 mod tests {
 
     use super::*;
-    use diskeyval_proto::CertificateStatus;
 
     fn one(name: &str, days_left: i64) -> CertificateStatus {
         CertificateStatus { name: name.into(), not_after: 1_000_000, days_left }

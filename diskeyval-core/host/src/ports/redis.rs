@@ -1,7 +1,9 @@
 //! The port for Redis clients. `diskeyval-redis` carries out the requests; this module has the sockets and the thread.
 
 mod credentials;
+mod files;
 mod listener;
+mod node;
 #[cfg(feature = "inspect")]
 mod simulated;
 mod stream;
@@ -9,24 +11,22 @@ mod stream;
 use std::fmt;
 use std::future::Future;
 use std::net::SocketAddr;
-use std::sync::{Arc, LazyLock, Mutex, Weak};
+use std::sync::mpsc::{Sender, channel};
+use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 
 use diskeyval_proto::internal::{LimitsExt, RedisExt, millis};
-use diskeyval_proto::tls::Policy;
-use diskeyval_proto::{
-    Batch, BatchResult, Config, ConfigError, Error, Instant, Position, Read, Redis, RedisTls, View, Watched,
-};
+use diskeyval_proto::{Address, Batch, BatchResult, Config, Error, Position, Read, Redis, View, Watched};
 use diskeyval_redis::{SCRIPT_STACK, Server, Settings};
 
 use crate::driver::clock::since_1970;
 use crate::driver::start::listen;
 use crate::sync::lock;
 use crate::{AcceptErrors, Clock, Handle, Renewal, StartError, resolve};
-use credentials::Credentials;
 #[cfg(feature = "inspect")]
 pub use diskeyval_redis::LocalRedis;
-use listener::{Listener, Socket, Wakeup, register};
+pub(crate) use files::RedisFiles;
+use listener::{Listener, Sockets, Wakeup};
 #[cfg(feature = "inspect")]
 pub use simulated::SimulatedRedis;
 
@@ -39,90 +39,72 @@ pub trait ServeRedis {
     -> impl Future<Output = Result<BatchResult, Error>> + Send + 'static;
     /// Waits for updates of all keys after a position.
     fn submit_watch(&self, after: Position) -> impl Future<Output = Result<Watched, Error>> + Send + 'static;
+    /// Returns the handle of the node. Without one, subscribers are served by watches, and no failure of a member is announced.
+    #[doc(hidden)]
+    fn redis_handle(&self) -> Option<&Handle> {
+        None
+    }
 }
 
 /// The port for Redis clients. Dropping it closes the port and all connections.
 pub struct RedisPort {
     local_addr: SocketAddr,
+    sentinel_addr: Option<SocketAddr>,
     name: String,
     wakeup: Arc<Wakeup>,
+    files: Arc<RedisFiles>,
     state: Mutex<State>,
-    /// The credential files, until [`reload_with`](RedisPort::reload_with) passes them to a handle.
-    files: Mutex<Option<RedisFiles>>,
-}
-
-/// Where the passwords and certificates of a port come from.
-pub(crate) struct RedisFiles {
-    redis: Redis,
-    /// The certificates of the node, if the port has TLS.
-    policy: Option<Policy>,
-    wakeup: Weak<Wakeup>,
-}
-
-impl RedisFiles {
-    /// Returns `true` if the port has a file of passwords or certificates.
-    pub(crate) fn has_files(&self) -> bool {
-        let Redis { password_file, users_file, tls, .. } = &self.redis;
-        password_file.is_some()
-            || users_file.is_some()
-            || tls.as_ref().is_some_and(|tls| *tls != RedisTls::default())
-    }
-
-    /// Reads the files again. May block. Later requests are checked against the new content.
-    pub(crate) fn reload(&self) -> Result<(), ConfigError> {
-        let credentials = Credentials::read(&self.redis, self.policy.as_ref())?;
-        if let Some(wakeup) = self.wakeup.upgrade() {
-            wakeup.renew(credentials);
-        }
-        Ok(())
-    }
-
-    /// Switches to the new certificates of the node.
-    pub(crate) fn renew(&mut self, policy: &Policy) -> Result<(), ConfigError> {
-        let Some(own) = &mut self.policy else { return Ok(()) };
-        own.clone_from(policy);
-        self.reload()
-    }
-}
-
-/// Returns the time by which scripts are measured.
-fn script_clock() -> Instant {
-    static CLOCK: LazyLock<Clock> = LazyLock::new(Clock::new);
-    CLOCK.now()
 }
 
 enum State {
-    Bound { socket: Socket, server: Box<Server>, accept_errors: AcceptErrors },
-    Serving(JoinHandle<()>),
+    Bound {
+        sockets: Sockets,
+        server: Box<Server>,
+        accept_errors: AcceptErrors,
+    },
+    /// The thread of the clients. The one that watches the files ends when the sender is dropped.
+    Serving(JoinHandle<()>, Sender<()>),
     Closed,
+}
+
+/// Listens at an address of the port. Returns the real address, too.
+fn bind(redis: &Redis, address: &Address) -> Result<(std::net::TcpListener, SocketAddr), StartError> {
+    let failed = |source| StartError::Bind { address: address.clone(), source };
+    let resolved = resolve(address).map_err(failed)?;
+    resolved.iter().try_for_each(|one| redis.check_password(address, one.ip()))?;
+    let bound = listen(&resolved).map_err(failed)?;
+    bound.local_addr().map(|local_addr| (bound, local_addr)).map_err(failed)
+}
+
+fn cannot_serve(source: std::io::Error) -> StartError {
+    StartError::io("serve Redis clients", source)
 }
 
 impl RedisPort {
     /// Listens at the configured address, if there is one. May block while a host name is resolved.
     ///
     /// # Errors
-    /// [`StartError::Bind`], and [`ConfigError::OpenRedis`] if other machines could connect without a password.
+    /// [`StartError::Bind`], and [`ConfigError::OpenRedis`](diskeyval_proto::ConfigError::OpenRedis) if other machines could
+    /// connect without a password.
     pub fn bind(config: &Config) -> Result<Option<RedisPort>, StartError> {
         let Some(redis) = &config.redis else { return Ok(None) };
-        let address = &redis.listen;
-        let failed = |source| StartError::Bind { address: address.clone(), source };
-        let addresses = resolve(address).map_err(failed)?;
-        addresses.iter().try_for_each(|address| redis.check_password(address.ip()))?;
+        let (bound, local_addr) = bind(redis, &redis.listen)?;
+        let (sentinel, sentinel_addr) =
+            redis.sentinel.as_ref().map(|address| bind(redis, address)).transpose()?.unzip();
+        let sockets = Sockets::register(bound, sentinel).map_err(cannot_serve)?;
         let policy =
             redis.tls.as_ref().map(|_| Renewal::begin(config)).transpose()?.map(|(_, policy)| policy);
-        let credentials = Credentials::read(redis, policy.as_ref())?;
-        let bound = listen(&addresses).map_err(failed)?;
-        let local_addr = bound.local_addr().map_err(failed)?;
-        let socket = register(bound).map_err(|source| StartError::io("serve Redis clients", source))?;
-        let limits = crate::driver::memory::with_memory(&config.limits).fitted();
+        let files = RedisFiles::open(redis, policy.as_ref(), Arc::downgrade(&sockets.wakeup))?;
+        let (limits, clock) = (crate::driver::memory::with_memory(&config.limits).fitted(), Clock::new());
         let settings = Settings {
             node: config.node_id.to_string(),
             port: local_addr.port(),
+            host: (!local_addr.ip().is_unspecified()).then(|| local_addr.ip().to_string()),
             cluster: config.cluster.clone(),
             advertise: redis.advertise.clone(),
             sentinels: redis.sentinels.clone(),
-            users: credentials.users.clone(),
-            clock: Some(script_clock),
+            users: files.users(),
+            clock: Some(diskeyval_redis::Clock(Arc::new(move || clock.now()))),
             read: if redis.lease_reads { Read::Lease } else { Read::Linearizable },
             max_key: limits.max_key,
             max_value: limits.max_value,
@@ -131,20 +113,21 @@ impl RedisPort {
         };
         let now = since_1970();
         // Cursors are no secrets: any start will do.
-        let server = Server::new(settings, config.proposal_timeout, now, millis(now));
-        socket.2.renew(credentials);
-        let files = RedisFiles { redis: redis.clone(), policy, wakeup: Arc::downgrade(&socket.2) };
+        let server = Box::new(Server::new(settings, config.proposal_timeout, now, millis(now)));
+        let accept_errors = AcceptErrors::of("Redis clients", config.node_id.clone());
         Ok(Some(RedisPort {
-            files: Mutex::new(Some(files)),
             local_addr,
+            sentinel_addr,
             name: format!("dkv-{}-redis", config.node_id),
-            wakeup: socket.2.clone(),
-            state: Mutex::new(State::Bound {
-                socket,
-                server: Box::new(server),
-                accept_errors: AcceptErrors::of("Redis clients", config.node_id.clone()),
-            }),
+            wakeup: sockets.wakeup.clone(),
+            files: Arc::new(files),
+            state: Mutex::new(State::Bound { sockets, server, accept_errors }),
         }))
+    }
+
+    /// Returns the address of the sentinel port, with the real port, if there is one.
+    pub fn sentinel_addr(&self) -> Option<SocketAddr> {
+        self.sentinel_addr
     }
 
     /// Returns the address on which it listens, with the real port.
@@ -154,7 +137,7 @@ impl RedisPort {
 
     /// Lets the port read its passwords and certificates again whenever this node reads its own.
     pub fn reload_with(&self, node: &Handle) {
-        *lock(&node.link().redis) = lock(&self.files).take();
+        node.link().inbox.redis_files.get_or_init(|| self.files.clone());
     }
 
     /// Starts to serve clients. `node` returns `None` once the node has ended.
@@ -166,14 +149,16 @@ impl RedisPort {
         node: impl Fn() -> Option<N> + Send + 'static,
     ) -> Result<(), StartError> {
         let mut state = lock(&self.state);
-        if let State::Bound { socket, server, accept_errors } = std::mem::replace(&mut *state, State::Closed)
+        if let State::Bound { sockets, server, accept_errors } = std::mem::replace(&mut *state, State::Closed)
         {
-            let listener = Listener::new(socket, *server, accept_errors, node);
-            let thread = thread::Builder::new()
-                .name(self.name.clone())
-                .stack_size(SCRIPT_STACK)
-                .spawn(move || listener.run());
-            *state = State::Serving(thread.map_err(|source| StartError::io("serve Redis clients", source))?);
+            let ((stop, stopped), files) = (channel(), self.files.clone());
+            if files.has_files() {
+                let watcher = thread::Builder::new().name(format!("{}-files", self.name));
+                watcher.spawn(move || files.watch(&stopped)).map_err(cannot_serve)?;
+            }
+            let listener = Listener::new(sockets, *server, accept_errors, node);
+            let thread = thread::Builder::new().name(self.name.clone()).stack_size(SCRIPT_STACK);
+            *state = State::Serving(thread.spawn(move || listener.run()).map_err(cannot_serve)?, stop);
         }
         Ok(())
     }
@@ -189,7 +174,9 @@ impl RedisPort {
     /// Returns the thread, which is about to end.
     fn stop(&self) -> Option<JoinHandle<()>> {
         let mut state = lock(&self.state);
-        let State::Serving(thread) = std::mem::replace(&mut *state, State::Closed) else { return None };
+        let State::Serving(thread, _stop) = std::mem::replace(&mut *state, State::Closed) else {
+            return None;
+        };
         self.wakeup.close();
         Some(thread)
     }

@@ -21,8 +21,8 @@ use crate::requests::{PendingRequests, Watches, check_part};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport};
 use crate::types::{
     Action, Asker, Batch, Begun, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry,
-    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, MAX_FRAME, MAX_OPERATIONS, Measured,
-    Op, OpResult, Operations, Payload, Refusal, Update, Write,
+    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Level, Limits, MAX_FRAME, MAX_OPERATIONS,
+    Measured, Op, OpResult, Operations, Payload, Refusal, Update, Write,
 };
 
 /// The longest time that a request may take.
@@ -481,6 +481,9 @@ impl Server<'_> {
 
     fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
         let name = self.transport.clients.client(conn).map_or("", |(name, _)| name);
+        if operations.level > Level::Two {
+            return Err("only nodes write operations of level 3".into());
+        }
         if self.transport.clients.access_of(name).any(|access| !access.read_only && access.prefix.is_empty())
         {
             return Ok(());

@@ -343,7 +343,7 @@ impl Engine {
         if self.announced.room(is_full, &mut self.transport) {
             self.disk_is_full(self.own.id.clone(), is_full);
         }
-        let has_watches = self.reported.listening || self.state.watches.len() > 0;
+        let has_watches = self.reported.listening || self.state.is_watched();
         self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
     }
 

@@ -60,6 +60,7 @@ pub(super) fn status(engine: &Engine) -> Status {
         members,
         trouble: engine.disk.lacks_room().then(|| NO_ROOM.into()).or_else(|| slow.trouble()),
         certificates: None,
+        redis_certificates: alloc::vec::Vec::new(),
         latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
     }
 }

@@ -1,12 +1,17 @@
 //! The state of the store at a node, and the watches that wait for it to change.
 
+use alloc::boxed::Box;
+
 use super::quota::Quota;
 use super::ticks::ExpiryClock;
 use crate::io::Answer;
-use crate::kv::{Applied, Machine, View};
+use crate::kv::{Applied, Journal, JournalScope, Machine, View};
 use crate::raft::Raft;
 use crate::requests::{PendingRequests, PendingWatch, Watches};
-use crate::types::{Asker, Index, Instant, Limits, Payload, Refusal};
+use crate::types::{Asker, Content, Index, Instant, Limits, Payload, Refusal, Write};
+
+/// The request that waits for the journal, with its deadline.
+type Reader = (Asker, Instant);
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct State {
@@ -14,6 +19,9 @@ pub(super) struct State {
     /// What this node takes for the present time.
     pub(super) clock: ExpiryClock,
     pub(super) watches: Watches,
+    /// Kept while there is a reader.
+    journal: Option<Box<(Journal, Option<Reader>)>>,
+    journal_bytes: usize,
     pub(super) quota: Quota,
     /// The most bytes of the updates of one entry that stay in a history too small for them.
     largest_updates: usize,
@@ -23,7 +31,8 @@ impl State {
     pub(super) fn new(limits: &Limits) -> State {
         let watches = Watches::new(limits.history_bytes);
         let (kv, clock, quota) = (Machine::default(), ExpiryClock::default(), Quota::new(limits));
-        State { kv, clock, watches, quota, largest_updates: limits.largest_updates() }
+        let (largest_updates, journal_bytes) = (limits.largest_updates(), limits.buffer_bytes / 2);
+        State { kv, clock, watches, journal: None, journal_bytes, quota, largest_updates }
     }
 
     /// Returns all keys, with what this node takes for the present time.
@@ -37,11 +46,69 @@ impl State {
     pub(super) fn apply(&mut self, index: Index, payload: Payload, raft: &Raft) -> Applied {
         self.watches.history.go_on_to(index);
         let has_time = payload.time().is_some();
-        let applied = self.kv.apply(index, payload);
+        let applied = match self.journal {
+            None => self.kv.apply(index, payload),
+            Some(_) => self.apply_with_journal(index, payload),
+        };
         if has_time {
             self.clock.follow(raft, &self.kv);
         }
         applied
+    }
+
+    #[cold]
+    fn apply_with_journal(&mut self, index: Index, payload: Payload) -> Applied {
+        let operations = match &payload {
+            Payload::Write(Write { content: Content::Batch(operations), .. }) => Some(operations.clone()),
+            _ => None,
+        };
+        let applied = self.kv.apply(index, payload);
+        self.journal.iter_mut().for_each(|read| read.0.record(index, operations.as_ref(), &applied));
+        applied
+    }
+
+    /// Lets a request wait for the next page of the journal, or ends the journal. A request before it gets an empty page.
+    pub(super) fn read_journal(
+        &mut self,
+        ticket: Asker,
+        scope: Option<JournalScope>,
+        deadline: Instant,
+        requests: &mut PendingRequests,
+    ) {
+        let (journal, former) = self.journal.take().map_or((None, None), |read| (Some(read.0), read.1));
+        let ended = former.map(|(former, _)| former).into_iter().chain(scope.is_none().then_some(ticket));
+        ended.for_each(|ticket| requests.answer(ticket, Answer::Journal(Ok(Box::default()))));
+        let Some(scope) = scope else { return };
+        let mut journal =
+            journal.unwrap_or_else(|| Journal::new(scope.clone(), self.kv.applied(), self.journal_bytes));
+        journal.scope = scope;
+        self.journal = Some(Box::new((journal, Some((ticket, deadline)))));
+    }
+
+    #[cold]
+    fn answer_journal(&mut self, now: Instant, requests: &mut PendingRequests) {
+        let Some((journal, reader)) = self.journal.as_deref_mut() else { return };
+        journal.follow(self.kv.applied());
+        if let Some((ticket, deadline)) = *reader
+            && let Some(page) = journal.take().or((deadline <= now).then(Default::default))
+        {
+            *reader = None;
+            requests.answer(ticket, Answer::Journal(Ok(Box::new(page))));
+        }
+    }
+
+    /// Returns `true` if a watch or the journal waits for changes.
+    pub(super) fn is_watched(&self) -> bool {
+        self.watches.len() > 0 || self.journal.is_some()
+    }
+
+    /// Returns the first deadline of a watch, or of the reader of the journal.
+    #[inline]
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        match self.journal.as_ref().and_then(|read| read.1) {
+            None => self.watches.deadline(),
+            Some((_, reader)) => Some(self.watches.deadline().map_or(reader, |watch| watch.min(reader))),
+        }
     }
 
     /// Adds a watch of the program or of a client.
@@ -69,6 +136,9 @@ impl State {
         if self.watches.go_on_to(self.kv.applied()) {
             self.answer_waiting_watches(now, requests);
         }
+        if self.journal.is_some() {
+            self.answer_journal(now, requests);
+        }
         self.watches.history.drop_oversized(self.largest_updates);
     }
 
@@ -82,6 +152,9 @@ impl State {
 
     /// Refuses all watches, because the node ends.
     pub(super) fn close_watches(&mut self, refusal: &Refusal, requests: &mut PendingRequests) {
+        if let Some((ticket, _)) = self.journal.take().and_then(|read| read.1) {
+            requests.answer(ticket, Answer::Journal(Err(refusal.clone().into())));
+        }
         for ticket in self.watches.close() {
             requests.answer(ticket, Answer::Watched(Err(refusal.clone().into())));
         }

@@ -1,5 +1,6 @@
 //! The operations of a batch, as a log entry has them.
 
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -56,7 +57,32 @@ pub enum Needs {
     Like(Expect),
 }
 
-/// Returns the operations of a batch, in order.
+/// What an operation of level 3 has besides its [`Operation`].
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LevelThree {
+    /// The steps that make the value from the former one: how many bytes to skip, how many to keep, and what to insert.
+    pub patch: Option<Vec<(usize, usize, Bytes)>>,
+    /// The revision since which the key has to be absent.
+    pub absent_since: Option<u64>,
+}
+
+/// Returns for each operation of a batch what [`operations`] leaves out.
+#[doc(hidden)]
+pub fn level_three(batch: &Batch) -> impl Iterator<Item = LevelThree> {
+    batch.operations().map(|op| LevelThree {
+        patch: match &op.action {
+            Action::Patch(patch, _) => Some(
+                patch.steps().map(|(skip, keep, new)| (skip, keep, Bytes::copy_from_slice(new))).collect(),
+            ),
+            _ => None,
+        },
+        absent_since: if let Some(Condition::AbsentSince(since)) = op.condition { Some(since) } else { None },
+    })
+}
+
+/// Returns the operations of a batch, in order. A patch of a Redis client appears as [`Effect::Set`] of an empty value.
 pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
     batch.operations().map(|op| Operation {
         key: op.key,
@@ -64,6 +90,7 @@ pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
             Action::Check => Effect::Check,
             Action::CheckNone => Effect::CheckNone,
             Action::Set(value, expiry) => Effect::Set(value, expiry),
+            Action::Patch(_, expiry) => Effect::Set(Bytes::new(), expiry),
             Action::Expire(expiry) => Effect::Expire(expiry),
             Action::Lease(LeaseAction::Grant(ttl)) => Effect::Grant(ttl),
             Action::Lease(LeaseAction::Renew(lease)) => Effect::Renew(lease),
@@ -74,6 +101,7 @@ pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
         needs: match op.condition {
             None => Needs::Nothing,
             Some(Condition::Exists) => Needs::Existence,
+            Some(Condition::AbsentSince(_)) => Needs::Like(Expect::Absent),
             Some(Condition::Is(expect)) => Needs::Like(expect),
         },
     })

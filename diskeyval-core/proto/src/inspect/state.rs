@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::io::Change;
-use crate::kv::{Applied, Decision, Decoder, Encoder, Machine, Snapshot, View};
+use crate::kv::{Applied, Decision, Decoder, Encoder, Journal, Machine, Snapshot, View};
 use crate::types::{
     Batch, BatchResult, ClusterId, Command, Content, EntryId, Genesis, Incarnation, Index, Membership,
     NodeId, Outcome, Owner, Payload, Seat, StorageKind, Term, Write, WriteResult,
@@ -18,6 +18,7 @@ pub struct State {
     machine: Machine,
     genesis: Genesis,
     member: NodeId,
+    pub(crate) journal: Option<Journal>,
 }
 
 /// The result of a write.
@@ -54,7 +55,7 @@ impl State {
         let member = incarnations[0].0.clone();
         let mut machine = Machine::default();
         machine.apply(Index(1), Payload::Genesis(genesis.clone()));
-        State { machine, genesis, member }
+        State { machine, genesis, member, journal: None }
     }
 
     /// Applies an entry that changes nothing.
@@ -97,9 +98,11 @@ impl State {
         floor: u64,
         batch: Batch,
     ) -> Option<(BatchResult, Vec<Change>)> {
-        let content = Content::Batch(batch.into_operations().ok()?);
-        let write = Payload::Write(Write { session, seq, floor, content });
-        let (decision, updates) = match self.machine.apply(self.machine.applied().next(), write) {
+        let (index, operations) = (self.machine.applied().next(), batch.into_operations().ok()?);
+        let content = Content::Batch(operations.clone());
+        let applied = self.machine.apply(index, Payload::Write(Write { session, seq, floor, content }));
+        self.journal.iter_mut().for_each(|journal| journal.record(index, Some(&operations), &applied));
+        let (decision, updates) = match applied {
             Applied::Batch { decision, updates, .. } => (decision, updates),
             Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
             _ => return None,
@@ -144,6 +147,11 @@ impl State {
             decoder.push(piece).ok()?;
         }
         let snapshot = decoder.finish().ok()?;
-        Some(State { machine: snapshot.machine, genesis: snapshot.genesis, member: self.member.clone() })
+        Some(State {
+            machine: snapshot.machine,
+            genesis: snapshot.genesis,
+            member: self.member.clone(),
+            journal: None,
+        })
     }
 }

@@ -6,13 +6,32 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use crate::kv::{Backup, BackupReader, BackupStream, BadBackup, Machine, Snapshot, View};
+use crate::inspect::state::State;
+use crate::kv::{
+    Backup, BackupReader, BackupStream, BadBackup, Journal, JournalPage, JournalScope, Machine, Snapshot,
+    View,
+};
 use crate::testkit::id;
 use crate::types::{
     Batch, BatchResult, Cause, ClusterId, Content, EntryId, Genesis, Incarnation, Index, LeaseAction,
     LeaseId, MemberStatus, Membership, NodeId, Op, OpResult, Owner, Part, Payload, Position, Refusal,
     RoleName, Seat, Standing, Status, StorageKind, Term, Update, Versioned, Write,
 };
+
+/// Begins, changes or ends the journal of a state.
+pub fn set_journal(state: &mut State, scope: Option<JournalScope>) {
+    let (former, applied) = (state.journal.take(), Index(state.applied()));
+    state.journal = scope.map(|scope| {
+        let mut journal = former.unwrap_or_else(|| Journal::new(scope.clone(), applied, 1 << 20));
+        journal.scope = scope;
+        journal
+    });
+}
+
+/// Removes and returns the steps in the journal of a state, if there are any.
+pub fn take_journal(state: &mut State) -> Option<JournalPage> {
+    state.journal.as_mut()?.take()
+}
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -148,6 +167,7 @@ pub fn node(number: usize) -> Status {
         trouble: None,
         level: 2,
         certificates: None,
+        redis_certificates: alloc::vec::Vec::new(),
         latencies: Default::default(),
     }
 }

@@ -39,6 +39,7 @@ impl Request {
             | Request::Backup { .. }
             | Request::Restore { .. }
             | Request::Watch { .. }
+            | Request::Journal(_)
             | Request::Snapshot
             | Request::TransferLeadership { .. }
             | Request::ChangeMembers { .. }
@@ -65,6 +66,7 @@ impl Request {
             | Request::Scan { .. }
             | Request::Backup { .. }
             | Request::Watch { .. }
+            | Request::Journal(_)
             | Request::Status
             | Request::RenewLinks
             | Request::Stop => false,
@@ -85,6 +87,7 @@ impl Request {
             Request::Scan { .. } => Answer::Scanned(Err(why)),
             Request::Backup { .. } => Answer::Backup(Err(why)),
             Request::Watch { .. } => Answer::Watched(Err(why)),
+            Request::Journal(_) => Answer::Journal(Err(why)),
             // Only a client refuses a status. It has none.
             Request::Snapshot | Request::Status => Answer::Snapshot(Err(why)),
             Request::TransferLeadership { .. } => Answer::Transferred(Err(why)),

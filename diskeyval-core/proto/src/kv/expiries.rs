@@ -111,9 +111,9 @@ impl Expiries {
         self.time = self.time.max(time);
     }
 
-    /// Returns the number of keys that expire.
-    pub(super) fn len(&self) -> usize {
-        self.keys.len()
+    /// Returns the number of keys that expire, between two bounds.
+    pub(super) fn count(&self, lower: &[u8], upper: Option<&[u8]>) -> usize {
+        self.keys.count(lower, upper)
     }
 
     /// Returns what the expiry of all keys counts for the quota.

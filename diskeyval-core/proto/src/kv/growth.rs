@@ -19,6 +19,7 @@ impl Growth {
     pub(super) fn of_op(op: &Op, map: &Map, expiries: &Expiries) -> Growth {
         let (value, expiry) = match &op.action {
             Action::Set(value, expiry) => (Some(value.len()), *expiry),
+            Action::Patch(patch, expiry) => (Some(patch.value_len()), *expiry),
             Action::Add { .. } => (Some(0), Expiry::Keep),
             Action::Expire(expiry) => (None, *expiry),
             Action::Check | Action::CheckNone | Action::Delete | Action::Lease(_) => {

@@ -10,6 +10,7 @@ use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128, xxh3_128_with_seed};
 
 use crate::kv::answers::Verdict;
 use crate::kv::clients::Clients;
+use crate::kv::deletions::Deletions;
 use crate::kv::expiries::KeyExpiry;
 use crate::kv::map::Map;
 use crate::kv::sessions::Sessions;
@@ -41,6 +42,7 @@ pub(crate) struct Machine {
     replaced: u64,
     /// Shared, so that a view is small.
     expiries: Arc<Expiries>,
+    deletions: Deletions,
     sessions: Sessions,
     clients: Clients,
     cluster: Option<ClusterId>,
@@ -103,7 +105,12 @@ impl Machine {
     pub(crate) fn apply(&mut self, at: Index, payload: Payload) -> Applied {
         assert_eq!(at, self.applied.next(), "entries are applied one after the other");
         self.applied = at;
-        self.level = self.level.max(payload.level());
+        if payload.level() > self.level {
+            self.level = payload.level();
+            if self.level == Level::Three {
+                self.deletions.begin_replicating(at.0);
+            }
+        }
         let is_late = || matches!(payload, Payload::Write(_)) && is(Mutant::DeadlineFromFormerTime);
         if let Some(time) = payload.time().filter(|time| *time > self.expiries.time() && !is_late()) {
             self.expiries_mut().advance(time);
@@ -136,6 +143,7 @@ impl Machine {
                     updates
                         .extend(keys.iter().filter_map(|key| self.remove(key.clone(), at.0, Cause::Expired)));
                 }
+                updates.iter().for_each(|update| self.deletions.push(at.0, &update.key));
                 Applied::Expired { updates }
             }
         }
@@ -187,7 +195,8 @@ impl Machine {
             }
             Command::Delete { key } => {
                 let update = self.delete(key, revision);
-                let found = update.is_some();
+                let found =
+                    update.as_ref().map(|update| self.deletions.push(revision, &update.key)).is_some();
                 (Outcome::Deleted { revision, found }, update.filter(|_| !is(Mutant::DeleteEmitsNothing)))
             }
             Command::CompareAndSet { key, expect, value } => {
@@ -313,6 +322,10 @@ impl Machine {
         &self.clients
     }
 
+    pub(super) fn deletions(&self) -> &Deletions {
+        &self.deletions
+    }
+
     pub(crate) fn expiries(&self) -> &Arc<Expiries> {
         &self.expiries
     }
@@ -346,7 +359,7 @@ impl Machine {
     pub(super) fn restored(
         (applied, level): (Index, Level),
         (map, map_hash, pair_bytes): (Map, u128, usize),
-        expiries: Arc<Expiries>,
+        (expiries, deletions): (Arc<Expiries>, Deletions),
         (sessions, clients): (Sessions, Clients),
         cluster: ClusterId,
         members: Membership,
@@ -360,6 +373,7 @@ impl Machine {
             pair_bytes,
             replaced: 0,
             expiries,
+            deletions,
             sessions,
             clients,
             cluster,
@@ -387,7 +401,8 @@ impl Machine {
     pub(crate) fn view_at(&self, time: u64) -> View {
         let position = Position::new(self.cluster, self.applied.0);
         let usage = Usage { bytes: self.bytes(), quota: 0, replaced: self.replaced };
-        View { map: self.map.clone(), position, expiries: self.expiries.clone(), time, usage }
+        let (map, expiries, deletions) = (self.map.clone(), self.expiries.clone(), self.deletions.clone());
+        View { map, position, expiries, deletions, time, usage }
     }
 
     /// Returns the hash of the whole state.

@@ -5,6 +5,7 @@
 //! while writes go on.
 
 mod ascending;
+mod counts;
 mod emptied;
 mod prefix;
 mod range;
@@ -19,6 +20,7 @@ use bytes::Bytes;
 
 use crate::types::Versioned;
 pub(crate) use ascending::Ascending;
+use counts::Path;
 pub(crate) use emptied::Emptied;
 pub(crate) use range::Range;
 use sorted::{Keyed, Sorted, common};
@@ -43,7 +45,7 @@ const INNER_WIDTH: usize = 128;
 /// 4. A leaf has fewer than `LEAF` entries, and at least a quarter of `LEAF`. An inner node has at most `INNER`
 ///    children, and at least a quarter of `INNER`. The root alone may have fewer, and if it is an inner node it
 ///    has at least two.
-/// 5. `len` is the number of entries.
+/// 5. `len` is the number of entries, and that of an inner node the number of entries below it.
 #[derive(Clone, Hash)]
 pub(crate) struct Map<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
     root: Node<V, LEAF, INNER>,
@@ -85,12 +87,15 @@ impl<V: Clone, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
 
     /// Gives a key a value, and returns the one that it had.
     pub(crate) fn insert(&mut self, key: Bytes, value: V) -> Option<V> {
-        let leaf = self.root.leaf_for(&key);
+        let (leaf, path) = self.root.leaf_for(&key);
         match leaf.find(&key) {
             // The key too, though it is equal: key and value are slices of one allocation, and the old key would keep
             // the old value's memory.
             Ok(at) => return Some(leaf.replace(at, (key, value)).1),
-            Err(at) if leaf.items().len() + 1 < LEAF => leaf.insert(at, (key, value)),
+            Err(at) if leaf.items().len() + 1 < LEAF => {
+                leaf.insert(at, (key, value));
+                self.root.count_new_entry(path);
+            }
             Err(_) => {
                 if let Some(Split { separator, right }) = self.root.insert_into_full(key, value) {
                     let children = [self.root.clone(), right].into();
@@ -185,6 +190,7 @@ type Leaf<V, const LEAF: usize> = Sorted<Entry<V>, LEAF>;
 struct Inner<V, const LEAF: usize, const INNER: usize> {
     separators: Arc<Sorted<Separator, INNER>>,
     children: Arc<Vec<Node<V, LEAF, INNER>>>,
+    len: usize,
 }
 
 /// The right part of a node that had too many items.
@@ -199,19 +205,21 @@ impl<V: Clone, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     }
 
     fn inner(separators: Sorted<Separator, INNER>, children: Vec<Self>) -> Self {
-        Node::Inner(Inner { separators: Arc::new(separators), children: Arc::new(children) })
+        let len = children.iter().map(Node::len).sum();
+        Node::Inner(Inner { separators: Arc::new(separators), children: Arc::new(children), len })
     }
 
-    /// Returns the leaf in which the key is or belongs, to change it.
-    fn leaf_for(&mut self, key: &[u8]) -> &mut Leaf<V, LEAF> {
-        let mut node = self;
+    /// Returns the leaf in which the key is or belongs, to change it, and the path to it.
+    fn leaf_for(&mut self, key: &[u8]) -> (&mut Leaf<V, LEAF>, Path) {
+        let (mut node, mut path) = (self, Path::ROOT);
         loop {
             match node {
                 Node::Inner(inner) => {
                     let at = inner.child_for(key);
+                    path.push(at);
                     node = &mut Arc::make_mut(&mut inner.children)[at];
                 }
-                Node::Leaf(leaf) => return Arc::make_mut(leaf),
+                Node::Leaf(leaf) => return (Arc::make_mut(leaf), path),
             }
         }
     }
@@ -229,6 +237,7 @@ impl<V: Clone, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
             }
             Node::Inner(inner) => {
                 let at = inner.child_for(&key);
+                inner.len += 1;
                 let split = Arc::make_mut(&mut inner.children)[at].insert_into_full(key, value)?;
                 inner.insert_child(at, split);
                 inner.split(at)
@@ -269,6 +278,7 @@ impl<V: Clone, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
                 if child.has_too_few() {
                     inner.refill(at);
                 }
+                inner.len -= usize::from(removed.is_some());
                 removed
             }
         }
@@ -312,6 +322,7 @@ impl<V: Clone, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
                     Split { separator, right: Node::inner(right, children.split_off(half + 1)) }
                 });
                 left.separators = Arc::new(Sorted::new(separators));
+                left.len = left.len + right.len - split.as_ref().map_or(0, |split| split.right.len());
                 split
             }
             _ => unreachable!("neighbours are equally deep"),
@@ -359,7 +370,9 @@ impl<V: Clone, const LEAF: usize, const INNER: usize> Inner<V, LEAF, INNER> {
         let right = separators.split_off(kept);
         let separator = separators.remove(kept - 1);
         let children = Arc::make_mut(&mut self.children).split_off(kept);
-        Some(Split { separator, right: Node::inner(right, children) })
+        let right = Node::inner(right, children);
+        self.len -= right.len();
+        Some(Split { separator, right })
     }
 
     /// Joins the child at `at`, which has too few items, with a neighbour. If they have too many for one node,

@@ -3,13 +3,14 @@
 //! ```text
 //! snapshot = magic version length head pair* checksum
 //! magic    = "dkv-snap"
-//! version  = u16, little endian like all below; 2 if the state has seen an entry of level 2, otherwise 1
+//! version  = u16, little endian like all below; the highest level of an entry that the state has seen
 //! length   = u32, of the head
 //! head     = postcard(last, genesis, configuration, members, sessions, number of pairs, hash of the state)
-//!          | the same, and postcard(time, leases) in version 2
+//!          | the same, and postcard(time, leases) from version 2 on
+//!          | the same, and postcard(first revision of level 3, latest deletions) from version 3 on
 //!          | the same, and postcard(owners of leases, writes of clients) if there are any
 //! pair     = u32 length of key, u32 length of value, u64 revision, key, value
-//!          | the same, and the end in version 2: 0 for never, 1 and u64 time, or 2 and u64 lease
+//!          | the same, and the end from version 2 on: 0 for never, 1 and u64 time, or 2 and u64 lease
 //! checksum = 128 bits of XXH3 of everything before
 //! ```
 //!
@@ -28,6 +29,7 @@ use xxhash_rust::xxh3::Xxh3;
 use crate::bounded::bounded;
 use crate::kv::answers::Answers;
 use crate::kv::clients::Clients;
+use crate::kv::deletions::{Deletions, StoredDeletions};
 use crate::kv::expiries::{Expiries, KeyExpiry, Lease, MOST_LEASES};
 use crate::kv::machine::{Machine, pair_hash};
 use crate::kv::map::{Ascending, Emptied};
@@ -213,6 +215,7 @@ fn write_prefix(made: &mut BytesMut, snapshot: &Snapshot) {
     if machine.level() >= Level::Two {
         let (time, leases) = (machine.expiries().time(), machine.expiries().leases());
         write_head(&mut bytes, &Timing { time, leases });
+        machine.deletions().stored().iter().for_each(|deletions| write_head(&mut bytes, deletions));
         let owners = machine.expiries().owners();
         if !owners.is_empty() {
             write_head(&mut bytes, &OfClients { owners, sessions: machine.clients().table() });
@@ -289,6 +292,7 @@ struct Partial {
     members: Membership,
     sessions: (Sessions, Clients),
     expiries: Expiries,
+    deletions: Deletions,
     hash: u128,
     left: u64,
     map: Ascending,
@@ -385,19 +389,27 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
         0 => return Err(NotASnapshot::Malformed),
         1 => Level::One,
         2 => Level::Two,
+        3 => Level::Three,
         newer => return Err(NotASnapshot::Newer(newer)),
     };
     let Some(head) = rest.get(..len as usize) else { return Ok(None) };
     let (head, after) = postcard::take_from_bytes::<Head>(head).map_err(|_| NotASnapshot::Malformed)?;
     let (timing, after) = match level {
         Level::One => (Timing { time: 0, leases: Vec::new() }, after),
-        Level::Two => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
+        Level::Two | Level::Three => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
+    };
+    let (deletions, after) = match level {
+        Level::One | Level::Two => (None, after),
+        Level::Three => {
+            let (deletions, after) = postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?;
+            (Some(deletions), after)
+        }
     };
     let (of_clients, after) = match (level, after) {
-        (Level::One, _) | (Level::Two, []) => (OfClients::default(), after),
-        (Level::Two, _) => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
+        (Level::One, _) | (_, []) => (OfClients::default(), after),
+        _ => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
     };
-    let partial = Partial::new(level, head, timing, of_clients).filter(|_| after.is_empty());
+    let partial = Partial::new(level, head, timing, deletions, of_clients).filter(|_| after.is_empty());
     let partial = partial.ok_or(NotASnapshot::Malformed)?;
     Ok(Some((PREFIX + len as usize, partial)))
 }
@@ -416,7 +428,13 @@ fn read_end(bytes: &[u8]) -> Result<Option<(usize, Option<KeyExpiry>)>, NotASnap
 }
 
 impl Partial {
-    fn new(level: Level, head: Head, timing: Timing, of_clients: OfClients) -> Option<Partial> {
+    fn new(
+        level: Level,
+        head: Head,
+        timing: Timing,
+        deletions: Option<StoredDeletions>,
+        of_clients: OfClients,
+    ) -> Option<Partial> {
         let Head { last, genesis, configuration, members, sessions, pairs, hash } = head;
         let places = configuration.index <= last.index && configuration.term <= last.term;
         if !(places && last.index <= Index::MAX_KEPT && genesis.members.is_valid() && members.is_valid()) {
@@ -436,6 +454,10 @@ impl Partial {
             members,
             sessions,
             expiries,
+            deletions: Deletions::restored(
+                last.index.0,
+                deletions.filter(|_| !is(Mutant::DeletionsNotInSnapshot)),
+            ),
             hash,
             left,
             map,
@@ -471,9 +493,9 @@ impl Partial {
     }
 
     fn finish(self) -> Result<Snapshot, NotASnapshot> {
-        let Partial { last, genesis, configuration, members, sessions, expiries, hash, .. } = self;
+        let Partial { last, genesis, configuration, members, sessions, expiries, deletions, hash, .. } = self;
         let (at, map) = ((last.index, self.level), (self.map.finish(), self.map_hash, self.pair_bytes));
-        let expiries = Arc::new(expiries);
+        let expiries = (Arc::new(expiries), deletions);
         let mut machine = Machine::restored(at, map, expiries, sessions, genesis.cluster, members);
         if machine.hash() != hash && !is(Mutant::ChunksMixed) && !is(Mutant::TimeNotInSnapshot) {
             return Err(NotASnapshot::Malformed);

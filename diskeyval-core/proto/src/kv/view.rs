@@ -6,6 +6,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::Expiries;
+use super::deletions::Deletions;
 use super::map::Map;
 use crate::types::{KeyRange, Position, Versioned};
 
@@ -17,6 +18,7 @@ pub struct View {
     pub(super) map: Map,
     pub(super) position: Position,
     pub(super) expiries: Arc<Expiries>,
+    pub(super) deletions: Deletions,
     /// When it was created, by the clock of `expiries`.
     pub(super) time: u64,
     pub(crate) usage: Usage,
@@ -37,7 +39,7 @@ impl View {
     /// Creates a view of keys that do not expire.
     #[cfg(test)]
     pub(crate) fn new(map: Map, position: Position) -> Self {
-        Self { map, position, expiries: Arc::default(), time: 0, usage: Usage::default() }
+        Self { map, ..View::of([], position) }
     }
 
     /// Creates a view of keys that were read elsewhere. It does not know when they expire.
@@ -46,7 +48,8 @@ impl View {
         for (key, found) in pairs {
             map.insert(key, found);
         }
-        View { map, position, expiries: Arc::default(), time: 0, usage: Usage::default() }
+        let deletions = Deletions::restored(position.revision(), None);
+        View { map, position, expiries: Arc::default(), deletions, time: 0, usage: Usage::default() }
     }
 
     /// Returns the revision of the last log entry that the view reflects.
@@ -95,9 +98,25 @@ impl View {
         super::Growth::of_op(op, &self.map, &self.expiries).pairs > 0
     }
 
-    /// Returns the number of keys that expire.
-    pub(crate) fn expiring(&self) -> usize {
-        self.expiries.len()
+    /// Returns `true` if a key is absent, and is known to have been absent ever since a revision.
+    pub(crate) fn is_absent_since(&self, key: &[u8], revision: u64) -> bool {
+        self.map.get(key).is_none() && self.deletions.excludes(key, revision)
+    }
+
+    /// Returns the number of keys in a range. The time does not depend on that number.
+    pub(crate) fn count(&self, range: &KeyRange) -> usize {
+        self.map.count(range.start(), range.end().map(|end| &end[..]))
+    }
+
+    /// Returns the number of keys in a range that expire, like [`count`](View::count).
+    pub(crate) fn count_expiring(&self, range: &KeyRange) -> usize {
+        self.expiries.count(range.start(), range.end().map(|end| &end[..]))
+    }
+
+    /// Returns the key that has so many keys of a range before it, without walking over them.
+    pub(crate) fn nth(&self, range: &KeyRange, place: usize) -> Option<&Bytes> {
+        let before = self.map.count(&[], Some(range.start()));
+        self.map.nth(before + place).filter(|key| range.contains(key))
     }
 
     /// Returns the keys of a range with their values, sorted by the bytes of the keys. The iterator goes in both directions.

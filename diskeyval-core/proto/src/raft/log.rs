@@ -8,6 +8,7 @@
 //!    one.
 
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 
@@ -38,8 +39,9 @@ pub(crate) struct Log {
     genesis: Option<Genesis>,
     /// All entries up to this index are copies of the genesis.
     geneses: Index,
-    /// The first entry of level 2, or a later one if that is compacted.
-    level_two: Option<Index>,
+    /// Each level above the first that the log has reached, ascending, with its first entry. That is a later one if the first is
+    /// compacted.
+    levels: Vec<(Level, Index)>,
 }
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -120,8 +122,8 @@ impl Log {
                 assert!(self.genesis.is_some(), "the first entry is a genesis");
             }
         }
-        if entry.payload.level() == Level::Two {
-            self.level_two.get_or_insert(last.next());
+        if entry.payload.level() > self.level() {
+            self.levels.push((entry.payload.level(), last.next()));
         }
         self.last = EntryId { index: last.next(), term: entry.term };
         self.entries.push(Stored { term: entry.term, bytes: entry.bytes });
@@ -139,7 +141,7 @@ impl Log {
             self.untaken_growth -= self.fresh.pop_back().map_or(0, |payload| payload.most_growth());
             self.last = self.find_last();
         }
-        self.level_two.take_if(|first| *first > index);
+        self.levels.retain(|(_, first)| *first <= index);
         self.geneses = self.geneses.min(self.last().index);
         if self.last() == EntryId::default() {
             self.genesis = None;
@@ -170,7 +172,7 @@ impl Log {
             last: base,
             taken: base.index,
             genesis: Some(genesis),
-            level_two: (level == Level::Two).then_some(base.index),
+            levels: Vec::from_iter((level > Level::One).then_some((level, base.index))),
             total_taken_bytes,
             ..Log::default()
         };
@@ -279,7 +281,7 @@ impl Log {
 
     /// Returns the highest level of an entry in the log, or in the snapshot before it.
     pub(crate) fn level(&self) -> Level {
-        if self.level_two.is_some() { Level::Two } else { Level::One }
+        self.levels.last().map_or(Level::One, |(level, _)| *level)
     }
 
     pub(crate) fn genesis(&self) -> Option<&Genesis> {

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::digest::Digest;
 use crate::identity::Identity;
 use crate::io::{DiskDone, DiskError, Input, Origin, Read, Request};
-use crate::kv::{BackupReader, BackupStream, Scan};
+use crate::kv::{BackupReader, BackupStream, JournalScope, Scan};
 use crate::types::{
     Address, Batch, BatchParts, ClientAccess, CloseReason, ClusterId, Command, ConnId, DialError, DialId,
     KeyRange, Limits, MemberChange, NodeId, OpId, Position, Settings, StorageKind, Ticket,
@@ -68,6 +68,7 @@ pub(super) enum RecordedRequest<'i> {
     Recover,
     RenewLinks,
     Stop,
+    Journal(Option<JournalScope>),
 }
 
 fn write_batch<S: Serializer>(batch: &Batch, serializer: S) -> Result<S::Ok, S::Error> {
@@ -145,6 +146,7 @@ impl<'i> RecordedRequest<'i> {
             Request::ChangeMembers { change } => RecordedRequest::ChangeMembers(Cow::Borrowed(change)),
             Request::Recover => RecordedRequest::Recover,
             Request::RenewLinks => RecordedRequest::RenewLinks,
+            Request::Journal(scope) => RecordedRequest::Journal(scope.clone()),
             Request::Stop => RecordedRequest::Stop,
         }
     }
@@ -181,6 +183,7 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::ChangeMembers(change) => Request::ChangeMembers { change: change.into_owned() },
             RecordedRequest::Recover => Request::Recover,
             RecordedRequest::RenewLinks => Request::RenewLinks,
+            RecordedRequest::Journal(scope) => Request::Journal(scope),
             RecordedRequest::Stop => Request::Stop,
         })
     }

@@ -56,6 +56,8 @@ struct StoredStatus {
     #[serde(skip)]
     certificates: Option<Certificates>,
     #[serde(skip)]
+    redis_certificates: Vec<crate::types::CertificateStatus>,
+    #[serde(skip)]
     latencies: Box<Latencies>,
 }
 

@@ -1,6 +1,6 @@
 //! The largest keys, values and writes.
 
-use crate::types::{Action, Command, Condition, Content, Expect, Limits, Refusal};
+use crate::types::{Action, Command, Condition, Content, Expect, Level, Limits, Refusal};
 
 /// Returns an error if a key, a value or the whole write is too large.
 pub(crate) fn check_size(content: &Content, limits: &Limits) -> Result<(), Refusal> {
@@ -22,15 +22,17 @@ pub(crate) fn check_size(content: &Content, limits: &Limits) -> Result<(), Refus
         }
         Content::Batch(operations) => operations,
     };
-    if operations.bytes.len() <= limits.max_key.min(limits.max_value) {
+    if operations.bytes.len() <= limits.max_key.min(limits.max_value) && operations.level < Level::Three {
         return Ok(());
     }
     // As large as the largest compare-and-set, for which every buffer has room.
     check_part("batch", operations.bytes.len(), limits.max_key + 2 * limits.max_value)?;
     for op in operations.iter() {
         check_part("key", op.key.len(), limits.max_key)?;
-        if let Action::Set(value, _) = &op.action {
-            check_part("value", value.len(), limits.max_value)?;
+        match &op.action {
+            Action::Set(value, _) => check_part("value", value.len(), limits.max_value)?,
+            Action::Patch(patch, _) => check_part("value", patch.value_len(), limits.max_value)?,
+            _ => {}
         }
         if let Some(Condition::Is(expect)) = &op.condition {
             expected(expect)?;

@@ -44,7 +44,9 @@ pub(super) fn answer(answer: &Answer) -> String {
         | Answer::Scanned(Err(error))
         | Answer::Viewed(Err(error))
         | Answer::Backup(Err(error))
+        | Answer::Journal(Err(error))
         | Answer::Watched(Err(error)) => error.to_string(),
+        Answer::Journal(Ok(page)) => format!("{} steps", page.steps.len()),
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),
         Answer::Scanned(Ok(page)) => format!("{} pairs at revision {}", page.pairs.len(), page.revision),
         Answer::Backup(Ok(backup)) => format!("a backup of revision {}", backup.revision()),

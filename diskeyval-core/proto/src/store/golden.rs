@@ -7,6 +7,7 @@
 
 mod clients;
 mod level_2;
+mod level_3;
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -329,6 +330,7 @@ fn the_encoding_matches_the_manual() {
         .iter()
         .map(|file| kept(*file))
         .chain([VOID, DATED_BACKUP, level_2::SUPERBLOCK, level_2::SEGMENT, level_2::BACKUP].map(stored))
+        .chain([level_3::SUPERBLOCK, level_3::SEGMENT, level_3::BACKUP].map(stored))
         .flat_map(|text| text.lines().map(ToString::to_string).collect::<Vec<_>>())
         .collect();
     let is_dump =

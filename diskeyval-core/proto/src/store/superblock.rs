@@ -16,9 +16,9 @@ use crate::types::{ClusterId, EntryId, Incarnation, NodeId};
 /// The size of the file.
 pub(super) const SIZE: u64 = 2 * BLOCK;
 
-/// The highest version of its format. It is a property of the directory: version 2 has the same content as version 1, and
-/// keeps programs away that do not understand the log or the state.
-pub(super) const FORMAT: u16 = 2;
+/// The highest version of its format. It is a property of the directory: versions 2 and 3 have the same content as
+/// version 1, and keep programs away that do not understand the log or the state.
+pub(super) const FORMAT: u16 = 3;
 
 /// The largest number of segments that can be named at once.
 pub(super) const MAX_SEGMENTS: usize = 120;
@@ -277,9 +277,9 @@ mod tests {
     #[test]
     fn a_slot_of_a_later_format_is_distinguished_from_a_corrupted_one() {
         let mut slot = names(2).encode(1).to_vec();
-        slot[8] = 3;
+        slot[8] = 4;
         let sum = xxh3_64_with_seed(&slot[..SLOT - 8], 1);
         slot[SLOT - 8..].copy_from_slice(&sum.to_le_bytes());
-        assert_eq!(Names::decode(&slot, 1), Err(NoSlot::Newer(3)));
+        assert_eq!(Names::decode(&slot, 1), Err(NoSlot::Newer(4)));
     }
 }

@@ -1,5 +1,6 @@
 //! Subject, issuer and expiry date of certificates.
 
+use alloc::format;
 use alloc::string::{String, ToString};
 
 use rustls::pki_types::CertificateDer;
@@ -36,7 +37,23 @@ pub(super) fn is_ca(certificate: &CertificateDer<'_>) -> bool {
     matches!(Certificate::from_der(certificate).map(constraints), Ok(Ok(Some((_, constraints)))) if constraints.ca)
 }
 
-pub(super) fn status(name: String, not_after: u64, now: u64) -> CertificateStatus {
+/// Checks that a certificate is valid at a time, in seconds since 1970. Returns its subject and its expiry date.
+pub fn check_dates(certificate: &CertificateDer<'_>, now: u64) -> Result<(String, u64), String> {
+    let parsed =
+        Certificate::from_der(certificate).map_err(|error| format!("it is no certificate: {error}"))?;
+    let validity = parsed.tbs_certificate().validity();
+    let (from, until) = (validity.not_before, validity.not_after);
+    if now > until.to_unix_duration().as_secs() {
+        return Err(format!("the certificate has expired at {until}: renew it, or set the clock"));
+    }
+    if now < from.to_unix_duration().as_secs() {
+        return Err(format!("the certificate is not valid before {from}: wait, or set the clock"));
+    }
+    Ok((subject(certificate), until.to_unix_duration().as_secs()))
+}
+
+/// Returns the status of a certificate at a time, in seconds since 1970.
+pub fn status(name: String, not_after: u64, now: u64) -> CertificateStatus {
     let seconds = |time| i64::try_from(time).unwrap_or(i64::MAX);
     let days_left = seconds(not_after).saturating_sub(seconds(now)).div_euclid(DAY);
     CertificateStatus { name, not_after, days_left }

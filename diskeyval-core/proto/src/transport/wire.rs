@@ -19,7 +19,8 @@ use crate::types::{
 };
 
 /// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
-/// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`] and [`Service::OutOfMemory`].
+/// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`]
+/// and the log entries of level 3.
 pub(crate) const VERSIONS: (u16, u16) = (1, 4);
 
 /// The longest reason in a goodbye, in bytes.

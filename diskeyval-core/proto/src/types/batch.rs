@@ -5,6 +5,7 @@
 
 mod client;
 mod encoding;
+mod patch;
 mod result;
 
 use alloc::collections::BTreeMap;
@@ -17,9 +18,10 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
-use super::{Expect, Expiry, IntoBytes, LeaseId, Versioned};
+use super::{Expect, Expiry, IntoBytes, LeaseId, Level, Versioned};
 pub(crate) use client::{ClientKey, ClientNumber, ClientWrite};
 pub(crate) use encoding::Operations;
+pub use patch::{Kept, Patch};
 pub(crate) use result::WriteResult;
 pub use result::{BatchResult, OpResult};
 
@@ -81,6 +83,8 @@ pub enum Action {
     },
     /// Concerns a lease, and no key.
     Lease(LeaseAction),
+    /// Changes parts of the value. It does not match if the key is absent, or if its value is too short for the patch.
+    Patch(Patch, Expiry),
 }
 
 /// What an operation does to a lease. Nodes send these for their programs.
@@ -108,13 +112,16 @@ pub enum Condition {
     Is(Expect),
     /// The key exists.
     Exists,
+    /// The key is absent, and no entry after this revision has deleted it. It also fails if the state no longer knows that.
+    AbsentSince(u64),
 }
 
 impl Condition {
-    /// Returns whether a key is like this.
+    /// Returns whether a key is like this now. Whether it was deleted is not checked.
     pub(crate) fn fits(&self, current: Option<&Versioned>) -> bool {
         match (self, current) {
             (Condition::Exists, current) => current.is_some(),
+            (Condition::AbsentSince(_), current) => current.is_none(),
             (Condition::Is(expect), current) => expect.fits(current),
         }
     }
@@ -162,14 +169,24 @@ impl Op {
         Op::new(Bytes::new(), Action::Lease(action))
     }
 
+    /// Returns the level of a log entry with this operation.
+    fn level(&self) -> Level {
+        match (&self.action, &self.condition) {
+            (Action::Patch(..), _) | (_, Some(Condition::AbsentSince(_))) => Level::Three,
+            _ => Level::Two,
+        }
+    }
+
     /// Returns the lease that the operation names.
     pub(crate) fn named_lease(&self) -> Option<LeaseId> {
         match &self.action {
             Action::Lease(LeaseAction::Renew(lease) | LeaseAction::Revoke(lease))
             | Action::Set(_, Expiry::Lease(lease))
+            | Action::Patch(_, Expiry::Lease(lease))
             | Action::Expire(Expiry::Lease(lease)) => Some(*lease),
             Action::Lease(LeaseAction::Grant(_))
             | Action::Set(..)
+            | Action::Patch(..)
             | Action::Expire(_)
             | Action::Check
             | Action::CheckNone
@@ -230,7 +247,7 @@ impl Op {
         self.with_condition(Condition::Exists)
     }
 
-    fn with_condition(mut self, condition: Condition) -> Op {
+    pub(crate) fn with_condition(mut self, condition: Condition) -> Op {
         if self.condition.replace(condition).is_some() {
             self.mistake = Some("has two conditions: add a `check` for the other one");
         }
@@ -264,6 +281,7 @@ impl Batch {
             operations: Operations {
                 independent: false,
                 count,
+                level: ops.iter().map(Op::level).fold(Level::Two, Level::max),
                 time: 0,
                 client: None,
                 bytes: bytes.freeze(),
@@ -354,7 +372,6 @@ impl Batch {
     }
 
     /// Returns the operations, in order.
-    #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn operations(&self) -> impl Iterator<Item = Op> + use<> {
         self.operations.iter()
     }
@@ -376,7 +393,10 @@ impl Batch {
     }
 
     pub(crate) fn from_parts((independent, count, bytes, mistake): BatchParts) -> Batch {
-        Batch { operations: Operations { independent, count, time: 0, client: None, bytes }, mistake }
+        let mut operations =
+            Operations { independent, count, level: Level::Two, time: 0, client: None, bytes };
+        operations.level = operations.iter().map(|op| op.level()).fold(Level::Two, Level::max);
+        Batch { operations, mistake }
     }
 }
 

@@ -487,11 +487,7 @@ impl Settings {
 
     /// Returns the highest level that the node understands.
     pub(crate) fn level(&self) -> Level {
-        if self.highest_protocol.is_some_and(|version| version < Level::HIGHEST.protocol()) {
-            Level::One
-        } else {
-            Level::HIGHEST
-        }
+        self.highest_protocol.map_or(Level::HIGHEST, Level::of_protocol)
     }
 
     /// Returns the limits.

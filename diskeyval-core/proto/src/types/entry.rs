@@ -121,7 +121,7 @@ impl Content {
     pub(crate) fn level(&self) -> Level {
         match self {
             Content::Command(_) => Level::One,
-            Content::Batch(_) => Level::Two,
+            Content::Batch(operations) => operations.level,
         }
     }
 }

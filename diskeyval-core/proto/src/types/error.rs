@@ -562,6 +562,10 @@ pub enum ConfigError {
         /// The path, with replacement characters.
         given: String,
     },
+    /// The password for Redis clients is empty. Everybody could give it.
+    EmptyRedisPassword,
+    /// TLS 1.2 is allowed for Redis clients, and the program was built without it.
+    NoTls12,
 }
 
 impl fmt::Display for ConfigError {
@@ -599,6 +603,12 @@ impl fmt::Display for ConfigError {
                 f,
                 "everybody who reaches {address} could read and change all keys: set a password for Redis clients, or listen on 127.0.0.1"
             ),
+            ConfigError::EmptyRedisPassword => {
+                f.write_str("the password for Redis clients is empty: give one, or remove the option `password`")
+            }
+            ConfigError::NoTls12 => {
+                f.write_str("this program has no TLS 1.2: build it with the feature `tls12` of diskeyval, or remove the option `tls12`")
+            }
             ConfigError::BadRedisFile { path, why } => {
                 write!(f, "cannot use {path} for Redis clients: {why}")
             }

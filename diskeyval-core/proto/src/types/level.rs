@@ -10,17 +10,25 @@ pub(crate) enum Level {
     One,
     /// Batches as well.
     Two,
+    /// Also patches of values, and the condition that a key has been absent since a revision.
+    Three,
 }
 
 impl Level {
     /// The level of this program.
-    pub(crate) const HIGHEST: Level = Level::Two;
+    pub(crate) const HIGHEST: Level = Level::Three;
+
+    /// Returns the highest level that the programs of a protocol version understand.
+    pub(crate) fn of_protocol(version: u16) -> Level {
+        [Level::Three, Level::Two].into_iter().find(|level| level.protocol() <= version).unwrap_or(Level::One)
+    }
 
     /// Returns the number that people see.
     pub(crate) fn number(self) -> u16 {
         match self {
             Level::One => 1,
             Level::Two => 2,
+            Level::Three => 3,
         }
     }
 
@@ -29,6 +37,7 @@ impl Level {
         match self {
             Level::One => 1,
             Level::Two => 3,
+            Level::Three => 4,
         }
     }
 

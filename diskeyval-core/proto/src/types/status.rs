@@ -54,7 +54,8 @@ pub struct Status {
     pub log_bytes: usize,
     /// The most that the log can have: [`Limits::log_bytes`](crate::Limits::log_bytes), as it was fitted to the memory.
     pub log_limit: usize,
-    /// Level of the log: 1, or 2 once it has a batch. From then on, older versions cannot take part.
+    /// Level of the log: 1, 2 once it has a batch, or 3 once it has a patch or a `WATCH` of a Redis client. Versions that do not
+    /// know the level cannot take part.
     pub level: u16,
     /// 128-bit hash of the whole replicated state at `last_applied`. Equal on all members at the same index.
     #[serde(serialize_with = "as_hex")]
@@ -68,6 +69,9 @@ pub struct Status {
     /// Expiry dates of certificates. Filled in by the driver; the engine leaves it empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificates: Option<Certificates>,
+    /// Expiry dates of the own certificate of the Redis port, and of the CA certificates for its clients. Filled in by the adapter.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub redis_certificates: Vec<CertificateStatus>,
     #[serde(skip)]
     pub(crate) latencies: alloc::boxed::Box<super::Latencies>,
 }

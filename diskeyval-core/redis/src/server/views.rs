@@ -1,310 +1,287 @@
-//! Requests that need a view, from there to their commit.
-//!
-//! ```text
-//! lane ──▶ view ──▶ each client on top of those before ──▶ groups ──▶ commit ──▶ answers
-//!   ▲                                                        │          │
-//!   └───────────── wait for the turn of this node ◀── claimed ┴─── lost ─┘
-//! ```
+//! The queues of clients that wait for a view, and what happens when it arrives.
 
-use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::format;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
-use diskeyval_proto::internal::{OpExt, TOUCHED, ViewExt, compact, millis};
-use diskeyval_proto::{BatchResult, Error, MAX_OPERATIONS, Op, Read, View};
+use diskeyval_proto::internal::{TOUCHED, ViewExt};
+use diskeyval_proto::{BatchResult, Error, Instant, Read, View};
 
-use super::super::claims::KeySet;
-use super::super::client::{Busy, Client, Next};
-use super::super::command::{self, Run};
-use super::super::flush::Flush;
-use super::super::groups::{Group, Groups};
-use super::super::portion::{Done, Job, Portion};
-use super::super::refusal::{in_words, is_out_of_memory};
-use super::super::reply::Reply;
-use super::super::round::OPERATION;
-use super::super::transaction::{Keys, Transaction};
-use super::{Ask, Server, UnderWay};
+use super::connection::Request;
+use super::errors::reply_text;
+use super::pipeline::{self, Attempt};
+use super::{Ask, InFlight, MAX_GATHERING, Server, sentinel};
 use crate::ClientId;
+use crate::commands::{Call, Flush, Postponed, Run, ServerCommand, table};
+use crate::protocol::{Failure, Reply, Words};
+use crate::transaction::{Groups, Transaction};
 
-/// The clients of a lane share a view. Each lane has one view request in flight.
+/// The clients of a queue share a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Lane {
+pub(super) enum Queue {
     /// Readers, by the consistency that they want.
     Linearizable,
     Lease,
     Local,
-    /// Requests that read and write. Their view waits for the commits before it, with which they would only conflict.
+    /// Requests that read and write. Their view waits a little for the commits in flight, which it would not show.
     Update,
-    /// Long scripts, one at a time.
+    /// Requests that have had a view of a majority. Any later view will do, so this one takes no round trip.
+    Retry,
+    /// Such requests with long scripts, one at a time.
     Long,
 }
 
-impl Lane {
-    pub(super) fn of(run: Run, read: Read) -> Lane {
-        match (run, read) {
-            (Run::Read(_), Read::Lease) => Lane::Lease,
-            (Run::Read(_), Read::Local) => Lane::Local,
-            (Run::Write(_) | Run::Update(_) | Run::Script | Run::Exec | Run::Flush, _) => Lane::Update,
-            _ => Lane::Linearizable,
+impl Queue {
+    const ALL: [Queue; 6] =
+        [Queue::Retry, Queue::Long, Queue::Linearizable, Queue::Lease, Queue::Local, Queue::Update];
+
+    pub(super) fn of_reads(read: Read) -> Queue {
+        match read {
+            Read::Lease => Queue::Lease,
+            Read::Local => Queue::Local,
+            _ => Queue::Linearizable,
         }
     }
 
     fn read(self) -> Read {
         match self {
-            Lane::Linearizable | Lane::Update | Lane::Long => Read::Linearizable,
-            Lane::Lease => Read::Lease,
-            Lane::Local => Read::Local,
+            Queue::Linearizable | Queue::Update => Read::Linearizable,
+            Queue::Lease => Read::Lease,
+            Queue::Local | Queue::Retry | Queue::Long => Read::Local,
         }
     }
 
-    /// Returns whether its next view has to wait for this.
-    fn waits_for(self, under_way: &UnderWay) -> bool {
-        match under_way {
-            UnderWay::View(lane, _) | UnderWay::Commit(Commit { lane, .. }) if *lane == self => {
-                self == Lane::Update || matches!(under_way, UnderWay::View(..))
-            }
-            UnderWay::Job(_) => self == Lane::Long,
-            _ => false,
-        }
+    fn is_for_retries(self) -> bool {
+        matches!(self, Queue::Retry | Queue::Long)
     }
 }
 
-/// A group whose batch is under way.
-#[derive(Debug)]
-pub(super) struct Commit {
-    lane: Lane,
-    portions: Vec<(ClientId, Portion)>,
-    keys: KeySet,
-    /// When the keys expire that it sets, since 1970.
-    ends: Vec<(Bytes, u64)>,
+#[derive(Debug, Default)]
+struct Waiting {
+    clients: VecDeque<ClientId>,
+    /// When the next view is asked for although others are in flight.
+    due_at: Option<Instant>,
+    /// The views in flight; of [`Queue::Long`], also the running script.
+    in_flight: usize,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Queues([Waiting; Queue::ALL.len()]);
+
+impl Queues {
+    pub(super) fn push(&mut self, queue: Queue, id: ClientId, now: Instant) {
+        let waiting = &mut self.0[queue as usize];
+        waiting.clients.push_back(id);
+        if waiting.due_at.is_none() && !queue.is_for_retries() {
+            waiting.due_at = Some(now + MAX_GATHERING);
+        }
+    }
+
+    pub(super) fn push_first(&mut self, queue: Queue, id: ClientId) {
+        self.0[queue as usize].clients.push_front(id);
+    }
+
+    pub(super) fn due_at(&self) -> Option<Instant> {
+        self.0.iter().filter_map(|waiting| waiting.due_at).min()
+    }
+
+    /// Returns `true` if clients wait for a view of this queue.
+    pub(super) fn is_used(&self, queue: Queue) -> bool {
+        let waiting = &self.0[queue as usize];
+        !waiting.clients.is_empty() || waiting.in_flight > 0
+    }
+
+    pub(super) fn set_script_runs(&mut self, runs: bool) {
+        self.0[Queue::Long as usize].in_flight = usize::from(runs);
+    }
 }
 
 impl Server {
-    pub(super) fn wait_for_view(&mut self, id: ClientId, lane: Lane) {
-        if let Some(client) = self.clients.get_mut(&id) {
-            client.busy = Busy::Alone;
-            self.gathered.lanes[lane as usize].push(id);
+    pub(super) fn ask_views(&mut self) {
+        for queue in Queue::ALL {
+            let waiting = &mut self.queues.0[queue as usize];
+            let is_free = waiting.in_flight == 0 && (queue != Queue::Update || self.commits.in_flight == 0);
+            if waiting.clients.is_empty() || !is_free && waiting.due_at.is_none_or(|due| self.now < due) {
+                continue;
+            }
+            let count = if queue == Queue::Long { 1 } else { waiting.clients.len() };
+            let ids: Vec<ClientId> = waiting.clients.drain(..count).collect();
+            (waiting.due_at, waiting.in_flight) = (None, waiting.in_flight + 1);
+            for id in ids.iter().filter(|_| !queue.is_for_retries()) {
+                self.connections
+                    .get_mut(id)
+                    .into_iter()
+                    .for_each(|connection| connection.confirmed = connection.received);
+            }
+            self.ask(Ask::View(queue.read()), InFlight::View(queue, ids));
         }
     }
 
-    pub(super) fn ask_views(&mut self) {
-        for lane in [Lane::Linearizable, Lane::Lease, Lane::Local, Lane::Update, Lane::Long] {
-            let looks_again =
-                lane == Lane::Update && !self.claims.waiting.is_empty() && self.claims.again_at <= self.now;
-            let is_wanted = looks_again || !self.gathered.lanes[lane as usize].is_empty();
-            if !is_wanted || self.under_way.values().any(|under_way| lane.waits_for(under_way)) {
-                continue;
-            }
-            if lane == Lane::Update
-                && let Some(claim) = self.claims.claim()
-            {
-                self.commit(lane, Group::default(), KeySet::default(), Some(claim));
-                continue;
-            }
-            let waiting = &mut self.gathered.lanes[lane as usize];
-            let ids: Vec<ClientId> =
-                waiting.drain(..if lane == Lane::Long { 1 } else { waiting.len() }).collect();
-            for id in &ids {
-                self.clients
-                    .get_mut(id)
-                    .into_iter()
-                    .for_each(|client| client.had_arrived = client.parser.len());
-            }
-            if lane == Lane::Update {
-                self.claims.had_waited = self.claims.waiting.len();
-                for id in &self.claims.waiting {
-                    self.clients
-                        .get_mut(id)
-                        .into_iter()
-                        .for_each(|client| client.had_arrived = client.parser.len());
-                }
-            }
-            self.ask(Ask::View(lane.read()), UnderWay::View(lane, ids));
-        }
+    /// Asks for a view that no client waits for. It shows the reservations of other nodes.
+    pub(super) fn ask_empty_view(&mut self) {
+        self.queues.0[Queue::Local as usize].in_flight += 1;
+        self.ask(Ask::View(Read::Local), InFlight::View(Queue::Local, Vec::new()));
     }
 
     /// Carries out the requests that have waited for a view.
-    pub(super) fn viewed(&mut self, lane: Lane, mut ids: Vec<ClientId>, view: Result<View, Error>) {
-        let taken = view.as_ref().map(|view| self.claims.read(view, self.now)).unwrap_or_default();
-        let has_turn = lane == Lane::Update
-            && view.as_ref().map_or(true, |view| self.claims.has_turn(view, &taken, self.now));
-        if has_turn {
-            ids.splice(..0, self.claims.release(self.now));
-        }
+    pub(super) fn on_view(&mut self, queue: Queue, mut ids: Vec<ClientId>, view: Result<View, Error>) {
+        self.queues.0[queue as usize].in_flight -= 1;
         let view = match view {
             Ok(view) => view,
-            Err(error) => return ids.into_iter().for_each(|id| self.refuse(id, lane, &error)),
-        };
-        self.common.settings.quota = view.usage().quota;
-        let mut alone = Vec::new();
-        let commits_alone =
-            |id: &mut ClientId| self.clients.get(id).is_some_and(|client| client.commits_alone);
-        for id in ids.extract_if(.., commits_alone).collect::<Vec<_>>() {
-            let mut own = Groups::default();
-            self.carry_out(id, lane, &view, &mut own);
-            alone.extend(own.finish());
-        }
-        let mut groups = Groups::default();
-        for ids in ids.chunks(TOUCHED) {
-            view.touch(ids.iter().filter_map(|id| self.clients.get(id)?.next_key()));
-            ids.iter().for_each(|id| self.carry_out(*id, lane, &view, &mut groups));
-        }
-        // The claim ends with the first group, so a conflict keeps the claim.
-        let mut end = self.claims.end().filter(|_| has_turn);
-        for group in alone.into_iter().chain(groups.finish()) {
-            let keys = KeySet::of(group.keys.keys());
-            if keys.meets(&taken) {
-                group.portions.into_iter().for_each(|(id, portion)| self.repeat(id, portion, Some(&keys)));
-                continue;
+            Err(error) => {
+                return ids.into_iter().for_each(|id| self.refuse_waiting(id, queue, &reply_text(&error)));
             }
-            let room = self.common.settings.max_batch().saturating_sub(group.bytes + OPERATION);
-            let end = end.take_if(|end| group.keys.len() < MAX_OPERATIONS && end.key().len() <= room);
-            self.commit(lane, group, keys, end);
+        };
+        if queue.read() != Read::Local {
+            self.majority.confirm();
         }
-        if end.is_some() {
-            self.commit(lane, Group::default(), KeySet::default(), end);
+        self.finish_commits(view.revision());
+        self.reservations.read(&view, self.now);
+        self.shared.settings.quota = view.usage().quota;
+        ids.retain(|id| self.may_use(*id, queue, &view));
+        if queue == Queue::Update && self.queues.is_used(Queue::Retry) {
+            // New requests would overtake the retries, and block them again.
+            return ids.into_iter().for_each(|id| self.queues.push(Queue::Retry, id, self.now));
         }
-        if !self.is_watching && !self.common.subscribers.is_empty() {
-            self.is_watching = true;
-            self.ask(Ask::Watch(view.position()), UnderWay::Messages);
+        if queue == Queue::Long {
+            return ids.into_iter().for_each(|id| self.start_job(id, &view));
+        }
+        let (mut shared, mut first, mut last) = (Groups::default(), Vec::new(), Vec::new());
+        for ids in ids.chunks(TOUCHED) {
+            view.touch(ids.iter().filter_map(|id| self.connections.get(id)?.next_key()));
+            for id in ids {
+                let commits_alone =
+                    self.connections.get(id).is_some_and(|connection| connection.retries.commits_alone);
+                if commits_alone || !self.carry_out(*id, queue, &view, &mut shared) {
+                    let mut own = Groups::default();
+                    self.carry_out(*id, queue, &view, &mut own);
+                    if commits_alone { &mut first } else { &mut last }.extend(own.finish());
+                }
+            }
+        }
+        for group in first.into_iter().chain(shared.finish()).chain(last) {
+            self.submit(group, view.revision(), self.shared.unix_ms);
         }
     }
 
-    fn refuse(&mut self, id: ClientId, lane: Lane, error: &Error) {
-        let Some(client) = self.clients.get_mut(&id) else { return };
-        let mut portion = Portion::new(client, lane == Lane::Local);
-        portion.refuse(client, self.common.settings.max_batch(), &in_words(error));
-        self.collect(id, portion, Keys::new(), &mut Groups::default());
+    /// Returns whether a client goes on with a view. After the node has lost its state, a retry needs a majority again.
+    fn may_use(&mut self, id: ClientId, queue: Queue, view: &View) -> bool {
+        let Some(connection) = self.connections.get_mut(&id).filter(|connection| !connection.is_closing)
+        else {
+            return false;
+        };
+        let is_stale = queue.is_for_retries() && view.revision() < connection.retries.revision;
+        if is_stale {
+            self.queues.push(Queue::Update, id, self.now);
+        } else {
+            connection.retries.revision = view.revision();
+        }
+        !is_stale
     }
 
-    fn carry_out(&mut self, id: ClientId, lane: Lane, view: &View, groups: &mut Groups) {
-        let Some(client) = self.clients.get_mut(&id) else { return };
-        let room = self.common.settings.buffer_bytes().saturating_sub(self.held);
-        if lane == Lane::Long {
-            let mut copy = Client::new(client.session.clone());
-            copy.next.extend(client.next.pop_front());
-            let job = Job { client: copy, common: self.common.for_job(), view: view.clone(), room };
-            return self.ask(Ask::Run(Box::new(job)), UnderWay::Job(id));
-        }
-        let flushes =
-            |words: &[Bytes]| command::of(words).is_ok_and(|command| matches!(command.run, Run::Flush));
-        if lane == Lane::Update
-            && let Some(Next::Request(words)) =
-                client.next.pop_front_if(|next| matches!(next, Next::Request(words) if flushes(words)))
-        {
-            return match Flush::new(&client.session.space, &words, view) {
-                Ok(flush) => self.flush(id, flush),
-                Err(why) => self.finish(id, &Reply::Error(why)),
-            };
-        }
-        let mut portion = Portion::new(client, lane == Lane::Local);
-        let keys = portion.carry_out(client, Transaction::new(view, groups, &mut self.common), room);
-        self.collect(id, portion, keys, groups);
-    }
-
-    /// Passes on what a client has done on a view: answers to the client, and changes to their group.
-    fn collect(&mut self, id: ClientId, portion: Portion, keys: Keys, groups: &mut Groups) {
-        let Some(client) = self.clients.get_mut(&id) else { return };
-        self.common.requests += portion.answered;
-        if portion.answered > 0 {
-            client.tries_until = None;
+    /// Carries out the next requests of a client. Returns `false` if they need a transaction without the changes of others.
+    fn carry_out(&mut self, id: ClientId, queue: Queue, view: &View, groups: &mut Groups<Attempt>) -> bool {
+        let (room, limits) = (self.room(), self.shared.settings.limits());
+        let Some(connection) = self.connections.get_mut(&id) else { return true };
+        let Some(first) = connection.waiting.pop_front() else { return true };
+        let first = match first {
+            Request::Command(words) => match table::of(&words).map(|command| command.run) {
+                Ok(run @ (Run::Flush | Run::Server(_))) => {
+                    self.carry_out_alone(id, run, &words, view);
+                    return true;
+                }
+                _ => Request::Command(words),
+            },
+            other => other,
+        };
+        let (keys, caller) =
+            (Transaction::new(view, &groups.uncommitted, limits), connection.session.caller.clone());
+        let executed = pipeline::execute(
+            connection,
+            first,
+            Call::new(keys, &mut self.shared, caller, room),
+            queue != Queue::Local,
+        );
+        self.shared.requests += executed.answered;
+        if executed.answered > 0 {
+            self.end_retries(id);
             self.answered.push(id);
         }
-        if portion.is_long {
-            self.wait_for_view(id, Lane::Long);
-        } else if keys.is_empty() {
-            client.busy = Busy::No;
-            self.ready.push_back(id);
-        } else if let Some(portion) = groups.add(id, portion, keys, self.common.settings.max_batch()) {
-            self.repeat(id, portion, None);
+        match executed.postponed {
+            _ if !executed.set.is_empty() => {
+                if let Err(attempt) = groups.add(executed.attempt, executed.set, limits) {
+                    self.put_back(attempt);
+                    self.queues.push(Queue::Retry, id, self.now);
+                }
+            }
+            Some(Postponed::NeedsOwnTransaction) => return false,
+            Some(Postponed::NeedsThread) => self.wait_for_thread(id, view.revision()),
+            None => self.reply_to_attempt(executed.attempt),
         }
         self.measure(id);
+        true
     }
 
-    pub(super) fn job_done(&mut self, id: ClientId, done: Option<Box<Done>>) {
-        let Some(Done(copy, portion, keys)) = done.map(|done| *done) else {
-            return self
-                .finish(id, &Reply::Error("TRYAGAIN the node has no thread for a long script".into()));
+    /// Carries out a command that needs a view and no transaction.
+    fn carry_out_alone(&mut self, id: ClientId, run: Run, words: &Words, view: &View) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let session = &mut connection.session;
+        let reply = match run {
+            Run::Server(ServerCommand::Watch) => session.watch(&words[1..], view).unwrap_or_else(|why| {
+                session.note_refusal(table::of(words).ok(), &why);
+                Reply::Error(why)
+            }),
+            Run::Server(ServerCommand::Subscribe) => {
+                return self.subscribe_confirmed(id, words, view.revision());
+            }
+            Run::Server(command) => self.server_command(id, command, words),
+            _ => match Flush::new(&session.caller.keyspace, words, view) {
+                Ok(flush) => return self.continue_flush(id, flush),
+                Err(why) => Reply::Error(why),
+            },
         };
-        let Some(client) = self.clients.get_mut(&id) else { return };
-        client.unread.extend_from_slice(&copy.unread);
-        client.session.space.database = copy.session.space.database;
-        let (mut groups, set) = (Groups::default(), KeySet::of(keys.keys()));
-        self.collect(id, portion, keys, &mut groups);
-        groups.finish().for_each(|group| self.commit(Lane::Long, group, set, None));
+        self.finish(id, &reply);
     }
 
-    /// Deletes the next keys, or answers after the last.
-    pub(super) fn flush(&mut self, id: ClientId, mut flush: Flush) {
-        match flush.next(self.common.settings.max_batch()) {
+    /// Refuses all requests of a client that would have shared a view.
+    fn refuse_waiting(&mut self, id: ClientId, queue: Queue, why: &Failure) {
+        self.end_retries(id);
+        self.deliveries.end_preparation(id);
+        let limits = self.shared.settings.limits();
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let mut next = connection.waiting.pop_front();
+        while let Some(request) = next.take() {
+            let words = if let Request::Command(words) = &request { &words[..] } else { &[] };
+            let command = words.first().and_then(|name| table::find(name));
+            connection.session.note_refusal(command, why);
+            connection.reply(&match command.map(|command| command.run) {
+                Some(Run::Server(ServerCommand::Sentinel)) => sentinel::without_majority(words, why.clone()),
+                _ => Reply::Error(why.clone()),
+            });
+            self.shared.requests += 1;
+            let can_share = |session: &_, request: &_| {
+                pipeline::can_share(session, request, queue != Queue::Local, limits)
+            };
+            if can_share(&connection.session, &request) && !connection.must_read_first() {
+                next = connection.take_confirmed(limits.max_batch(), can_share);
+            }
+        }
+        self.set_idle(id);
+    }
+
+    /// Deletes the next keys, or replies after the last.
+    fn continue_flush(&mut self, id: ClientId, mut flush: Flush) {
+        match flush.next(self.shared.settings.limits().max_batch()) {
             ops if ops.is_empty() => self.finish(id, &Reply::OK),
-            ops => self.ask(Ask::Batch(ops.into()), UnderWay::Flush(id, flush)),
+            ops => _ = self.ask(Ask::Batch(ops.into()), InFlight::Flush(id, flush)),
         }
     }
 
-    /// Sends the batch of a group, which may make or end a claim, too.
-    fn commit(&mut self, lane: Lane, group: Group, keys: KeySet, claim: Option<Op>) {
-        let ends = group.keys.iter().filter_map(|(key, known)| {
-            known.ttl().map(|ttl| (compact(&[key]), self.common.unix_ms.saturating_add(millis(ttl))))
-        });
-        let commit = Commit { lane, ends: ends.collect(), portions: group.portions, keys };
-        let ops: Vec<Op> =
-            group.keys.into_iter().map(|(key, known)| known.into_operation(key)).chain(claim).collect();
-        self.ask(Ask::Batch(ops.into()), UnderWay::Commit(commit));
-    }
-
-    /// Lets requests begin again: with the next view, or when this node has its turn with these keys.
-    fn repeat(&mut self, id: ClientId, portion: Portion, keys: Option<&KeySet>) {
-        let Some(client) = self.clients.get_mut(&id) else { return };
-        client.session.space.database = portion.database;
-        portion.requests.into_iter().rev().for_each(|next| client.next.push_front(next));
-        match keys {
-            Some(keys) => self.claims.wait(id, keys, self.now),
-            None => self.wait_for_view(id, Lane::Update),
-        }
-    }
-
-    /// Answers the requests whose changes were committed, or lets them begin again if somebody else was faster.
-    pub(super) fn committed(&mut self, commit: Commit, result: &Result<BatchResult, Error>) {
-        if let Ok(BatchResult { applied: true, revision, .. }) = result {
-            for (key, at) in commit.ends {
-                let bytes = key.len();
-                self.common.ends.put(key, (*revision, at), bytes);
-            }
-        }
-        let requests: usize = commit.portions.iter().map(|(_, portion)| portion.requests.len()).sum();
-        for (id, portion) in commit.portions {
-            let Some(client) = self.clients.get_mut(&id) else { continue };
-            let (count, until) = (portion.requests.len(), client.tries_until.take());
-            client.commits_alone = requests > 1 && result.as_ref().is_err_and(is_out_of_memory);
-            match result {
-                Err(_) if client.commits_alone => {
-                    (client.portion, client.tries_until) = (1, until);
-                    self.repeat(id, portion, None);
-                    continue;
-                }
-                Ok(result) if result.applied => {
-                    client.unread.extend_from_slice(&portion.replies);
-                    client.portion = (2 * client.portion).min(MAX_OPERATIONS);
-                }
-                Ok(_) if count > 1 || until.is_none_or(|until| self.now < until) => {
-                    client.tries_until = until.or(Some(self.now + self.budget));
-                    client.portion = (count / 2).max(1);
-                    self.repeat(id, portion, Some(&commit.keys));
-                    continue;
-                }
-                failed => {
-                    let why = failed
-                        .as_ref()
-                        .map_or_else(in_words, |_| "TRYAGAIN other clients change the same keys".into());
-                    (0..count).for_each(|_| client.refuse(why.clone()));
-                    client.session.space.database = portion.database;
-                }
-            }
-            client.busy = Busy::No;
-            self.common.requests += count;
-            self.ready.push_back(id);
-            self.answered.push(id);
+    pub(super) fn on_flush(&mut self, id: ClientId, flush: Flush, result: Result<BatchResult, Error>) {
+        match result {
+            Ok(_) => self.continue_flush(id, flush),
+            Err(error) => self
+                .finish(id, &Reply::Error(format!("UNKNOWN only some keys may be deleted: {error}").into())),
         }
     }
 }

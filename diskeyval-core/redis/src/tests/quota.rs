@@ -3,7 +3,6 @@
 use diskeyval_proto::internal::ViewExt;
 use diskeyval_proto::internal::fixtures::{operations, out_of_memory};
 
-use super::super::server::Ask;
 use super::*;
 
 /// Sends one request or pipeline for each client at once, to a node that refuses every batch that grows the state.
@@ -11,7 +10,7 @@ fn at_the_quota(local: &mut LocalRedis, sent: &[&[&str]]) -> Vec<String> {
     let ids = (100..100 + sent.len() as u64).map(ClientId);
     for (id, lines) in ids.clone().zip(sent) {
         local.server.disconnect(id);
-        local.server.connect(id, String::new(), String::new());
+        local.server.connect(id, Endpoints::default());
         lines.iter().for_each(|line| local.server.receive(id, &request(line)));
     }
     while local.server.has_work() {
@@ -40,9 +39,9 @@ fn writes_that_do_not_grow_succeed_beside_those_that_do() {
     expect(&mut local, &[("MSET a 1 b 1 c 1 d 1 n 1", "+OK")]);
     let first = at_the_quota(
         &mut local,
-        &[&["SET new 1"], &["DEL a"], &["INCR n"], &["SET new 2", "DEL b", "INCR m"]],
+        &[&["SET new 1"], &["DEL a"], &["INCR n"], &["SET d 2"], &["SET new 2", "DEL b", "INCR m"]],
     );
-    assert_eq!(first, ["-OOM", ":1", ":2", "-OOM :1 -OOM"]);
+    assert_eq!(first, ["-OOM", ":1", ":2", "+OK", "-OOM :1 -OOM"]);
     let second = at_the_quota(&mut local, &[&["SET new 1"], &["SET c 2"], &["EXPIRE d 100"]]);
     assert_eq!(second, ["-OOM", "+OK", ":1"]);
     expect(&mut local, &[("EXISTS new m a b", ":0"), ("GET c", "$1\r\n2"), ("GET n", "$1\r\n2")]);
@@ -60,17 +59,13 @@ fn a_field_is_deleted_while_others_add_fields_to_the_same_hash() {
 
 #[test]
 fn open_transactions_count_for_the_buffers() {
-    let settings = super::super::common::Settings {
-        max_key: 100,
-        max_value: 100_000,
-        buffer_bytes: Some(200_000),
-        ..Default::default()
-    };
-    let mut server = super::super::server::Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
+    let settings =
+        Settings { max_key: 100, max_value: 100_000, buffer_bytes: Some(200_000), ..Default::default() };
+    let mut server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
     let replies: Vec<String> = (1..=4)
         .map(ClientId)
         .map(|id| {
-            server.connect(id, String::new(), String::new());
+            server.connect(id, Endpoints::default());
             server.receive(id, &[request("MULTI"), set("k", 90_000)].concat());
             server.work();
             String::from_utf8_lossy(server.unread(id)).into_owned()

@@ -1,6 +1,5 @@
 //! Where scripts are stricter than those of Redis.
 
-use super::super::server::Ask;
 use super::*;
 
 fn eval(script: &str) -> Vec<u8> {
@@ -39,6 +38,7 @@ fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {
         ("for i = 1, 1024 do redis.call('set', i, 1) end", "1024 keys"),
         ("for i = 1, 1e9 do redis.pcall('setrange', i, 9e4, 1) end", "too many bytes"),
         ("redis.pcall('keys', '*')", "cannot use KEYS"),
+        ("redis.set_repl(redis.REPL_NONE)", "every change is replicated"),
         ("x = 1", "readonly"),
         ("string.len = nil", "readonly"),
         ("rawset(_G, 'x', 1)", "table expected"),
@@ -57,7 +57,7 @@ fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {
 #[test]
 fn others_are_served_while_a_long_script_runs_and_it_sees_their_changes() {
     let (mut local, other) = (LocalRedis::default(), ClientId(CLIENT.0 + 1));
-    local.server.connect(other, String::new(), String::new());
+    local.server.connect(other, Endpoints::default());
     local.server.receive(CLIENT, &eval("local n = redis.call('incr', 'n') for i = 1, 1e6 do end return n"));
     let (number, job) = loop {
         match local.server.work().pop().expect("it asks for something") {
@@ -91,4 +91,44 @@ fn a_script_has_the_rights_of_its_user() {
     {
         assert!(ask(&mut local, &eval(&format!("return redis.call({call})"))).starts_with(reply), "{call}");
     }
+}
+
+/// Each reading of this clock takes a millisecond.
+#[test]
+fn a_request_whose_time_is_over_has_no_effect_at_all() {
+    let millis = alloc::sync::Arc::new(core::sync::atomic::AtomicU64::new(0));
+    let clock = move || {
+        Instant::ZERO + Duration::from_millis(millis.fetch_add(1, core::sync::atomic::Ordering::Relaxed))
+    };
+    let settings = Settings {
+        max_key: 100,
+        max_value: 1000,
+        clock: Some(Clock(alloc::sync::Arc::new(clock))),
+        ..Settings::default()
+    };
+    let mut local = LocalRedis::default();
+    local.server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
+    let (id, script) =
+        (connect(&mut local, 8), "EVAL \"for i = 1, 6e4 do end return redis.call('incr', 'to')\" 0");
+    assert!(ask_as(&mut local, id, &["MULTI", "DECR from", script, "EXEC"]).ends_with("*2\r\n:-1\r\n:1\r\n"));
+    let replies = ask_as(&mut local, id, &["MULTI", "DECR from", script, script, "EXEC", "MGET from to"]);
+    assert!(
+        replies.contains("+QUEUED\r\n-TRYAGAIN") && replies.ends_with("$2\r\n-1\r\n$1\r\n1\r\n"),
+        "{replies}"
+    );
+}
+
+#[test]
+fn a_long_script_uses_the_cursors_and_scripts_of_the_node() {
+    let mut local = LocalRedis::default();
+    expect(&mut local, &[("MSET a 1 b 1 c 1", "+OK")]);
+    let scan = "EVAL \"for i = 1, 1e5 do end return redis.call('scan', ARGV[1], 'count', 1)\" 0";
+    let mut cursor = String::from("0");
+    for (command, key) in [(scan, "a"), (scan, "b"), ("SCAN", "c")] {
+        let reply = ask(&mut local, &request(&format!("{command} {cursor}")));
+        assert!(reply.ends_with(&format!("{key}\r\n")), "{reply}");
+        cursor = reply.lines().nth(2).expect("a cursor").into();
+    }
+    ask_as(&mut local, CLIENT, &["MULTI", &format!("{scan} 0"), "SCRIPT LOAD \"return 7\"", "EXEC"]);
+    expect(&mut local, &[("EVALSHA 59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9 0", ":7")]);
 }

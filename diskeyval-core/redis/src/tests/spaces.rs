@@ -1,6 +1,5 @@
 //! Which keys a connection sees: databases and users.
 
-use super::super::users::Users;
 use super::*;
 
 const USERS: &str = "web write=app/ read=flags/ password=old password=new\nviewer read password=view";
@@ -70,4 +69,27 @@ fn a_flush_deletes_the_keys_that_it_began_with() {
     assert_eq!(local.read(), b"+OK\r\n");
     assert_eq!(local.asked, 4, "a view and three batches");
     expect(&mut local, &[("KEYS *", "*1\r\n$5\r\nlater")]);
+}
+
+#[test]
+fn commands_that_affect_everybody_need_the_right_to_write_everything() {
+    let mut local = LocalRedis::default();
+    local.server.set_users(Users::parse(&format!("{USERS}\nadmin write password=all")).expect("good users"));
+    let (web, admin) = (connect(&mut local, 8), connect(&mut local, 9));
+    ask_as(&mut local, admin, &["AUTH admin all", "SET secret 1"]);
+    let replies =
+        ask_as(&mut local, web, &["AUTH web old", "CLIENT KILL USER admin", "CLIENT LIST", "INFO keyspace"]);
+    assert!(
+        replies.starts_with("+OK\r\n-NOPERM") && !replies.contains("user=admin") && !replies.contains("db0"),
+        "{replies}"
+    );
+    #[cfg(feature = "scripts")]
+    assert!(ask_as(&mut local, web, &["SCRIPT FLUSH"]).starts_with("-NOPERM"));
+    assert_eq!(
+        ask_as(&mut local, admin, &["CLIENT KILL USER web", "CLIENT KILL USER admin"]),
+        ":1\r\n:0\r\n"
+    );
+    assert_eq!([web, admin].map(|id| local.server.has_ended(id)), [true, false]);
+    assert_eq!(ask_as(&mut local, admin, &["CLIENT KILL 127.0.0.1:9"]), "+OK\r\n");
+    assert!(local.server.has_ended(admin));
 }

@@ -194,12 +194,12 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "HOST:PORT")]
     pub(crate) redis: Option<Address>,
 
-    /// A file with the password that Redis clients must give; `reload` reads it again
+    /// A file with the password that Redis clients must give; the node watches it
     #[arg(long, value_name = "FILE")]
     pub(crate) redis_password_file: Option<PathBuf>,
 
-    /// A file with a line for each user of the Redis port, such as `web write=app/ read=flags/ password=TEXT`; `reload` reads it
-    /// again
+    /// A file with a line for each user of the Redis port, such as `web write=app/ read=flags/ password=TEXT`; the node watches
+    /// it
     #[arg(long, value_name = "FILE")]
     pub(crate) redis_users_file: Option<PathBuf>,
 
@@ -219,11 +219,19 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) redis_client_ca: Option<PathBuf>,
 
+    /// Redis clients may use TLS 1.2, too, as .NET and native-tls on macOS must; implies --redis-tls
+    #[arg(long)]
+    pub(crate) redis_tls12: bool,
+
+    /// A second port that is only a sentinel, as redis-rs and StackExchange.Redis demand
+    #[arg(long, value_name = "HOST:PORT")]
+    pub(crate) redis_sentinel: Option<Address>,
+
     /// The address that the node gives as a Redis sentinel [default: the one to which the client has connected]
     #[arg(long, value_name = "HOST:PORT")]
     pub(crate) redis_advertise: Option<Address>,
 
-    /// The Redis ports of the other nodes, for libraries that ask a sentinel for the others
+    /// The sentinels of all nodes, for libraries that ask a sentinel for the others: the Redis ports, or else the sentinel ports
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', num_args = 1..)]
     pub(crate) redis_sentinels: Vec<Address>,
 

@@ -116,13 +116,15 @@ pub(crate) fn explain(error: StartError) -> Failure {
 
 /// Applies the options of the port for Redis clients.
 fn redis_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure> {
-    let has_tls = args.redis_tls || args.redis_cert.is_some() || args.redis_client_ca.is_some();
+    let has_tls =
+        args.redis_tls || args.redis_tls12 || args.redis_cert.is_some() || args.redis_client_ca.is_some();
     let Some(redis) = &mut config.redis else {
         let given = [
             ("password-file", args.redis_password_file.is_some()),
             ("users-file", args.redis_users_file.is_some()),
             ("tls", has_tls),
             ("advertise", args.redis_advertise.is_some()),
+            ("sentinel", args.redis_sentinel.is_some()),
             ("sentinels", !args.redis_sentinels.is_empty()),
             ("lease-reads", args.redis_lease_reads),
         ];
@@ -135,6 +137,7 @@ fn redis_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure> {
     ];
     if has_tls {
         let tls = redis.tls.get_or_insert_default();
+        tls.tls12 |= args.redis_tls12;
         files.extend([
             (&args.redis_cert, &mut tls.cert),
             (&args.redis_key, &mut tls.key),
@@ -145,6 +148,7 @@ fn redis_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure> {
         *option = given.as_deref().map(text_of).transpose()?.or(option.take());
     }
     redis.advertise = args.redis_advertise.clone().or(redis.advertise.take());
+    redis.sentinel = args.redis_sentinel.clone().or(redis.sentinel.take());
     redis.sentinels.extend(args.redis_sentinels.iter().cloned());
     redis.lease_reads |= args.redis_lease_reads;
     if redis.lease_reads && config.max_clock_drift.is_none() {

@@ -125,6 +125,9 @@ impl Starting {
         if let Some(address) = node.redis_addr() {
             terminal::notice(&format!("redis {address}\n"));
         }
+        if let Some(address) = node.redis_sentinel_addr() {
+            terminal::notice(&format!("sentinel {address}\n"));
+        }
         say_how_to_join(&node, &host, advertised);
         hangups.reload(&node).map_err(|error| cannot("heed signals", &error))?;
         watch(&node, &self.session, has_prompt).map_err(no_thread)?;

@@ -20,6 +20,7 @@ macro_rules! api_methods {
         fn local_addr(&self) -> SocketAddr;
         fn monitor_addr(&self) -> Option<SocketAddr>;
         fn redis_addr(&self) -> Option<SocketAddr>;
+        fn redis_sentinel_addr(&self) -> Option<SocketAddr>;
         fn peers(&self) -> Vec<Peer>;
         fn is_leader(&self) -> bool;
         fn leader_id(&self) -> Option<NodeId>;

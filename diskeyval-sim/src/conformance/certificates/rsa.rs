@@ -7,10 +7,10 @@
 use std::sync::Arc;
 
 use rcgen::{PKCS_RSA_SHA256, PublicKeyData, SignatureAlgorithm};
+use rustls::SignatureScheme;
 use rustls::crypto::hash::Hash;
 use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
 use rustls::sign::{Signer, SigningKey};
-use rustls::{SignatureScheme, SupportedCipherSuite};
 
 use super::der::tlv;
 
@@ -75,7 +75,7 @@ impl Signer for Secret {
 }
 
 fn hash(message: &[u8]) -> Vec<u8> {
-    let SupportedCipherSuite::Tls13(suite) = TLS13_AES_128_GCM_SHA256;
+    let suite = TLS13_AES_128_GCM_SHA256.tls13().expect("it is one of TLS 1.3");
     let sha256: &dyn Hash = suite.common.hash_provider;
     sha256.hash(message).as_ref().to_vec()
 }

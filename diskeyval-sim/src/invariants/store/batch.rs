@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::operation::{Effect, Needs, Operation, operations};
+use diskeyval_core::inspect::operation::{Effect, LevelThree, Needs, Operation, level_three, operations};
 use diskeyval_core::{Batch, BatchResult, Expect, Expiry, OpResult};
 
 use super::expiry::Expiries;
@@ -14,19 +14,32 @@ type State = Option<(u64, Bytes)>;
 
 impl Sent {
     pub(crate) fn batch(batch: &Batch) -> Sent {
-        let value = operations(batch).find_map(|op| value_of(op.effect));
-        Sent::Batch { batch: batch.clone(), value }
+        Sent::Batch { batch: batch.clone(), value: values(batch).flatten().next() }
     }
 }
 
-fn value_of(effect: Effect) -> Option<Bytes> {
-    if let Effect::Set(value, _) = effect { Some(value) } else { None }
+/// Returns for each operation the value that it sets, unless by a patch.
+fn values(batch: &Batch) -> impl Iterator<Item = Option<Bytes>> {
+    operations(batch).zip(level_three(batch)).map(|(op, more)| match op.effect {
+        Effect::Set(value, _) if more.patch.is_none() => Some(value),
+        _ => None,
+    })
+}
+
+/// Returns the value that a patch makes, or `None` if the former value is too short.
+fn patched(mut former: &[u8], steps: &[(usize, usize, Bytes)]) -> Option<Bytes> {
+    let mut value = Vec::new();
+    for (skip, keep, inserted) in steps {
+        value.extend([former.get(*skip..skip + keep)?, inserted].concat());
+        former = &former[skip + keep..];
+    }
+    Some(value.into())
 }
 
 /// Returns whether a batch with these results has set its first value.
 pub(super) fn has_set_its_value(sent: &Sent, results: &[OpResult]) -> bool {
     let Sent::Batch { batch, .. } = sent else { return false };
-    let first = operations(batch).position(|op| value_of(op.effect).is_some());
+    let first = values(batch).position(|value| value.is_some());
     first.is_some_and(|first| results.get(first) == Some(&OpResult::Set))
 }
 
@@ -50,6 +63,8 @@ struct Changes {
     /// The keys that would change, in the order of their first changes.
     keys: Vec<Bytes>,
     next: BTreeMap<Bytes, State>,
+    /// The keys that were deleted, even if they were set again, or deleted on condition that they are absent.
+    deleted: Vec<Bytes>,
 }
 
 impl Changes {
@@ -57,6 +72,7 @@ impl Changes {
         if !self.next.contains_key(&key) {
             self.keys.push(key.clone());
         }
+        self.deleted.extend(state.is_none().then(|| key.clone()));
         self.next.insert(key, state);
     }
 }
@@ -68,13 +84,13 @@ impl Store {
         let mut changes = Changes { client, ..Changes::default() };
         let mut expiries = self.expiries.clone();
         let mut is_over = false;
-        for op in operations(batch) {
+        for (op, more) in operations(batch).zip(level_three(batch)) {
             if is_over {
                 results.push(OpResult::Skipped);
                 continue;
             }
             let is_check = matches!(op.effect, Effect::Check | Effect::CheckNone);
-            let result = self.execute_op(op, &mut changes, &mut expiries);
+            let result = self.execute_op(op, more, &mut changes, &mut expiries);
             is_over = !result.is_applied() && (is_check || !batch.is_independent());
             results.push(result);
         }
@@ -83,6 +99,7 @@ impl Store {
             return results.into_iter().map(skip).collect();
         }
         self.expiries = expiries;
+        self.deleted_at.extend(changes.deleted.into_iter().map(|key| (key, self.applied)));
         for key in changes.keys {
             let after = changes.next.remove(&key).flatten().map(|(_, value)| value);
             if after.is_some() || self.now(&key).is_some() {
@@ -92,8 +109,20 @@ impl Store {
         results
     }
 
-    fn execute_op(&self, op: Operation, changes: &mut Changes, expiries: &mut Expiries) -> OpResult {
-        let Operation { key, effect, needs } = op;
+    /// Returns whether all nodes know that no entry after a revision has deleted a key. No run has more deletions than they keep.
+    fn has_no_deletion_after(&self, key: &Bytes, since: u64) -> bool {
+        self.level_three_at.is_some_and(|first| first <= since)
+            && self.deleted_at.get(key).is_none_or(|at| *at <= since)
+    }
+
+    fn execute_op(
+        &self,
+        op: Operation,
+        more: LevelThree,
+        changes: &mut Changes,
+        expiries: &mut Expiries,
+    ) -> OpResult {
+        let Operation { key, mut effect, needs } = op;
         let state_of =
             |changes: &Changes, key: &Bytes| changes.next.get(key).cloned().unwrap_or_else(|| self.now(key));
         let state = state_of(changes, &key);
@@ -115,6 +144,19 @@ impl Store {
             Effect::Set(_, expiry) | Effect::Expire(expiry) => *expiry,
             Effect::Add { .. } | Effect::Delete | Effect::Check => Expiry::Keep,
         };
+        let mismatch = OpResult::Mismatch { actual: state.as_ref().map(|(revision, _)| *revision) };
+        if more.absent_since.is_some_and(|since| !self.has_no_deletion_after(&key, since)) {
+            return mismatch;
+        }
+        if let (Some(steps), Effect::Set(value, _)) = (&more.patch, &mut effect) {
+            let Some(new) = state.as_ref().and_then(|(_, former)| patched(former, steps)) else {
+                return mismatch;
+            };
+            *value = new;
+        }
+        let came_and_went =
+            effect == Effect::Delete && needs == Needs::Like(Expect::Absent) && state.is_none();
+        changes.deleted.extend(came_and_went.then(|| key.clone()));
         let (result, after) = carry_out(self.applied, &state, effect, &needs);
         if let Some(after) = after {
             match &after {

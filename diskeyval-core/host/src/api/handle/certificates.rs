@@ -6,7 +6,7 @@ use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{Answer, Request, Tls};
 
 use super::{Handle, Link, Pending, Promise, lock};
-use crate::{InboxMessage, Renewal, RenewalError, log};
+use crate::{InboxMessage, Renewal, RenewalError};
 
 impl Handle {
     /// Uses these certificates from now on. The answer arrives when all connections use them.
@@ -25,12 +25,10 @@ impl Handle {
     /// There are no files, or they cannot be used.
     pub fn reload(&self) -> Result<Option<Pending<()>>, RenewalError> {
         let renewed = self.link.renew(self.budget, Renewal::reload);
-        let redis = lock(&self.link.redis);
-        let Some(files) = redis.as_ref().filter(|files| files.has_files()) else { return renewed };
-        files
-            .reload()
-            .map_err(RenewalError::from)
-            .inspect_err(|error| tracing::warn!(target: log::HANDLE, "{error}"))?;
+        let Some(files) = self.link.inbox.redis_files.get().filter(|files| files.has_files()) else {
+            return renewed;
+        };
+        files.reload()?;
         if matches!(renewed, Err(RenewalError::NoFiles)) { Ok(None) } else { renewed }
     }
 }
@@ -58,9 +56,7 @@ impl Link {
         match take(&mut renewal) {
             Ok(None) => Ok(None),
             Ok(Some(policy)) => {
-                if let Some(Err(error)) = lock(&self.redis).as_mut().map(|files| files.renew(&policy)) {
-                    tracing::warn!(target: log::HANDLE, "{}", RenewalError::from(error));
-                }
+                self.inbox.redis_files.get().into_iter().for_each(|files| files.renew(&policy));
                 self.inbox.push(InboxMessage::Certificates { policy: Box::new(policy) });
                 let (promise, pending) =
                     Promise::new(|answer| matches!(answer, Answer::LinksRenewed).then_some(Ok(())));

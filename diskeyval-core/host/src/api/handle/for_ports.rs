@@ -5,13 +5,14 @@ use std::future::Future;
 use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{JournalPage, JournalScope};
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
     BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
-    Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
+    Outcome, Page, Peer, Position, Read, Request, Scan, Status, Versioned, View, Watched,
 };
 
-use super::{Handle, Lock, lock, wait};
+use super::{Handle, Lock, Pending, answered, lock, wait};
 use crate::command::{Awaited, COMMAND_GRACE, Held, Operate, not_for_clients};
 use crate::{Observe, RenewalError, ServeRedis};
 
@@ -32,6 +33,17 @@ impl<N: AsRef<Handle>> ServeRedis for N {
 
     fn submit_watch(&self, after: Position) -> impl Future<Output = Result<Watched, Error>> + Send + 'static {
         self.as_ref().with_timeout(WATCH_TIMEOUT).watched(KeyRange::all(), after)
+    }
+
+    fn redis_handle(&self) -> Option<&Handle> {
+        Some(self.as_ref())
+    }
+}
+
+impl Handle {
+    /// Waits for the next page of the journal, or ends the journal.
+    pub(crate) fn journal(&self, scope: Option<JournalScope>) -> Pending<Box<JournalPage>> {
+        self.with_timeout(WATCH_TIMEOUT).ask(Request::Journal(scope), answered!(Journal))
     }
 }
 

@@ -134,8 +134,9 @@ fn certificates(status: &Status, text: &mut Text) {
     let own = [("own", &known.own)].into_iter();
     let ca = known.ca.iter().map(|one| ("ca", one));
     let peers = known.peers.iter().map(|one| ("peer", one));
+    let redis = status.redis_certificates.iter().map(|one| ("redis", one));
     let mut first = BTreeMap::new();
-    for (kind, one) in own.chain(ca).chain(peers) {
+    for (kind, one) in own.chain(ca).chain(peers).chain(redis) {
         let expiry = first.entry((kind, &one.name)).or_insert(one.not_after);
         *expiry = one.not_after.min(*expiry);
     }

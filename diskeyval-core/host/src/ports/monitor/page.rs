@@ -122,7 +122,9 @@ fn certificates(status: &Status) -> String {
     let own = [("this node", &known.own)].into_iter();
     let ca = known.ca.iter().map(|one| ("CA", one));
     let peers = known.peers.iter().map(|one| ("peer", one));
-    let rows: String = own.chain(ca).chain(peers).map(|(kind, one)| certificate(kind, one)).collect();
+    let redis = status.redis_certificates.iter().map(|one| ("Redis port", one));
+    let rows: String =
+        own.chain(ca).chain(peers).chain(redis).map(|(kind, one)| certificate(kind, one)).collect();
     format!("<h2>Certificates</h2><table><tr><th>Name<th>Of<th>Left</tr>{rows}</table>")
 }
 

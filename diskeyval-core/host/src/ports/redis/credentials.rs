@@ -1,61 +1,165 @@
-//! Reads the passwords and certificates of the port from their files.
+//! The passwords and certificates of the port. Each file is watched, and one that cannot be used does not hold back the others.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use diskeyval_proto::internal::pem;
+use diskeyval_proto::internal::{certificate_status, check_dates, pem};
 use diskeyval_proto::tls::Policy;
-use diskeyval_proto::{ConfigError, Redis, RedisTls};
+use diskeyval_proto::{CertificateStatus, ConfigError, Redis, RedisTls};
 use diskeyval_redis::Users;
-use rustls::server::{ResolvesServerCert, WebPkiClientVerifier};
+use rustls::crypto::CryptoProvider;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoServerSessionStorage, ResolvesServerCert, WebPkiClientVerifier};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
-use rustls::{RootCertStore, ServerConfig};
+use rustls::{RootCertStore, ServerConfig, SupportedProtocolVersion};
 
 use crate::disk::text_files::shown;
+use crate::driver::clock::since_1970;
 use crate::{log, read_pem, read_text};
 
+/// What the port uses for its clients.
 pub(super) struct Credentials {
     pub(super) users: Users,
     pub(super) tls: Option<Arc<ServerConfig>>,
 }
 
-/// Reads a file, and names it in an error.
-fn from_file<T>(
-    path: &str,
-    read: fn(&Path) -> std::io::Result<String>,
-    parse: impl FnOnce(&str) -> Result<T, String>,
-) -> Result<T, ConfigError> {
-    let parsed = read(Path::new(path)).map_err(|error| error.to_string()).and_then(|text| parse(&text));
-    parsed.map_err(|why| bad(path, why))
+/// The subject of a certificate, and its expiry date in seconds since 1970.
+type Dated = (String, u64);
+
+/// The content of the files of a port, or why they cannot be read. `None`: there is no such option.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Texts {
+    users: Option<Text>,
+    password: Option<Text>,
+    cert: Option<Text>,
+    key: Option<Text>,
+    client_ca: Option<Text>,
 }
 
-fn bad(path: &str, why: String) -> ConfigError {
-    ConfigError::BadRedisFile { path: shown(Path::new(path)), why }
+#[derive(Clone, PartialEq, Eq)]
+struct Text {
+    path: String,
+    content: Result<String, String>,
 }
 
-impl Credentials {
-    /// May block. A port with TLS needs the certificates of the `node`.
-    pub(super) fn read(redis: &Redis, node: Option<&Policy>) -> Result<Credentials, ConfigError> {
-        let file = redis.users_file.as_deref();
-        let mut users = file.map_or(Ok(Users::default()), |path| from_file(path, read_text, Users::parse))?;
-        let password =
-            redis.password_file.as_deref().map(|path| from_file(path, read_text, password)).transpose()?;
-        if let Some(password) = password.or_else(|| redis.password.clone()) {
-            users.add_default(password).map_err(|why| bad(file.unwrap_or_default(), why))?;
+impl Text {
+    /// Parses the content. An error names the file.
+    fn parse<T>(&self, parse: impl FnOnce(&str) -> Result<T, String>) -> Result<T, ConfigError> {
+        self.content.as_deref().map_err(String::clone).and_then(parse).map_err(|why| self.bad(why))
+    }
+
+    fn bad(&self, why: String) -> ConfigError {
+        ConfigError::BadRedisFile { path: shown(Path::new(&self.path)), why }
+    }
+}
+
+impl Texts {
+    /// Reads the files. May block.
+    pub(super) fn read(redis: &Redis) -> Texts {
+        let read = |path: &Option<String>, read: fn(&Path) -> io::Result<String>| {
+            path.clone()
+                .map(|path| Text { content: read(Path::new(&path)).map_err(|error| error.to_string()), path })
+        };
+        let tls = redis.tls.clone().unwrap_or_default();
+        Texts {
+            users: read(&redis.users_file, read_text),
+            password: read(&redis.password_file, read_text),
+            cert: read(&tls.cert, read_pem),
+            key: read(&tls.key, read_pem),
+            client_ca: read(&tls.client_ca, read_pem),
         }
-        let tls = redis
-            .tls
-            .as_ref()
-            .map(|tls| server(tls, &node.expect("the caller has read them").server_config()));
-        Ok(Credentials { users, tls: tls.transpose()? })
+    }
+
+    pub(super) fn has_files(&self) -> bool {
+        [&self.users, &self.password, &self.cert, &self.key, &self.client_ca]
+            .iter()
+            .any(|text| text.is_some())
+    }
+}
+
+/// The last usable content of each file.
+pub(super) struct Loaded {
+    users: Users,
+    password: Option<String>,
+    tls: Option<Tls>,
+}
+
+struct Tls {
+    /// That of the node.
+    node: Arc<ServerConfig>,
+    versions: Vec<&'static SupportedProtocolVersion>,
+    certificate: Option<(Arc<dyn ResolvesServerCert>, Dated)>,
+    client_ca: Option<(Arc<dyn ClientCertVerifier>, Vec<Dated>)>,
+}
+
+impl Loaded {
+    /// Begins without the content of any file. A port with TLS needs the certificates of the `node`.
+    pub(super) fn new(redis: &Redis, node: Option<&Policy>) -> Result<Loaded, ConfigError> {
+        let tls = redis.tls.as_ref().zip(node).map(|(tls, node)| {
+            Ok(Tls {
+                node: node.server_config(),
+                versions: versions(tls)?,
+                certificate: None,
+                client_ca: None,
+            })
+        });
+        Ok(Loaded { users: Users::default(), password: redis.password.clone(), tls: tls.transpose()? })
+    }
+
+    /// Takes the content of each file that can be used. Returns the errors of the others.
+    pub(super) fn update(&mut self, texts: &Texts) -> Vec<ConfigError> {
+        let mut results = Vec::new();
+        if let Some(text) = &texts.password {
+            results.push(text.parse(password).map(|password| self.password = Some(password)));
+        }
+        if let Some(text) = &texts.users {
+            let users = text
+                .parse(|text| Users::parse(text).and_then(|users| self.with_password(&users).map(|_| users)));
+            results.push(users.map(|users| self.users = users));
+        }
+        if let Some(tls) = &mut self.tls {
+            let provider = tls.node.crypto_provider();
+            results.push(certificate(texts, provider).map(|certificate| tls.certificate = certificate));
+            if let Some(text) = &texts.client_ca {
+                results.push(text.parse(|text| client_ca(text, provider)).map(|ca| tls.client_ca = Some(ca)));
+            }
+        }
+        results.into_iter().filter_map(Result::err).collect()
+    }
+
+    fn with_password(&self, users: &Users) -> Result<Users, String> {
+        let mut users = users.clone();
+        self.password.clone().map_or(Ok(()), |password| users.add_default(password)).map(|()| users)
+    }
+
+    /// Switches to the new certificates of the node.
+    pub(super) fn renew(&mut self, node: &Policy) {
+        self.tls.iter_mut().for_each(|tls| tls.node = node.server_config());
+    }
+
+    pub(super) fn credentials(&self) -> Credentials {
+        let users = self
+            .with_password(&self.users)
+            .expect("only users without `default` are taken beside a password");
+        Credentials { users, tls: self.tls.as_ref().map(Tls::server) }
+    }
+
+    /// Returns the expiry dates of the certificates that are not those of the node.
+    pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
+        let Some(tls) = &self.tls else { return Vec::new() };
+        let all =
+            tls.certificate.iter().map(|(_, own)| own).chain(tls.client_ca.iter().flat_map(|(_, cas)| cas));
+        all.map(|(name, not_after)| certificate_status(name.clone(), *not_after, since_1970().as_secs()))
+            .collect()
     }
 }
 
 /// Returns the only line of a file.
 fn password(text: &str) -> Result<String, String> {
     let (password, rest) = text.split_once(['\r', '\n']).unwrap_or((text, ""));
-    if password.is_empty() {
+    if password.trim().is_empty() {
         return Err("the first line is empty: write the password into it".into());
     }
     if !rest.trim().is_empty() {
@@ -67,40 +171,68 @@ fn password(text: &str) -> Result<String, String> {
     Ok(password.into())
 }
 
-fn server(tls: &RedisTls, node: &ServerConfig) -> Result<Arc<ServerConfig>, ConfigError> {
-    let provider = node.crypto_provider();
-    let certificate: Arc<dyn ResolvesServerCert> = match (&tls.cert, &tls.key) {
-        (None, None) => node.cert_resolver.clone(),
-        (Some(cert), Some(key)) => {
-            let chain =
-                from_file(cert, read_pem, pem::certificates)?.into_iter().map(|(_, one)| one).collect();
-            let pair = CertifiedKey::from_der(chain, from_file(key, read_pem, pem::private_key)?, provider);
-            Arc::new(SingleCertAndKey::from(
-                pair.map_err(|error| bad(key, format!("it is no usable key of {cert}: {error}")))?,
-            ))
-        }
+fn versions(tls: &RedisTls) -> Result<Vec<&'static SupportedProtocolVersion>, ConfigError> {
+    match tls.tls12 {
+        false => Ok(vec![&TLS13]),
+        #[cfg(feature = "tls12")]
+        true => Ok(vec![&TLS13, &rustls::version::TLS12]),
+        #[cfg(not(feature = "tls12"))]
+        true => Err(ConfigError::NoTls12),
+    }
+}
+
+type OwnCertificate = (Arc<dyn ResolvesServerCert>, Dated);
+
+/// Returns the own certificate of the port, if it has one.
+fn certificate(texts: &Texts, provider: &CryptoProvider) -> Result<Option<OwnCertificate>, ConfigError> {
+    let (cert, key) = match (&texts.cert, &texts.key) {
+        (None, None) => return Ok(None),
+        (Some(cert), Some(key)) => (cert, key),
         (Some(one), None) | (None, Some(one)) => {
-            return Err(bad(one, "give both a certificate and its key".into()));
+            return Err(one.bad("give both a certificate and its key".into()));
         }
     };
-    let verifier = |text: &str| {
-        let mut roots = RootCertStore::empty();
-        for (line, ca) in pem::certificates(text)? {
-            roots.add(ca).map_err(|error| format!("line {line}: {error}"))?;
-        }
-        WebPkiClientVerifier::builder_with_provider(roots.into(), provider.clone())
-            .build()
-            .map_err(|error| error.to_string())
-    };
-    let verifier = tls.client_ca.as_deref().map(|path| from_file(path, read_pem, verifier)).transpose()?;
-    let builder = ServerConfig::builder_with_provider(provider.clone()).with_protocol_versions(&[&TLS13]);
-    let mut server = builder
-        .expect("the node speaks this version")
-        .with_client_cert_verifier(verifier.unwrap_or_else(WebPkiClientVerifier::no_client_auth))
-        .with_cert_resolver(certificate);
-    // Each connection is checked against the present certificates.
-    server.send_tls13_tickets = 0;
-    Ok(Arc::new(server))
+    let chain: Vec<_> = cert.parse(pem::certificates)?.into_iter().map(|(_, one)| one).collect();
+    let own = chain.first().ok_or_else(|| cert.bad("it holds no certificate".into()))?;
+    let dated = check_dates(own, since_1970().as_secs()).map_err(|why| cert.bad(why))?;
+    let pair = CertifiedKey::from_der(chain, key.parse(pem::private_key)?, provider);
+    let pair = pair.map_err(|error| key.bad(format!("it is no usable key of {}: {error}", cert.path)))?;
+    Ok(Some((Arc::new(SingleCertAndKey::from(pair)), dated)))
+}
+
+/// Reads the CA certificates for clients. An expired one may stay beside its successor.
+fn client_ca(
+    text: &str,
+    provider: &Arc<CryptoProvider>,
+) -> Result<(Arc<dyn ClientCertVerifier>, Vec<Dated>), String> {
+    let (mut roots, mut dates) = (RootCertStore::empty(), Vec::new());
+    for (line, ca) in pem::certificates(text)? {
+        dates.push(check_dates(&ca, since_1970().as_secs()).map_err(|why| format!("line {line}: {why}")));
+        roots.add(ca).map_err(|error| format!("line {line}: {error}"))?;
+    }
+    if let Some(Err(why)) = dates.first().filter(|_| dates.iter().all(Result::is_err)) {
+        return Err(why.clone());
+    }
+    let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider.clone()).build();
+    Ok((verifier.map_err(|error| error.to_string())?, dates.into_iter().flatten().collect()))
+}
+
+impl Tls {
+    fn server(&self) -> Arc<ServerConfig> {
+        let certificate = self.certificate.as_ref().map_or(&self.node.cert_resolver, |(own, _)| own);
+        let verifier = self
+            .client_ca
+            .as_ref()
+            .map_or_else(WebPkiClientVerifier::no_client_auth, |(verifier, _)| verifier.clone());
+        let mut server = ServerConfig::builder_with_provider(self.node.crypto_provider().clone())
+            .with_protocol_versions(&self.versions)
+            .expect("the node speaks TLS 1.3")
+            .with_client_cert_verifier(verifier)
+            .with_cert_resolver(certificate.clone());
+        // No session is resumed: each connection is checked against the present certificates.
+        (server.send_tls13_tickets, server.session_storage) = (0, Arc::new(NoServerSessionStorage {}));
+        Arc::new(server)
+    }
 }
 
 #[cfg(test)]

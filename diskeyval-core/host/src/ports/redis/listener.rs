@@ -1,11 +1,9 @@
 //! The sockets of the clients, and the thread that serves them.
 
 use std::collections::HashMap;
-use std::future::Future;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::Shutdown;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
@@ -16,7 +14,7 @@ use std::time::Duration;
 
 use diskeyval_proto::Instant;
 use diskeyval_proto::internal::BuildIdHasher;
-use diskeyval_redis::{Answer, Ask, ClientId, Done, Job, RequestId, SCRIPT_STACK, Server};
+use diskeyval_redis::{Answer, Ask, ClientId, Endpoints, Job, JobResult, RequestId, SCRIPT_STACK, Server};
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Token};
 use rustls::{ServerConfig, ServerConnection};
@@ -24,11 +22,13 @@ use tracing::warn;
 
 use super::ServeRedis;
 use super::credentials::Credentials;
+use super::node::{Pending, Requests};
 use super::stream::Stream;
 use crate::driver::clock::since_1970;
 use crate::sync::lock;
 use crate::{AcceptErrors, Clock, ConnectionKind, check_file_limit, io_error_text, log};
 
+/// Both listeners have this token.
 const LISTENER: Token = Token(0);
 const WAKER: Token = Token(1);
 
@@ -88,24 +88,25 @@ impl Wake for Wakeup {
     }
 }
 
-pub(super) type Pending = Pin<Box<dyn Future<Output = Answer> + Send>>;
-
 struct Client {
     stream: Stream,
     /// Whether the client is in `Listener::readable`.
     is_readable: bool,
     /// Whether the client has closed its side. The poll reports that only once.
     is_finished: bool,
+    /// Whether a write has failed. The requests that have arrived are still carried out, and their replies are dropped.
+    is_gone: bool,
 }
 
 /// Everything that the thread owns.
 pub(super) struct Listener<F> {
-    pub(super) poll: mio::Poll,
-    pub(super) listener: TcpListener,
-    pub(super) server: Server,
-    pub(super) wakeup: Arc<Wakeup>,
+    poll: mio::Poll,
+    listeners: Vec<TcpListener>,
+    server: Server,
+    wakeup: Arc<Wakeup>,
     /// Returns the node while it runs.
-    pub(super) node: F,
+    node: F,
+    requests: Requests,
     clients: HashMap<ClientId, Client, BuildIdHasher>,
     /// The clients that may have sent something.
     readable: Vec<ClientId>,
@@ -113,45 +114,58 @@ pub(super) struct Listener<F> {
     pending: Vec<(RequestId, Pending)>,
     tls: Option<Arc<ServerConfig>>,
     /// The long script that is running. Its thread sends the result, and then wakes this thread.
-    job: Option<(RequestId, Receiver<Option<Box<Done>>>)>,
+    job: Option<(RequestId, Receiver<Option<Box<JobResult>>>)>,
     clock: Clock,
     accept_errors: AcceptErrors,
     /// When to accept again after an error.
     accept_at: Option<Instant>,
 }
 
-/// A listener, with the poll and the waker of its thread.
-pub(super) type Socket = (mio::Poll, TcpListener, Arc<Wakeup>);
+/// The listeners of the Redis port and of the sentinel port, with the poll and the waker of their thread.
+pub(super) struct Sockets {
+    poll: mio::Poll,
+    listeners: Vec<TcpListener>,
+    pub(super) wakeup: Arc<Wakeup>,
+}
 
-/// Registers a listener.
-pub(super) fn register(listener: std::net::TcpListener) -> io::Result<Socket> {
-    listener.set_nonblocking(true)?;
-    let mut listener = TcpListener::from_std(listener);
-    let poll = mio::Poll::new()?;
-    poll.registry().register(&mut listener, LISTENER, Interest::READABLE)?;
-    let waker = mio::Waker::new(poll.registry(), WAKER)?;
-    let wakeup = Wakeup {
-        waker,
-        is_notified: AtomicBool::new(false),
-        is_closed: AtomicBool::new(false),
-        credentials: Mutex::default(),
-    };
-    Ok((poll, listener, Arc::new(wakeup)))
+impl Sockets {
+    pub(super) fn register(
+        redis: std::net::TcpListener,
+        sentinel: Option<std::net::TcpListener>,
+    ) -> io::Result<Sockets> {
+        let (poll, mut listeners) = (mio::Poll::new()?, Vec::new());
+        for listener in [redis].into_iter().chain(sentinel) {
+            listener.set_nonblocking(true)?;
+            poll.registry().register(
+                listeners.push_mut(TcpListener::from_std(listener)),
+                LISTENER,
+                Interest::READABLE,
+            )?;
+        }
+        let wakeup = Wakeup {
+            waker: mio::Waker::new(poll.registry(), WAKER)?,
+            is_notified: AtomicBool::new(false),
+            is_closed: AtomicBool::new(false),
+            credentials: Mutex::default(),
+        };
+        Ok(Sockets { poll, listeners, wakeup: Arc::new(wakeup) })
+    }
 }
 
 impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
     pub(super) fn new(
-        (poll, listener, wakeup): Socket,
+        Sockets { poll, listeners, wakeup }: Sockets,
         server: Server,
         accept_errors: AcceptErrors,
         node: F,
     ) -> Listener<F> {
         Listener {
             poll,
-            listener,
+            listeners,
             server,
             wakeup,
             node,
+            requests: Requests::default(),
             clients: HashMap::default(),
             readable: Vec::new(),
             next: FIRST_CLIENT,
@@ -214,7 +228,8 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                 }
             }
             if self.accept_at.is_some_and(|at| at <= now) {
-                self.accept();
+                self.accept_at = None;
+                (0..self.listeners.len()).for_each(|which| self.accept(which));
             }
             self.read(&mut buffer);
             self.poll_answers();
@@ -232,10 +247,10 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         self.readable.iter().any(|id| self.server.wants_input(*id))
     }
 
-    fn accept(&mut self) {
-        self.accept_at = None;
+    /// Accepts the clients of the Redis port (0), or of the sentinel port (1).
+    fn accept(&mut self, which: usize) {
         loop {
-            let (mut stream, address) = match self.listener.accept() {
+            let (mut stream, address) = match self.listeners[which].accept() {
                 Ok(accepted) => accepted,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
                 Err(error)
@@ -273,8 +288,11 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             local.set_ip(local.ip().to_canonical());
             let stream = Stream::new(stream, tls);
             self.next += 1;
-            self.server.connect(id, address.to_string(), local.to_string());
-            self.clients.insert(id, Client { stream, is_readable: true, is_finished: false });
+            self.server.connect(
+                id,
+                Endpoints { client: address.to_string(), local: local.to_string(), is_sentinel: which == 1 },
+            );
+            self.clients.insert(id, Client { stream, is_readable: true, is_finished: false, is_gone: false });
             self.readable.push(id);
         }
     }
@@ -289,20 +307,26 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             }
             match client.stream.read(buffer) {
                 Ok(len @ 1..) => {
+                    client
+                        .stream
+                        .take_server_name()
+                        .into_iter()
+                        .for_each(|name| server.set_server_name(*id, name));
                     server.receive(*id, &buffer[..len]);
                     client.is_readable =
                         len == buffer.len() || client.is_finished || !client.stream.is_short_read_final();
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => client.is_readable = false,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                ended => {
-                    ended
-                        .err()
-                        .filter(|error| error.kind() == ErrorKind::InvalidData)
-                        .inspect(|error| accept_errors.log_tls_error(error));
+                Err(error) if error.kind() == ErrorKind::InvalidData => {
+                    accept_errors.log_tls_error(&error);
                     server.disconnect(*id);
                     clients.remove(id);
                     return false;
+                }
+                Ok(0) | Err(_) => {
+                    server.end_input(*id);
+                    client.is_readable = false;
                 }
             }
             client.is_readable
@@ -314,21 +338,24 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         let Some(client) = self.clients.get_mut(&id) else { return };
         loop {
             let unread = self.server.unread(id);
-            let written = if unread.is_empty() {
-                client.stream.flush().map(|()| 0)
-            } else {
-                client.stream.write(unread)
+            let written = match unread {
+                _ if client.is_gone => Ok(unread.len()),
+                [] => client.stream.flush().map(|()| 0),
+                _ => client.stream.write(unread),
             };
             match written {
                 Ok(0) => break,
                 // The server has disconnected this client, so its unsent replies are dropped.
-                Err(_) if self.server.was_given_up(id) => break,
+                Err(_) if self.server.was_aborted(id) => break,
                 Ok(len) => self.server.sent(id, len),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                // The read that follows finds the end of the input.
                 Err(_) => {
-                    self.server.disconnect(id);
-                    break;
+                    (client.is_gone, client.is_finished) = (true, true);
+                    if !std::mem::replace(&mut client.is_readable, true) {
+                        self.readable.push(id);
+                    }
                 }
             }
         }
@@ -355,7 +382,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         let mut context = Context::from_waker(&waker);
         let server = &mut self.server;
         self.job.take_if(|(number, done)| {
-            done.try_recv().map(|done| server.answered(*number, Answer::Done(done))).is_ok()
+            done.try_recv().map(|done| server.answered(*number, Answer::Ran(done))).is_ok()
         });
         self.pending.retain_mut(|(number, pending)| match pending.as_mut().poll(&mut context) {
             Poll::Ready(answer) => {
@@ -376,7 +403,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         };
         match thread::Builder::new().name("dkv-script".into()).stack_size(SCRIPT_STACK).spawn(run) {
             Ok(_) => self.job = Some((number, done)),
-            Err(_) => self.server.answered(number, Answer::Done(None)),
+            Err(_) => self.server.answered(number, Answer::Ran(None)),
         }
     }
 
@@ -398,7 +425,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                 self.run_job(number, *job);
                 continue;
             }
-            let mut pending = send(&node, ask);
+            let mut pending = self.requests.send(&node, ask);
             match pending.as_mut().poll(&mut context) {
                 Poll::Ready(answer) => self.server.answered(number, answer),
                 Poll::Pending => self.pending.push((number, pending)),
@@ -416,25 +443,6 @@ fn refuse(mut stream: TcpStream) {
     let _ = stream.shutdown(Shutdown::Write);
 }
 
-/// Sends a request to the node.
-pub(super) fn send(node: &impl ServeRedis, ask: Ask) -> Pending {
-    match ask {
-        Ask::View(read) => {
-            let view = node.submit_view(read);
-            Box::pin(async { Answer::Viewed(view.await) })
-        }
-        Ask::Batch(batch) => {
-            let result = node.submit_batch(batch);
-            Box::pin(async { Answer::Batched(result.await) })
-        }
-        Ask::Run(job) => Box::pin(async { Answer::Done(Some(Box::new(job.run()))) }),
-        Ask::Watch(after) => {
-            let watched = node.submit_watch(after);
-            Box::pin(async { Answer::Watched(watched.await) })
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -443,7 +451,8 @@ mod tests {
     #[test]
     fn closing_wakes_a_thread_that_has_just_woken_for_an_answer() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let (mut poll, _listener, wakeup) = register(listener).expect("descriptors");
+        let Sockets { mut poll, listeners: _listeners, wakeup } =
+            Sockets::register(listener, None).expect("descriptors");
         let mut wakes = || {
             let mut events = Events::with_capacity(4);
             poll.poll(&mut events, Some(Duration::ZERO)).expect("it does not wait");

@@ -1,12 +1,13 @@
 //! A server without sockets, which uses a node. It is for simulations.
 
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use diskeyval_proto::Instant;
-use diskeyval_redis::{ClientId, RequestId, Server, Settings};
+use diskeyval_redis::{ClientId, Clock, Endpoints, RequestId, Server, Settings};
 
-use super::listener::{Pending, send};
+use super::node::{Pending, Requests};
 use crate::{Handle, Sleep};
 
 /// The time limit of a request.
@@ -16,6 +17,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct SimulatedRedis {
     server: Server,
     node: Handle,
+    requests: Requests,
     pending: Vec<(RequestId, Pending)>,
     /// Wakes the task when the server has to go on.
     pause: Option<Sleep>,
@@ -24,11 +26,31 @@ pub struct SimulatedRedis {
 impl SimulatedRedis {
     /// Creates a server without clients. `now` is the time since 1970.
     pub fn new(node: Handle, now: Duration) -> SimulatedRedis {
-        let settings =
-            Settings { node: node.id().to_string(), max_key: 64, max_value: 1024, ..Settings::default() };
+        SimulatedRedis::of(node, now, None)
+    }
+
+    /// Creates a server whose scripts are measured by a clock.
+    #[doc(hidden)]
+    pub fn with_script_clock(
+        node: Handle,
+        now: Duration,
+        clock: impl Fn() -> Instant + Send + Sync + 'static,
+    ) -> SimulatedRedis {
+        SimulatedRedis::of(node, now, Some(Clock(Arc::new(clock))))
+    }
+
+    fn of(node: Handle, now: Duration, clock: Option<Clock>) -> SimulatedRedis {
+        let settings = Settings {
+            node: node.id().to_string(),
+            max_key: 64,
+            max_value: 2048,
+            clock,
+            ..Settings::default()
+        };
         SimulatedRedis {
             server: Server::new(settings, REQUEST_TIMEOUT, now, 1),
             node,
+            requests: Requests::default(),
             pending: Vec::new(),
             pause: None,
         }
@@ -36,7 +58,25 @@ impl SimulatedRedis {
 
     /// Adds a client. Each client needs a unique number.
     pub fn connect(&mut self, client: u64) {
-        self.server.connect(ClientId(client), "simulated".to_string(), "simulated:1".to_string());
+        let endpoints =
+            Endpoints { client: "simulated".into(), local: "simulated:1".into(), is_sentinel: false };
+        self.server.connect(ClientId(client), endpoints);
+    }
+
+    /// Returns `true` if the server has ended the connection of a client. The client is removed then.
+    #[doc(hidden)]
+    pub fn take_closed(&mut self, client: u64) -> bool {
+        let has_ended = self.server.has_ended(ClientId(client));
+        if has_ended {
+            self.server.disconnect(ClientId(client));
+        }
+        has_ended
+    }
+
+    /// Removes a client that has closed its connection.
+    #[doc(hidden)]
+    pub fn disconnect(&mut self, client: u64) {
+        self.server.disconnect(ClientId(client));
     }
 
     /// Takes bytes that a client has sent.
@@ -58,13 +98,14 @@ impl SimulatedRedis {
                 Poll::Pending => true,
             });
             let asks = self.server.work();
-            if asks.is_empty() && self.pending.len() == before {
+            if asks.is_empty() && self.pending.len() == before && !self.server.has_work() {
                 let left = self.server.wakes_at().map(|at| at.since(Instant::ZERO + clock));
                 self.pause = left.map(|left| self.node.sleep(left));
                 self.pause.take_if(|pause| pause.as_mut().poll(context).is_ready());
                 return;
             }
-            self.pending.extend(asks.into_iter().map(|(number, ask)| (number, send(&self.node, ask))));
+            self.pending
+                .extend(asks.into_iter().map(|(number, ask)| (number, self.requests.send(&self.node, ask))));
         }
     }
 

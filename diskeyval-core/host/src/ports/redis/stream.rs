@@ -13,16 +13,23 @@ pub(super) struct Stream {
     tls: Option<Box<ServerConnection>>,
     /// Whether nothing has arrived yet.
     is_new: bool,
+    is_name_taken: bool,
 }
 
 impl Stream {
     pub(super) fn new(socket: TcpStream, tls: Option<ServerConnection>) -> Stream {
-        Stream { socket, tls: tls.map(Box::new), is_new: true }
+        Stream { socket, tls: tls.map(Box::new), is_new: true, is_name_taken: false }
     }
 
     /// Returns whether a short read shows that the socket is empty. Unix then reports the next byte.
     pub(super) fn is_short_read_final(&self) -> bool {
         self.tls.is_none() && cfg!(unix)
+    }
+
+    /// Returns the name by which the client has asked for this server in the handshake, once.
+    pub(super) fn take_server_name(&mut self) -> Option<String> {
+        let is_taken = std::mem::replace(&mut self.is_name_taken, true);
+        self.tls.as_ref().filter(|_| !is_taken)?.server_name().map(String::from)
     }
 
     /// Sends an error to a client that speaks TLS at a plain port, or plain text at a TLS port.

@@ -76,6 +76,7 @@ fn some_status() -> impl Strategy<Value = Status> {
             trouble: None,
             level: 2,
             certificates: None,
+            redis_certificates: alloc::vec::Vec::new(),
             latencies: Default::default(),
         },
     )

@@ -11,8 +11,8 @@ use crate::kv::answers::Verdict;
 use crate::kv::expiries::KeyExpiry;
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    Action, BatchResult, Cause, ClientWrite, Content, Expiry, LeaseAction, LeaseId, Op, OpResult, Operations,
-    SessionId, TOUCHED, Update, Versioned, WriteResult, compact, counter, millis,
+    Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction, LeaseId, Op,
+    OpResult, Operations, SessionId, TOUCHED, Update, Versioned, WriteResult, compact, counter, millis,
 };
 
 /// The longest value that is read back. Thousands of answers can wait at once.
@@ -25,6 +25,8 @@ struct Changes {
     /// When the key of each update expired before it.
     ends: Vec<Option<KeyExpiry>>,
     has_deleted: bool,
+    /// Keys that were deleted on condition that they are absent. So a transaction says that it has set and deleted them.
+    transient: Vec<Bytes>,
     /// Whether a key may have changed more than once.
     has_repeated: bool,
     /// The key of the client that has sent the batch, if it was one.
@@ -204,6 +206,11 @@ impl Machine {
                 .filter(|result| result.is_applied())
                 .for_each(|done| *done = OpResult::Skipped);
         }
+        let deleted =
+            changes.updates.iter().filter(|update| update.value.is_none()).map(|update| &update.key);
+        if changes.has_deleted || !changes.transient.is_empty() {
+            deleted.chain(&changes.transient).for_each(|key| self.deletions.push(revision, key));
+        }
         core::mem::take(&mut changes.ended).into_iter().for_each(|lease| self.clients.end(lease));
         (BatchResult::new(revision, applied, results), changes.into_updates())
     }
@@ -212,8 +219,16 @@ impl Machine {
         let Op { key, action, condition, .. } = op;
         let is_plain = condition.is_none() && matches!(action, Action::Set(..) | Action::Delete);
         let current = if is_plain { None } else { self.map.get(key) };
-        if condition.as_ref().is_some_and(|condition| !condition.fits(current)) {
-            return OpResult::Mismatch { actual: current.map(|current| current.revision) };
+        let mismatch = || OpResult::Mismatch { actual: current.map(|current| current.revision) };
+        match condition {
+            Some(condition) if !condition.fits(current) => return mismatch(),
+            Some(Condition::AbsentSince(since))
+                if !self.deletions.excludes_on_all_nodes(key, *since)
+                    && !is(Mutant::AbsentSinceIgnoresDeletions) =>
+            {
+                return mismatch();
+            }
+            _ => {}
         }
         let (value, expiry, result, cause) = match action {
             Action::Check => return OpResult::Matched,
@@ -226,10 +241,17 @@ impl Machine {
                 let end = self.expiries.get(key);
                 let update = self.delete(compact(&[key]), revision);
                 let found = update.is_some();
+                if let Some(Condition::Is(Expect::Absent) | Condition::AbsentSince(_)) = condition {
+                    changes.transient.push(key.clone());
+                }
                 update.into_iter().for_each(|update| changes.note(update, end));
                 return OpResult::Deleted { found };
             }
             Action::Set(value, expiry) => (value.clone(), *expiry, OpResult::Set, Cause::Set),
+            Action::Patch(patch, expiry) => match current.and_then(|current| patch.apply(&current.value)) {
+                Some(value) => (value.into(), *expiry, OpResult::Set, Cause::Set),
+                None => return mismatch(),
+            },
             Action::Expire(expiry) => match current {
                 Some(current) => {
                     (current.value.clone(), *expiry, OpResult::Expires { found: true }, Cause::Expiry)
@@ -333,7 +355,7 @@ mod tests {
     use super::super::tests::{bytes, founded, run};
     use super::*;
     use crate::kv::{CLIENT_WINDOW, Decision};
-    use crate::types::{Batch, ClientKey, ClientNumber, Command, Content, Expect, Level, Outcome};
+    use crate::types::{Batch, ClientKey, ClientNumber, Command, Kept, Level, Outcome, Patch};
 
     fn carried_out(machine: &mut Machine, seq: u64, batch: impl Into<Batch>) -> (BatchResult, Vec<Update>) {
         let operations = batch.into().into_operations().expect("no mistake");
@@ -509,6 +531,42 @@ mod tests {
         assert_eq!(keys(&machine), [("n", "1", 3)]);
         let (set, _) = run(&mut machine, 2, Command::Set { key: bytes("k"), value: bytes("v") });
         assert_eq!(set, Decision::First(WriteResult::Command(Outcome::Set { revision: 5 })));
+    }
+
+    #[test]
+    fn a_patch_changes_a_value_that_is_long_enough() {
+        let mut machine = founded();
+        let patch = Patch::new(b"abc+", &[Kept { from: 0, to: 0, len: 3 }]);
+        let append = || Op::new("k", Action::Patch(patch.clone(), Expiry::Keep));
+        assert_eq!(carried_out(&mut machine, 1, append()).0.results, [OpResult::Mismatch { actual: None }]);
+        carried_out(&mut machine, 2, Op::set("k", "ab"));
+        assert_eq!(
+            carried_out(&mut machine, 3, append()).0.results,
+            [OpResult::Mismatch { actual: Some(4) }]
+        );
+        carried_out(&mut machine, 4, [Op::set("k", "abc"), append()]);
+        assert_eq!((keys(&machine), machine.level()), (alloc::vec![("k", "abc+", 6)], Level::Three));
+    }
+
+    #[test]
+    fn a_key_that_came_and_went_has_not_been_absent() {
+        let mut machine = founded();
+        let mut seq = 0;
+        let mut run = |batch: Batch| {
+            seq += 1;
+            carried_out(&mut machine, seq, batch).0
+        };
+        let absent = |since| Batch::from(Op::read_back("k").with_condition(Condition::AbsentSince(since)));
+        assert!(!run(absent(2)).applied, "not all nodes know the deletions before level 3");
+        let changes: [Batch; 2] =
+            [[Op::set("k", "v"), Op::delete("k")].into(), Op::delete("k").only_if(Expect::Absent).into()];
+        for change in changes {
+            let before =
+                run([Op::delete("k"), Op::set("other", "v"), Op::delete("other")].into()).revision - 1;
+            assert!(run(absent(before)).applied);
+            let changed = run(change).revision;
+            assert_eq!([before, changed].map(|since| run(absent(since)).applied), [false, true]);
+        }
     }
 
     const KEY: ClientKey = ClientKey(7);

@@ -50,6 +50,7 @@ impl<V: Clone, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
                 assert!(!inner.separators.is_full(), "4: {INNER} separators");
                 let separators = inner.separators.items();
                 assert_eq!(separators.len() + 1, inner.children.len(), "2");
+                assert_eq!(inner.len, inner.children.iter().map(Node::len).sum::<usize>(), "5");
                 let separators = || separators.iter().map(|separator| Some(&separator[..]));
                 let bounds = core::iter::once(from).chain(separators()).zip(separators().chain([below]));
                 let mut heights = inner.children.iter().zip(bounds).map(|(child, (from, below))| {
@@ -430,4 +431,19 @@ fn what_was_read_of_a_map_that_is_let_go_is_held_no_more() {
     (0..8).for_each(|_| _ = left.next());
     assert_eq!(Arc::strong_count(leaf), 1, "only by the map");
     assert_eq!(map.get(&number(0)).map(|versioned| &versioned.value), Some(&first));
+}
+
+#[test]
+fn keys_are_counted_and_found_by_their_place() {
+    let key = |number: usize| Bytes::from(alloc::format!("{number:04}"));
+    let mut map = Map::<(), 8, 8>::default();
+    (0..3000).for_each(|number| _ = map.insert(key(number * 7 % 3000), ()));
+    (0..3000).step_by(3).for_each(|number| _ = map.remove(&key(number)));
+    for (lower, upper) in [(0, 3000), (1, 2), (3, 4), (700, 2222), (9, 5)] {
+        assert_eq!(
+            map.count(&key(lower), Some(&key(upper))),
+            map.range(&key(lower), Some(&key(upper))).count()
+        );
+    }
+    assert!((0..).map_while(|place| map.nth(place)).eq(map.iter().map(|(key, ())| key)));
 }

@@ -110,8 +110,8 @@ fn every_flipped_bit_is_detected() {
 #[test]
 fn a_later_version_is_reported() {
     let mut bytes = bytes_of(frozen(founded()), 1 << 20);
-    bytes[MAGIC.len()] = 3;
-    assert_eq!(read(&[&bytes]).map(drop), Err(NotASnapshot::Newer(3)));
+    bytes[MAGIC.len()] = 4;
+    assert_eq!(read(&[&bytes]).map(drop), Err(NotASnapshot::Newer(4)));
     assert_eq!(read(&[b"dkv-snip"]).map(drop), Err(NotASnapshot::Malformed));
 }
 
@@ -138,7 +138,7 @@ fn a_corrupted_state_is_not_written_to_a_snapshot() {
     let rotten = Machine::restored(
         (Index(3), Level::One),
         (machine.map().clone(), wrong, machine.bytes()),
-        machine.expiries().clone(),
+        (machine.expiries().clone(), machine.deletions().clone()),
         (sessions, machine.clients().clone()),
         ClusterId(7),
         genesis().members,

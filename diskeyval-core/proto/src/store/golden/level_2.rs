@@ -8,13 +8,13 @@ pub(super) const SUPERBLOCK: &str = "level-2-superblock";
 pub(super) const SEGMENT: &str = "level-2-wal-0000000000000001";
 pub(super) const BACKUP: &str = "level-2-backup";
 
-fn batch(seq: u64, time: u64, operations: impl Into<Batch>) -> Payload {
+pub(super) fn batch(seq: u64, time: u64, operations: impl Into<Batch>) -> Payload {
     let operations = operations.into().into_operations().expect("no mistake");
     let operations = Operations { time, ..operations };
     Payload::Write(Write { session: 3, seq, floor: 1, content: Content::Batch(operations) })
 }
 
-fn log() -> [Payload; 8] {
+pub(super) fn log() -> [Payload; 8] {
     [
         Payload::Genesis(genesis()),
         Payload::Noop,
@@ -45,6 +45,7 @@ pub(super) fn written(log: impl IntoIterator<Item = Payload>) -> Folder {
     store.set_cluster(genesis().cluster);
     store.admit_level(Level::Two);
     for (index, payload) in (1..).zip(log) {
+        store.admit_level(payload.level());
         let _ = store.record(|| entry(index, 1, payload));
     }
     folder.settle(&mut store);

@@ -1,7 +1,7 @@
 //! Encoding of the operations of a batch, in a log entry and before.
 //!
 //! ```text
-//! operations = (head key value? expected?)*
+//! operations = (head key (value | patch)? expected?)*
 //! head       = postcard(action and condition, with the lengths of their bytes, length of the key)
 //! ```
 
@@ -11,10 +11,10 @@ use core::time::Duration;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
-use super::{Action, ClientWrite, Condition, LeaseAction, MAX_OPERATIONS, Op};
+use super::{Action, ClientWrite, Condition, LeaseAction, MAX_OPERATIONS, Op, Patch};
 use crate::types::entry::write_head;
 use crate::types::expiry::Encoded;
-use crate::types::{Command, Expect, Expiry, LeaseId, millis};
+use crate::types::{Command, Expect, Expiry, LeaseId, Level, millis};
 
 /// The operations of a batch, encoded one after the other.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -22,6 +22,8 @@ pub(crate) struct Operations {
     /// Those that do not match are left out. Otherwise nothing is changed if one does not match.
     pub(crate) independent: bool,
     pub(crate) count: u32,
+    /// The highest level of an operation.
+    pub(crate) level: Level,
     /// The time in milliseconds by the clock of the leader that has appended the batch; 0 before that.
     pub(crate) time: u64,
     /// The client that has sent the batch, if it was none of the node's program.
@@ -54,6 +56,11 @@ enum ActionHead {
     Grant(u64),
     Renew(LeaseId),
     Revoke(LeaseId),
+    /// Level 3.
+    Patch {
+        patch_len: u32,
+        expiry: Encoded,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
@@ -61,8 +68,21 @@ enum ConditionHead {
     None,
     Absent,
     Exists,
-    Value { len: u32 },
+    Value {
+        len: u32,
+    },
     Revision(u64),
+    /// Level 3.
+    AbsentSince(u64),
+}
+
+impl Head {
+    fn level(&self) -> Level {
+        match (&self.action, &self.condition) {
+            (ActionHead::Patch { .. }, _) | (_, ConditionHead::AbsentSince(_)) => Level::Three,
+            _ => Level::Two,
+        }
+    }
 }
 
 /// Returns about how many bytes an operation takes.
@@ -78,6 +98,9 @@ pub(super) fn write(op: &Op, out: &mut BytesMut) {
         Action::Set(value, expiry) => {
             (ActionHead::Set { value_len: length(value), expiry: (*expiry).into() }, Some(value))
         }
+        Action::Patch(Patch(patch), expiry) => {
+            (ActionHead::Patch { patch_len: length(patch), expiry: (*expiry).into() }, Some(patch))
+        }
         Action::Delete => (ActionHead::Delete, None),
         Action::Expire(expiry) => (ActionHead::Expire((*expiry).into()), None),
         Action::Add { by, within } => (ActionHead::Add { by: *by, within: *within }, None),
@@ -88,6 +111,7 @@ pub(super) fn write(op: &Op, out: &mut BytesMut) {
     let (condition, expected) = match &op.condition {
         None => (ConditionHead::None, None),
         Some(Condition::Exists) => (ConditionHead::Exists, None),
+        Some(Condition::AbsentSince(revision)) => (ConditionHead::AbsentSince(*revision), None),
         Some(Condition::Is(Expect::Absent)) => (ConditionHead::Absent, None),
         Some(Condition::Is(Expect::Revision(revision))) => (ConditionHead::Revision(*revision), None),
         Some(Condition::Is(Expect::Value(expected))) => {
@@ -113,6 +137,7 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
         ActionHead::Check => Action::Check,
         ActionHead::CheckNone => Action::CheckNone,
         ActionHead::Set { value_len, expiry } => Action::Set(part(value_len)?, expiry.into()),
+        ActionHead::Patch { patch_len, expiry } => Action::Patch(Patch(part(patch_len)?), expiry.into()),
         ActionHead::Delete => Action::Delete,
         ActionHead::Expire(expiry) => Action::Expire(expiry.into()),
         ActionHead::Add { by, within } => Action::Add { by, within },
@@ -124,6 +149,7 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
         ConditionHead::None => None,
         ConditionHead::Absent => Some(Condition::Is(Expect::Absent)),
         ConditionHead::Exists => Some(Condition::Exists),
+        ConditionHead::AbsentSince(revision) => Some(Condition::AbsentSince(revision)),
         ConditionHead::Value { len } => Some(Condition::Is(Expect::Value(part(len)?))),
         ConditionHead::Revision(revision) => Some(Condition::Is(Expect::Revision(revision))),
     };
@@ -133,7 +159,10 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
 /// Returns the head and the key of the first operation, and the bytes after it. Nothing is shared, so this is cheaper than [`take`].
 fn peek(bytes: &[u8]) -> Option<(Head, &[u8], &[u8])> {
     let (head, rest): (Head, _) = postcard::take_from_bytes(bytes).ok()?;
-    let value = if let ActionHead::Set { value_len, .. } = head.action { value_len } else { 0 };
+    let value = match head.action {
+        ActionHead::Set { value_len: len, .. } | ActionHead::Patch { patch_len: len, .. } => len,
+        _ => 0,
+    };
     let expected = if let ConditionHead::Value { len } = head.condition { len } else { 0 };
     let (key, rest) = rest.split_at_checked(head.key_len as usize)?;
     Some((head, key, rest.get(value as usize..)?.get(expected as usize..)?))
@@ -163,9 +192,11 @@ impl Operations {
 
     /// Returns the operations in these bytes. `None` if they are not exactly so many valid ones.
     pub(crate) fn parse(independent: bool, count: u32, time: u64, bytes: Bytes) -> Option<Operations> {
-        let operations = Operations { independent, count, time, client: None, bytes };
-        let rest = (0..count).try_fold(&operations.bytes[..], |rest, _| peek(rest).map(|(_, _, rest)| rest));
-        let is_whole = rest.is_some_and(<[u8]>::is_empty);
+        let (rest, level) = (0..count).try_fold((&bytes[..], Level::Two), |(rest, level), _| {
+            peek(rest).map(|(head, _, rest)| (rest, level.max(head.level())))
+        })?;
+        let is_whole = rest.is_empty();
+        let operations = Operations { independent, count, level, time, client: None, bytes };
         ((1..=MAX_OPERATIONS).contains(&operations.len()) && is_whole).then_some(operations)
     }
 
@@ -203,6 +234,8 @@ mod tests {
             Op::lease(LeaseAction::Grant(Duration::from_millis(u64::MAX))),
             Op::lease(LeaseAction::Renew(LeaseId(3))),
             Op::lease(LeaseAction::Revoke(LeaseId(3))),
+            Op::new("k", Action::Patch(Patch::new(b"new", &[]), Expiry::Keep)).only_if(Expect::Revision(4)),
+            Op::delete("k").with_condition(Condition::AbsentSince(9)),
         ]
     }
 
@@ -219,11 +252,11 @@ mod tests {
     fn any_other_number_of_operations_is_refused() {
         let Operations { count, bytes, .. } =
             Batch::from(every_kind()).into_operations().expect("no mistake");
-        assert_eq!(count, 15);
+        assert_eq!(count, 17);
         for (count, bytes) in [
-            (14, bytes.clone()),
             (16, bytes.clone()),
-            (15, bytes.slice(..bytes.len() - 1)),
+            (18, bytes.clone()),
+            (17, bytes.slice(..bytes.len() - 1)),
             (0, Bytes::new()),
             (u32::MAX, bytes),
         ] {

@@ -32,11 +32,10 @@ pub struct Redis {
     /// Whether clients [read by lease](crate::Read::Lease) unless they ask for something else.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub lease_reads: bool,
-    /// A file whose only line takes the place of `password`. The node reads it again at `reload`.
+    /// A file whose only line takes the place of `password`. The node watches the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_file: Option<String>,
-    /// A file with a line for each user, such as `web write=app/ read=flags/ password=old password=new`. The node reads it again at
-    /// `reload`.
+    /// A file with a line for each user, such as `web write=app/ read=flags/ password=old password=new`. The node watches the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_file: Option<String>,
     /// Encrypts all connections. Without it, passwords and data travel as plain text.
@@ -45,13 +44,17 @@ pub struct Redis {
     /// The address that the node gives as a sentinel. By default, it is the one to which the client has connected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<Address>,
-    /// The Redis ports of the other nodes, for libraries that ask a sentinel for the others.
+    /// The sentinels of all nodes, for libraries that ask a sentinel for the others: the Redis ports, or else the sentinel ports.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sentinels: Vec<Address>,
+    /// Address of a second port that is only a sentinel, also by `ROLE` and `INFO`. Some libraries demand that. It has the same
+    /// passwords and TLS settings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sentinel: Option<Address>,
 }
 
-/// TLS 1.3 at the port for Redis clients. By default, it shows the certificate of the node and asks for none. The node reads the
-/// files again at `reload`.
+/// TLS at the port for Redis clients. By default, it is TLS 1.3, shows the certificate of the node and asks for none. The node watches
+/// the files.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[non_exhaustive]
@@ -62,6 +65,9 @@ pub struct RedisTls {
     pub key: Option<String>,
     /// PEM file with CA certificates. Each client must show a certificate of one of them.
     pub client_ca: Option<String>,
+    /// Whether clients may use TLS 1.2, too. This needs the feature `tls12` of the adapter. Nodes use TLS 1.3 among themselves.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub tls12: bool,
 }
 
 impl Redis {
@@ -79,6 +85,7 @@ impl Redis {
             tls: None,
             advertise: None,
             sentinels: Vec::new(),
+            sentinel: None,
         })
     }
 
@@ -88,24 +95,30 @@ impl Redis {
         Redis { password: Some(password.to_string()), ..self }
     }
 
-    /// Checks what can be known without looking up a name: whether the address can be used, and whether it needs a password.
+    /// Checks what can be known without looking up a name: whether the addresses can be used, and whether they need a password.
     pub(super) fn check(&self) -> Result<(), ConfigError> {
         [&self.listen]
             .into_iter()
+            .chain(&self.sentinel)
             .chain(&self.advertise)
             .chain(&self.sentinels)
             .try_for_each(Address::check)?;
-        let ip = self.listen.host().split('%').next().unwrap_or_default();
-        ip.parse().map_or(Ok(()), |ip| self.check_password(ip))
+        if self.password.as_ref().is_some_and(|password| password.trim().is_empty()) {
+            return Err(ConfigError::EmptyRedisPassword);
+        }
+        [&self.listen].into_iter().chain(&self.sentinel).try_for_each(|address| {
+            let ip = address.host().split('%').next().unwrap_or_default();
+            ip.parse().map_or(Ok(()), |ip| self.check_password(address, ip))
+        })
     }
 
     /// Checks that other machines cannot connect to one of the addresses that it listens on without a password.
-    pub(crate) fn check_password(&self, ip: IpAddr) -> Result<(), ConfigError> {
+    pub(crate) fn check_password(&self, address: &Address, ip: IpAddr) -> Result<(), ConfigError> {
         let client_ca = self.tls.as_ref().and_then(|tls| tls.client_ca.as_ref());
         let guards =
             [self.password.as_ref(), self.password_file.as_ref(), self.users_file.as_ref(), client_ca];
         if guards == [None; 4] && !ip.to_canonical().is_loopback() {
-            return Err(ConfigError::OpenRedis { address: self.listen.clone() });
+            return Err(ConfigError::OpenRedis { address: address.clone() });
         }
         Ok(())
     }

@@ -57,7 +57,9 @@ impl Client {
 }
 
 pub(super) fn clients(fixture: &Fixture<'_>) {
-    let nodes = fixture.found_with(&NAMES, |config| config.redis = Redis::listen("127.0.0.1", 0).ok());
+    let mut redis = Redis::listen("127.0.0.1", 0).expect("an address");
+    redis.sentinel = Some(redis.listen.clone());
+    let nodes = fixture.found_with(&NAMES, |config| config.redis = Some(redis.clone()));
     let [mut one, mut two, mut three] = [&nodes[0], &nodes[1], &nodes[2]].map(Client::of);
     one.ask("SET k v", "+OK\r\n");
     two.ask("GET k", "$1\r\nv\r\n");
@@ -107,6 +109,14 @@ pub(super) fn clients(fixture: &Fixture<'_>) {
     }
 
     let address = nodes[0].redis_addr().expect("configured");
+    let sentinel_address = nodes[0].redis_sentinel_addr().expect("configured");
+    let mut sentinel = Client(TcpStream::connect(sentinel_address).expect("it listens"));
+    let port = address.port().to_string();
+    sentinel.ask(
+        "SENTINEL get-master-addr-by-name mymaster",
+        &format!("*2\r\n$9\r\n127.0.0.1\r\n${}\r\n{port}\r\n", port.len()),
+    );
+
     end_all(&nodes);
     assert_eq!(one.rest(), "");
     TcpListener::bind(address).expect("it is free");

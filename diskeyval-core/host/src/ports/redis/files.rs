@@ -1,0 +1,117 @@
+//! Watches the files of the port, and passes new credentials on to its thread.
+
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::{Mutex, Weak};
+use std::time::Duration;
+
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{CertificateStatus, ConfigError, Event, Redis};
+
+use super::credentials::{Loaded, Texts};
+use super::listener::Wakeup;
+use crate::sync::lock;
+use crate::{ExpiryWarnings, RenewalError, log};
+
+/// How often the files are read. A change counts when two reads in a row have found it, since files are replaced one after the other.
+const READ_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Where the passwords and certificates of a port come from.
+pub(crate) struct RedisFiles {
+    redis: Redis,
+    state: Mutex<State>,
+    wakeup: Weak<Wakeup>,
+}
+
+struct State {
+    loaded: Loaded,
+    /// The content that was loaded last, and its errors.
+    texts: Texts,
+    errors: Vec<ConfigError>,
+}
+
+impl RedisFiles {
+    /// Reads the files, all of which must be usable. May block.
+    pub(super) fn open(
+        redis: &Redis,
+        node: Option<&Policy>,
+        wakeup: Weak<Wakeup>,
+    ) -> Result<RedisFiles, ConfigError> {
+        let (mut loaded, texts) = (Loaded::new(redis, node)?, Texts::read(redis));
+        loaded.update(&texts).into_iter().next().map_or(Ok(()), Err)?;
+        let files = RedisFiles {
+            redis: redis.clone(),
+            state: Mutex::new(State { loaded, texts, errors: Vec::new() }),
+            wakeup,
+        };
+        files.publish(&lock(&files.state));
+        Ok(files)
+    }
+
+    fn publish(&self, state: &State) {
+        self.wakeup.upgrade().into_iter().for_each(|wakeup| wakeup.renew(state.loaded.credentials()));
+    }
+
+    pub(super) fn users(&self) -> diskeyval_redis::Users {
+        lock(&self.state).loaded.credentials().users
+    }
+
+    /// Returns `true` if the port has a file of passwords or certificates.
+    pub(crate) fn has_files(&self) -> bool {
+        lock(&self.state).texts.has_files()
+    }
+
+    /// Reads the files again. May block. Later requests are checked against the content of all that can be used.
+    pub(crate) fn reload(&self) -> Result<(), ConfigError> {
+        let texts = Texts::read(&self.redis);
+        let mut state = lock(&self.state);
+        state.errors.clear();
+        self.load(&mut state, texts);
+        state.errors.first().cloned().map_or(Ok(()), Err)
+    }
+
+    /// Uses the content of the files, and logs the errors that are new.
+    fn load(&self, state: &mut State, texts: Texts) {
+        let errors = state.loaded.update(&texts);
+        for error in errors.iter().filter(|error| !state.errors.contains(error)) {
+            tracing::warn!(target: log::REDIS, "{}", RenewalError::from(error.clone()));
+        }
+        (state.texts, state.errors) = (texts, errors);
+        self.publish(state);
+    }
+
+    /// Switches to the new certificates of the node.
+    pub(crate) fn renew(&self, node: &Policy) {
+        let mut state = lock(&self.state);
+        state.loaded.renew(node);
+        self.publish(&state);
+    }
+
+    pub(crate) fn certificates(&self) -> Vec<CertificateStatus> {
+        lock(&self.state).loaded.certificates()
+    }
+
+    /// Loads the files whenever they change, and warns before certificates expire, until the sender is dropped.
+    pub(super) fn watch(&self, stop: &Receiver<()>) {
+        let (mut former, mut warnings) = (None, ExpiryWarnings::default());
+        loop {
+            for certificate in self.certificates() {
+                if let Some(Event::CertExpires { whose, days_left }) =
+                    warnings.due_for(certificate.name.clone(), &certificate)
+                {
+                    tracing::warn!(target: log::REDIS, whose, days_left, "a certificate of the Redis port expires: renew it");
+                }
+            }
+            if stop.recv_timeout(READ_INTERVAL) != Err(RecvTimeoutError::Timeout) {
+                return;
+            }
+            let texts = Texts::read(&self.redis);
+            let mut state = lock(&self.state);
+            // A certificate that was not valid yet may be by now.
+            if former.replace(texts.clone()).as_ref() == Some(&texts)
+                && (texts != state.texts || !state.errors.is_empty())
+            {
+                self.load(&mut state, texts);
+            }
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! The latest deletions. An absent key has no revision, so only they show whether it was there meanwhile.
+//!
+//! Every node keeps them from its start, for its views. From the first entry of level 3 on, they are part of the replicated state:
+//! snapshots have them, and [`Condition::AbsentSince`](crate::types::Condition) depends on them.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::bounded::bounded;
+
+/// So many deletions count. The result of a condition depends on this number, so it never changes.
+const REMEMBERED: usize = 1 << 16;
+
+/// The first deletion after a view copies the last chunk.
+const CHUNK: usize = 256;
+
+/// The revision of a deletion, and the hash of its key.
+type Deletion = (u64, u64);
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Deletions {
+    /// The oldest first. All but the last are full.
+    chunks: Arc<Vec<Arc<Vec<Deletion>>>>,
+    /// This node has seen every deletion after this revision.
+    seen_after: u64,
+    /// The first entry of level 3. All nodes have the deletions after it.
+    replicated_after: Option<u64>,
+}
+
+/// The replicated deletions, as a snapshot has them.
+#[derive(Serialize, Deserialize)]
+pub(super) struct StoredDeletions {
+    after: u64,
+    #[serde(deserialize_with = "bounded::<REMEMBERED, _, _>")]
+    deletions: Vec<Deletion>,
+}
+
+impl Deletions {
+    /// Begins at the revision of a snapshot.
+    pub(super) fn restored(revision: u64, stored: Option<StoredDeletions>) -> Deletions {
+        let Some(StoredDeletions { after, deletions }) = stored else {
+            return Deletions { seen_after: revision, ..Deletions::default() };
+        };
+        let chunks = deletions.chunks(CHUNK).map(|chunk| Arc::new(chunk.to_vec())).collect();
+        Deletions { chunks: Arc::new(chunks), seen_after: after, replicated_after: Some(after) }
+    }
+
+    /// Returns what a snapshot of level 3 contains.
+    pub(super) fn stored(&self) -> Option<StoredDeletions> {
+        let after = self.replicated_after?;
+        let mut deletions: Vec<Deletion> =
+            self.latest().take_while(|(revision, _)| *revision > after).collect();
+        deletions.reverse();
+        Some(StoredDeletions { after, deletions })
+    }
+
+    pub(super) fn begin_replicating(&mut self, revision: u64) {
+        self.replicated_after = Some(revision);
+    }
+
+    pub(super) fn push(&mut self, revision: u64, key: &[u8]) {
+        let (chunks, deletion) = (Arc::make_mut(&mut self.chunks), (revision, xxh3_64(key)));
+        match chunks.last_mut().filter(|last| last.len() < CHUNK) {
+            Some(last) => Arc::make_mut(last).push(deletion),
+            None => {
+                if chunks.len() > REMEMBERED / CHUNK {
+                    chunks.remove(0);
+                }
+                chunks.push(Arc::new(alloc::vec![deletion]));
+            }
+        }
+    }
+
+    /// Returns the deletions that count, the latest first.
+    fn latest(&self) -> impl Iterator<Item = Deletion> {
+        self.chunks.iter().rev().flat_map(|chunk| chunk.iter().rev().copied()).take(REMEMBERED)
+    }
+
+    /// Returns `true` if this node knows that no entry after a revision has deleted the key.
+    pub(super) fn excludes(&self, key: &[u8], since: u64) -> bool {
+        let (hash, mut count) = (xxh3_64(key), 0);
+        let mut later = self.latest().take_while(|(revision, _)| *revision > since).inspect(|_| count += 1);
+        since >= self.seen_after && later.all(|(_, deleted)| deleted != hash) && count < REMEMBERED
+    }
+
+    /// Works like [`excludes`](Deletions::excludes), with the same result on all nodes.
+    pub(super) fn excludes_on_all_nodes(&self, key: &[u8], since: u64) -> bool {
+        self.replicated_after.is_some_and(|after| since >= after) && self.excludes(key, since)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_excluded_until_it_is_deleted_or_too_many_others_are() {
+        let mut deletions = Deletions::default();
+        deletions.push(5, b"k");
+        assert_eq!([4, 5].map(|since| deletions.excludes(b"k", since)), [false, true]);
+        (1..REMEMBERED).for_each(|_| deletions.push(6, b"other"));
+        assert!(deletions.excludes(b"k", 5));
+        deletions.push(7, b"other");
+        assert_eq!([5, 6].map(|since| deletions.excludes(b"k", since)), [false, true]);
+    }
+
+    /// One node has seen many deletions before level 3, and the other has a snapshot.
+    #[test]
+    fn nodes_decide_alike_whatever_they_have_seen_before() {
+        let mut old = Deletions::default();
+        (0..1000).for_each(|_| old.push(3, b"before"));
+        old.begin_replicating(4);
+        old.push(5, b"k");
+        let mut new = Deletions::restored(5, old.stored());
+        for revision in 6..2 * REMEMBERED as u64 {
+            old.push(revision, b"other");
+            new.push(revision, b"other");
+            if revision % 9973 == 6 {
+                for since in [3, 4, 5, revision.saturating_sub(REMEMBERED as u64), revision - 1] {
+                    assert_eq!(
+                        old.excludes_on_all_nodes(b"k", since),
+                        new.excludes_on_all_nodes(b"k", since)
+                    );
+                }
+            }
+        }
+        assert!(old.chunks.len() <= REMEMBERED / CHUNK + 1);
+        assert_eq!(old.stored().map(|stored| stored.deletions), new.stored().map(|stored| stored.deletions));
+    }
+}

@@ -1,0 +1,32 @@
+//! The commands: what each one does to a transaction. [`table`] lists them.
+
+mod admission;
+mod cache;
+mod call;
+mod expiry;
+mod floats;
+mod flush;
+mod hash_encoding;
+mod hashes;
+mod introspection;
+mod keys;
+mod publish;
+#[cfg_attr(not(feature = "scripts"), path = "commands/no_scripts.rs")]
+mod scripts;
+mod shared;
+mod strings;
+mod subscribers;
+pub(crate) mod table;
+mod writes;
+
+pub(crate) use admission::{Caller, NO_CHANNEL, is_lock_key};
+pub(crate) use call::{Call, Multi, Postponed, SMALL_REPLY};
+pub(crate) use flush::Flush;
+pub(crate) use hash_encoding::is_hash;
+pub(crate) use introspection::sentinel_info;
+pub(crate) use publish::{MESSAGES, Message};
+pub(crate) use shared::{CacheUpdate, Shared};
+pub use shared::{Clock, Settings};
+pub(crate) use subscribers::Subscription;
+pub(crate) use table::{Command, Run, ServerCommand};
+pub(crate) use writes::{ReplyFrom, Write, WritePlan};

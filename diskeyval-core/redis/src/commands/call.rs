@@ -1,0 +1,172 @@
+//! Carries out requests in a transaction: single commands, and `MULTI` blocks.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use diskeyval_proto::Instant;
+use diskeyval_proto::internal::{Mutant, ViewExt, is};
+
+use super::admission::{Caller, is_lock_key};
+use super::shared::Shared;
+use super::table::{self, Command, Run};
+use super::{flush, scripts, writes};
+use crate::protocol::{Failure, Outcome, Reply, Words};
+use crate::transaction::{Transaction, WatchedKey};
+
+/// There is always room for a reply of so many bytes.
+pub(crate) const SMALL_REPLY: usize = 64 << 10;
+
+/// All that a command can use.
+pub(crate) struct Call<'t> {
+    pub(crate) keys: Transaction<'t>,
+    pub(crate) shared: &'t mut Shared,
+    pub(crate) caller: Caller,
+    /// The bytes that are left for replies, of `bufferBytes`.
+    room: usize,
+    /// When the first script of this request began.
+    pub(super) script_start: Option<Instant>,
+    pub(super) interrupt: Option<Interrupt>,
+}
+
+/// Why a script has ended its whole request.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(not(feature = "scripts"), expect(dead_code, reason = "only scripts interrupt"))]
+pub(super) enum Interrupt {
+    /// The script takes too long to run between the requests of other clients.
+    NeedsThread,
+    /// The time is over, perhaps because the machine is slow or was paused.
+    OutOfTime,
+}
+
+/// Why a request was not carried out. It has had no effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Postponed {
+    /// Its result may depend on uncommitted changes that it would not see, or be caused by them. It needs a transaction without any.
+    NeedsOwnTransaction,
+    /// It has a long script.
+    NeedsThread,
+}
+
+/// The commands between `MULTI` and `EXEC`, and the keys that must not have changed.
+#[derive(Debug)]
+pub(crate) struct Multi {
+    pub(crate) commands: Vec<Words>,
+    pub(crate) watched: Vec<WatchedKey>,
+}
+
+impl<'t> Call<'t> {
+    pub(crate) fn new(
+        keys: Transaction<'t>,
+        shared: &'t mut Shared,
+        caller: Caller,
+        room: usize,
+    ) -> Call<'t> {
+        Call { keys, shared, caller, room, script_start: None, interrupt: None }
+    }
+
+    /// Returns when the first script of the last request began, if it had one and there is a clock.
+    pub(crate) fn script_start(&self) -> Option<Instant> {
+        self.script_start
+    }
+
+    /// Carries out a command as one request.
+    pub(crate) fn command(&mut self, words: &[Bytes]) -> Result<Reply, Postponed> {
+        self.request(|call| {
+            let reply = call.reply_to(words);
+            call.check_reply_size(reply.size()).map(|()| reply)
+        })
+    }
+
+    /// Carries out a `MULTI` block as one request. The replies to [commands of the server](Run::Server) are left null.
+    pub(crate) fn multi(&mut self, multi: &Multi) -> Result<Reply, Postponed> {
+        self.request(|call| {
+            if !multi.watched.iter().all(|watched| call.keys.is_unchanged(watched)) {
+                return Ok(Reply::NullArray);
+            }
+            let (mut replies, mut size) = (Vec::with_capacity(multi.commands.len()), 0_usize);
+            for words in &multi.commands {
+                let reply = call.reply_to(words);
+                call.interrupt
+                    .take_if(|why| matches!(why, Interrupt::OutOfTime) && is(Mutant::TimeLimitIsScriptError));
+                if call.interrupt.is_some() {
+                    break;
+                }
+                size = size.saturating_add(reply.size());
+                call.check_reply_size(size)?;
+                call.keys.check_memory()?;
+                replies.push(reply);
+            }
+            Ok(Reply::Array(replies))
+        })
+    }
+
+    /// Keeps all that a request does, or nothing if the request fails as a whole.
+    fn request(&mut self, carry_out: impl FnOnce(&mut Self) -> Outcome) -> Result<Reply, Postponed> {
+        let (follows_changes, database) = (self.keys.has_changes(), self.caller.keyspace.database);
+        self.script_start = None;
+        let outcome = carry_out(self);
+        let is_shared = follows_changes || self.keys.depends_on_others;
+        let outcome = match self.interrupt.take() {
+            Some(Interrupt::NeedsThread) => Err(Postponed::NeedsThread),
+            Some(Interrupt::OutOfTime) => Ok(Err(
+                "TRYAGAIN the request has no effect: its scripts took more than a second on this machine"
+                    .into(),
+            )),
+            None => match self.keys.check_size(is_shared).and(outcome) {
+                Err(_) if is_shared => Err(Postponed::NeedsOwnTransaction),
+                Ok(_) if is_shared && (self.keys.listings > 0 || self.keys.lacks_revision) => {
+                    Err(Postponed::NeedsOwnTransaction)
+                }
+                outcome => Ok(outcome),
+            },
+        };
+        if !matches!(outcome, Ok(Ok(_))) {
+            self.keys.undo();
+            self.caller.keyspace.database = database;
+        }
+        self.keys.keep();
+        outcome.map(|outcome| outcome.unwrap_or_else(Reply::Error))
+    }
+
+    fn reply_to(&mut self, words: &[Bytes]) -> Reply {
+        table::of(words).and_then(|command| self.run(command, words)).unwrap_or_else(Reply::Error)
+    }
+
+    /// Carries out one command of a request or of a script.
+    pub(super) fn run(&mut self, command: &Command, words: &[Bytes]) -> Outcome {
+        self.caller.admit(command, words, self.keys.limits)?;
+        let words = &self.caller.resolve(command, words)[..];
+        for place in command.keys(words.len()).filter(|place| command.writes_key(*place)) {
+            self.protect_lock(&words[place])?;
+        }
+        match command.run {
+            Run::Read(run) | Run::Info(run) | Run::Update(run) => run(self, words),
+            Run::Write(write) => writes::in_transaction(self, write, words),
+            Run::Local(run) => run(self.shared, &mut self.caller, words),
+            Run::Script => scripts::eval(self, command.name, words),
+            Run::Flush => flush::in_transaction(self, words),
+            Run::Server(_) => Ok(Reply::Null),
+        }
+    }
+
+    /// Refuses to change the key of a lock of a program. Two processes could hold the lock afterwards.
+    pub(super) fn protect_lock(&mut self, key: &Bytes) -> Result<(), Failure> {
+        match is_lock_key(key) && self.keys.get(key).is_some() && self.keys.view.has_lease(key) {
+            true => Err("ERR the key belongs to a lock of a program: Redis clients cannot change it".into()),
+            false => Ok(()),
+        }
+    }
+
+    fn check_reply_size(&self, size: usize) -> Result<(), Failure> {
+        if size <= self.room.max(SMALL_REPLY) {
+            return Ok(());
+        }
+        Err(match self.shared.settings.buffer_bytes() {
+            limit if size <= limit => {
+                "TRYAGAIN the answer is too large while others have not read theirs (limit `bufferBytes`)".into()
+            }
+            limit => format!("ERR the answer has {size} bytes, and the limit is {limit} (`bufferBytes`): ask for less at once").into(),
+        })
+    }
+}

@@ -1,0 +1,72 @@
+//! `FLUSHDB` and `FLUSHALL`: they delete the keys that exist when they begin, one batch after the other.
+//!
+//! Keys with a lease stay. The locks of programs have such keys, and two processes would hold one lock.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use diskeyval_proto::internal::{KeyRangeExt, OpExt, ViewExt};
+use diskeyval_proto::{KeyRange, MAX_OPERATIONS, Op, View};
+
+use super::call::Call;
+use crate::protocol::{Failure, Outcome, Reply, SYNTAX};
+use crate::transaction::{DATABASES, Event, Keyspace, OPERATION};
+
+#[derive(Debug)]
+pub(crate) struct Flush {
+    view: View,
+    /// What is left to delete.
+    ranges: VecDeque<KeyRange>,
+}
+
+/// Returns the ranges of the store that a request empties.
+fn ranges(keyspace: &Keyspace, words: &[Bytes]) -> Result<VecDeque<KeyRange>, Failure> {
+    match &words[1..] {
+        [] => {}
+        [how] if how.eq_ignore_ascii_case(b"sync") || how.eq_ignore_ascii_case(b"async") => {}
+        _ => return Err(SYNTAX.into()),
+    }
+    let is_meant =
+        |database: &u8| *database == keyspace.database || words[0].eq_ignore_ascii_case(b"flushall");
+    Ok((0..DATABASES)
+        .filter(is_meant)
+        .flat_map(|database| keyspace.in_database(database).ranges(b"", true))
+        .collect())
+}
+
+impl Flush {
+    pub(crate) fn new(keyspace: &Keyspace, words: &[Bytes], view: &View) -> Result<Flush, Failure> {
+        Ok(Flush { view: view.clone(), ranges: ranges(keyspace, words)? })
+    }
+
+    /// Returns the next deletions, in a batch of so many bytes. There are none at the end.
+    pub(crate) fn next(&mut self, max_batch: usize) -> Vec<Op> {
+        let (mut ops, mut bytes): (Vec<Op>, usize) = (Vec::new(), 0);
+        while ops.is_empty()
+            && let Some(range) = self.ranges.pop_front()
+        {
+            for (key, _) in self.view.range(&range).filter(|(key, _)| !self.view.has_lease(key)) {
+                bytes += key.len() + OPERATION;
+                if let Some(last) = ops.last().filter(|_| ops.len() == MAX_OPERATIONS || bytes > max_batch) {
+                    self.ranges.push_front(range.rest(last.key(), false));
+                    break;
+                }
+                ops.push(Op::delete(key.clone()));
+            }
+        }
+        ops
+    }
+}
+
+/// Deletes the same keys within a transaction, which fails if they are too many.
+pub(super) fn in_transaction(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let keys = &mut call.keys;
+    keys.listings += 1;
+    let all = ranges(&call.caller.keyspace, words)?.into_iter().flat_map(|range| keys.range(range));
+    let deleted = all.map(|(key, _)| key.clone()).filter(|key| !keys.view.has_lease(key));
+    for key in deleted.take(MAX_OPERATIONS + 1).collect::<Vec<_>>() {
+        keys.delete(&key, Event::Del);
+    }
+    Ok(Reply::OK)
+}

@@ -1,0 +1,257 @@
+//! Commands for strings and counters.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use diskeyval_proto::internal::{Action, OpExt};
+use diskeyval_proto::{Expect, Expiry, Op};
+
+use super::call::Call;
+use super::expiry::{NewExpiry, Unit, positive_end, set_expiry};
+use super::floats::Float;
+use super::hash_encoding::{check_string, is_hash};
+use super::shared::Shared;
+use super::writes::{self, ReplyFrom, WritePlan};
+use crate::protocol::{Failure, NOT_AN_INTEGER, Outcome, Reply, SYNTAX, WRONG_TYPE, integer, wrong_number};
+use crate::transaction::{Editor, Event};
+
+/// Returns the value of a key that has to be a string.
+fn string(call: &mut Call<'_>, key: &Bytes) -> Result<Option<Bytes>, Failure> {
+    call.keys
+        .get(key)
+        .map(|value| if is_hash(&value) { Err(WRONG_TYPE.into()) } else { Ok(value) })
+        .transpose()
+}
+
+pub(super) fn get(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    Ok(Reply::optional(string(call, &words[1])?))
+}
+
+pub(super) fn mget(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    Ok(Reply::Array(
+        words[1..].iter().map(|key| Reply::optional(string(call, key).unwrap_or_default())).collect(),
+    ))
+}
+
+/// The options of `SET`.
+#[derive(Clone, Copy, Debug, Default)]
+struct Options {
+    /// Whether the key must exist, or must not.
+    exists: Option<bool>,
+    returns: bool,
+    keeps_time: bool,
+    end: Option<NewExpiry>,
+    /// Whether the time is one since 1970.
+    is_absolute: bool,
+}
+
+impl Options {
+    fn parse(mut words: &[Bytes], shared: &Shared) -> Result<Options, Failure> {
+        let mut options = Options::default();
+        while let [option, rest @ ..] = words {
+            words = rest;
+            let has_time = options.keeps_time || options.end.is_some();
+            match &option.to_ascii_uppercase()[..] {
+                b"NX" if options.exists != Some(true) => options.exists = Some(false),
+                b"XX" if options.exists != Some(false) => options.exists = Some(true),
+                b"GET" => options.returns = true,
+                b"KEEPTTL" if options.end.is_none() => options.keeps_time = true,
+                other => {
+                    let unit = Unit::of_option(other).filter(|_| !has_time).ok_or(SYNTAX)?;
+                    let (time, rest) = words.split_first().ok_or(SYNTAX)?;
+                    options.end = Some(positive_end(time, unit, shared, b"set")?);
+                    options.is_absolute = unit.is_absolute;
+                    words = rest;
+                }
+            }
+        }
+        Ok(options)
+    }
+
+    /// Returns when the key expires. `None`: at once.
+    fn expiry(&self) -> NewExpiry {
+        if self.keeps_time { Some(Expiry::Keep) } else { self.end.unwrap_or(Some(Expiry::Never)) }
+    }
+}
+
+fn set_after_reading(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let options = Options::parse(&words[3..], call.shared)?;
+    let key = &words[1];
+    let former =
+        if options.returns { string(call, key)? } else { options.exists.and_then(|_| call.keys.get(key)) };
+    let is_done = options.exists.is_none_or(|exists| exists == former.is_some());
+    if is_done {
+        match options.expiry() {
+            Some(expiry) => writes::set(&mut call.keys, key, words[2].clone(), expiry),
+            None => _ = call.keys.delete(key, Event::Del),
+        }
+    }
+    Ok(match (options.returns, is_done) {
+        (true, _) => Reply::optional(former),
+        (false, true) => Reply::OK,
+        (false, false) => Reply::Null,
+    })
+}
+
+pub(super) fn set(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+    let (key, value) = (&words[1], &words[2]);
+    if words.len() == 3 {
+        ops.push(Op::set(key.clone(), value.clone()));
+        return Ok(WritePlan::Blind(ReplyFrom::Ok));
+    }
+    let options = Options::parse(&words[3..], shared)?;
+    // Only a transaction remembers a date for `EXPIRETIME`.
+    let is_blind = !options.returns && !options.is_absolute;
+    let Some(expiry) = options.expiry().filter(|_| is_blind) else {
+        return Ok(WritePlan::AfterReading(set_after_reading));
+    };
+    let set = Op::new(key.clone(), Action::Set(value.clone(), expiry));
+    ops.push(match options.exists {
+        None => set,
+        Some(true) => set.only_if_exists(),
+        Some(false) => set.only_if(Expect::Absent),
+    });
+    Ok(WritePlan::Blind(ReplyFrom::OkOrNull))
+}
+
+pub(super) fn setnx(words: &[Bytes], _: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+    ops.push(Op::set(words[1].clone(), words[2].clone()).only_if(Expect::Absent));
+    Ok(WritePlan::Blind(ReplyFrom::Found))
+}
+
+pub(super) fn getset(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let former = string(call, &words[1])?;
+    call.keys.set(&words[1], words[2].clone(), Expiry::Never, Event::Set);
+    Ok(Reply::optional(former))
+}
+
+pub(super) fn getdel(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let former = string(call, &words[1])?;
+    call.keys.delete(&words[1], Event::Del);
+    Ok(Reply::optional(former))
+}
+
+pub(super) fn getex(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let unit = match &words[2..] {
+        [] => return get(call, words),
+        [option] if option.eq_ignore_ascii_case(b"PERSIST") => None,
+        [option, _] => Some(Unit::of_option(option).ok_or(SYNTAX)?),
+        _ => return Err(SYNTAX.into()),
+    };
+    let key = &words[1];
+    let Some(value) = string(call, key)? else { return Ok(Reply::Null) };
+    let end = match unit {
+        Some(unit) => positive_end(&words[3], unit, call.shared, b"getex")?,
+        None if call.keys.expires_in(key).is_none() => return Ok(Reply::Bulk(value)),
+        None => Some(Expiry::Never),
+    };
+    set_expiry(call, key, end);
+    Ok(Reply::Bulk(value))
+}
+
+/// Returns the pairs of keys and values. There must be a value for each key.
+fn pairs<'w>(
+    words: &'w [Bytes],
+    name: &str,
+) -> Result<impl Iterator<Item = (&'w Bytes, &'w Bytes)> + use<'w>, Failure> {
+    let (pairs, rest) = words[1..].as_chunks::<2>();
+    match rest {
+        [] => Ok(pairs.iter().map(|[key, value]| (key, value))),
+        _ => Err(wrong_number(name)),
+    }
+}
+
+pub(super) fn mset(words: &[Bytes], _: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+    ops.extend(pairs(words, "mset")?.map(|(key, value)| Op::set(key.clone(), value.clone())));
+    Ok(WritePlan::Blind(ReplyFrom::Ok))
+}
+
+pub(super) fn msetnx(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let mut are_new = true;
+    for (key, _) in pairs(words, "msetnx")? {
+        are_new &= call.keys.get(key).is_none();
+    }
+    if are_new {
+        pairs(words, "msetnx")?
+            .for_each(|(key, value)| call.keys.set(key, value.clone(), Expiry::Never, Event::Set));
+    }
+    Ok(Reply::flag(are_new))
+}
+
+pub(super) fn append(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let former = string(call, &words[1])?.unwrap_or_default();
+    overwrite(call, &words[1], &former, (former.len(), &words[2]), Event::Append)
+}
+
+pub(super) fn strlen(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    Ok(Reply::count(string(call, &words[1])?.map_or(0, |value| value.len())))
+}
+
+/// Writes bytes at an offset of a string, after zeros if the string is shorter. Returns the new length.
+fn overwrite(
+    call: &mut Call<'_>,
+    key: &Bytes,
+    former: &[u8],
+    (offset, part): (usize, &[u8]),
+    event: Event,
+) -> Outcome {
+    let end = offset.saturating_add(part.len());
+    if end > call.keys.limits.max_value {
+        return Err("ERR string exceeds maximum allowed size (maxValue)".into());
+    }
+    let mut editor = Editor::new(former, end.saturating_sub(former.len()));
+    editor.keep(0..offset.min(former.len()));
+    editor.insert(&vec![0; offset.saturating_sub(former.len())]);
+    editor.insert(part);
+    editor.keep(end..former.len());
+    let edited = editor.finish();
+    check_string(&edited.value)?;
+    call.keys.edit(key, edited, event);
+    Ok(Reply::count(end.max(former.len())))
+}
+
+/// Returns a place in a value of this length. Negative numbers count from its end.
+fn place(number: i64, len: usize) -> i64 {
+    if number < 0 { number.saturating_add(i64::try_from(len).unwrap_or(i64::MAX)) } else { number }
+}
+
+pub(super) fn getrange(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let from = integer(&words[2]).ok_or(NOT_AN_INTEGER)?;
+    let to = integer(&words[3]).ok_or(NOT_AN_INTEGER)?;
+    let value = string(call, &words[1])?.unwrap_or_default();
+    if to < from && from < 0 {
+        return Ok(Reply::bulk(""));
+    }
+    let from = usize::try_from(place(from, value.len())).unwrap_or(0);
+    let end = usize::try_from(place(to, value.len()).max(0).saturating_add(1)).unwrap_or(0).min(value.len());
+    Ok(Reply::Bulk(if from < end { value.slice(from..end) } else { Bytes::new() }))
+}
+
+pub(super) fn setrange(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let offset = integer(&words[2]).ok_or(NOT_AN_INTEGER)?;
+    let offset = usize::try_from(offset).map_err(|_| "ERR offset is out of range")?;
+    let (former, part) = (string(call, &words[1])?.unwrap_or_default(), &words[3]);
+    if part.is_empty() {
+        return Ok(Reply::count(former.len()));
+    }
+    overwrite(call, &words[1], &former, (offset, part), Event::SetRange)
+}
+
+/// Carries out `INCR`, `INCRBY`, `DECR` and `DECRBY`.
+pub(super) fn add(words: &[Bytes], _: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+    let mut by = words.get(2).map_or(Some(1), |text| integer(text)).ok_or(NOT_AN_INTEGER)?;
+    if matches!(words[0][0], b'd' | b'D') {
+        by = by.checked_neg().ok_or("ERR decrement would overflow")?;
+    }
+    ops.push(Op::add(words[1].clone(), by));
+    Ok(WritePlan::Blind(ReplyFrom::Counter(words[1].clone())))
+}
+
+pub(super) fn incrbyfloat(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let former = string(call, &words[1])?.map_or(Ok(Float::ZERO), |value| Float::parse(&value))?;
+    let sum = former.plus(Float::parse(&words[2])?)?;
+    call.keys.limits.check(0, sum.len())?;
+    call.keys.set(&words[1], sum.clone(), Expiry::Keep, Event::IncrByFloat);
+    Ok(Reply::Bulk(sum))
+}

@@ -1,0 +1,169 @@
+//! A connection: what has arrived, what is in flight, and what the client has not read yet.
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+
+use bytes::{Bytes, BytesMut};
+use diskeyval_proto::{Instant, MAX_OPERATIONS};
+
+use super::session::Session;
+use crate::commands::{Multi, SMALL_REPLY};
+use crate::protocol::{Bounds, Failure, Parser, ProtocolError, Reply, Words};
+
+/// Each client may have so many bytes of unread replies, and of requests that wait, even while the buffers are full.
+pub(crate) const SHARE: usize = SMALL_REPLY;
+
+/// The limit of both for a client that sends and does not read. Many libraries send a whole pipeline before they read the first reply,
+/// and would wait for ever.
+pub(crate) const MAX_KEPT: usize = 32 << 20;
+
+#[derive(Debug)]
+pub(super) struct Connection {
+    pub(super) session: Session,
+    pub(super) parser: Parser,
+    /// Requests that wait for their turn. They come before those in the parser.
+    pub(super) waiting: VecDeque<Request>,
+    /// How many bytes the client has sent so far.
+    pub(super) received: u64,
+    /// How many it had sent when a majority was last asked for a view. Only those requests may use that view, or a later one.
+    pub(super) confirmed: u64,
+    pub(super) unread: BytesMut,
+    pub(super) activity: Activity,
+    pub(super) retries: Retries,
+    /// How many requests may change keys in one transaction. Conflicts lower this number.
+    pub(super) max_pipelined: usize,
+    /// The client has closed its side.
+    pub(super) has_input_ended: bool,
+    /// The connection ends once its request in flight is answered.
+    pub(super) has_to_leave: bool,
+    /// The connection ends once all is read.
+    pub(super) is_closing: bool,
+    /// The connection ends even if the client has not read all.
+    pub(super) was_aborted: bool,
+    /// The last round of deliveries that had a message for the client.
+    pub(super) last_delivery: u64,
+    /// The memory that the connection took when it was last measured.
+    pub(super) memory: usize,
+}
+
+#[derive(Debug)]
+pub(super) enum Request {
+    Command(Words),
+    /// The `EXEC` of these commands.
+    Multi(Box<Multi>),
+    /// A request that was dropped as it arrived.
+    Refused(Failure),
+    Invalid(ProtocolError),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Activity {
+    Idle,
+    /// The last requests are in the batch of blind writes with this number.
+    Writing(u64),
+    /// The client waits for a view, or for the commit of what it has changed on one.
+    Waiting,
+}
+
+/// What earlier attempts of the next request have shown.
+#[derive(Debug, Default)]
+pub(super) struct Retries {
+    /// After this time, the request is not tried again.
+    pub(super) deadline: Option<Instant>,
+    /// How often commits of this node have blocked the request.
+    pub(super) blocks: u32,
+    /// The request does not share its commit with other clients.
+    pub(super) commits_alone: bool,
+    /// The request has a long script.
+    pub(super) needs_thread: bool,
+    /// The revision of the view of the last attempt.
+    pub(super) revision: u64,
+}
+
+impl Connection {
+    pub(super) fn new(session: Session) -> Connection {
+        Connection {
+            session,
+            parser: Parser::default(),
+            waiting: VecDeque::new(),
+            received: 0,
+            confirmed: 0,
+            unread: BytesMut::new(),
+            activity: Activity::Idle,
+            retries: Retries::default(),
+            max_pipelined: MAX_OPERATIONS,
+            has_input_ended: false,
+            has_to_leave: false,
+            is_closing: false,
+            was_aborted: false,
+            last_delivery: 0,
+            memory: 0,
+        }
+    }
+
+    /// Removes and returns the next request, if it has arrived.
+    pub(super) fn take(&mut self, max_batch: usize) -> Option<Request> {
+        let bounds = if self.session.is_authenticated { Bounds::of(max_batch) } else { Bounds::BEFORE_LOGIN };
+        self.waiting.pop_front().or_else(|| match self.parser.next(bounds) {
+            Ok(request) => request.map(|request| request.map_or_else(Request::Refused, Request::Command)),
+            Err(error) => Some(Request::Invalid(error)),
+        })
+    }
+
+    /// Removes and returns the next request if it fits, and had arrived when the present view was asked for.
+    pub(super) fn take_confirmed(
+        &mut self,
+        max_batch: usize,
+        fits: impl FnOnce(&Session, &Request) -> bool,
+    ) -> Option<Request> {
+        let request = self.take(max_batch)?;
+        if self.received - self.parser.len() as u64 <= self.confirmed && fits(&self.session, &request) {
+            return Some(request);
+        }
+        self.waiting.push_front(request);
+        None
+    }
+
+    /// Returns the first argument of the request that waits: mostly a key.
+    pub(super) fn next_key(&self) -> Option<&[u8]> {
+        let Request::Command(words) = self.waiting.front()? else { return None };
+        Some(words.get(1)?)
+    }
+
+    pub(super) fn reply(&mut self, reply: &Reply) {
+        if !self.was_aborted {
+            reply.write(self.session.version, &mut self.unread);
+        }
+    }
+
+    /// Returns the memory of the requests and replies, of an open `MULTI` block, and of the subscriptions.
+    pub(super) fn bytes(&self) -> usize {
+        let of_words = |words: &Words| words.iter().map(Bytes::len).sum::<usize>();
+        let waiting = match self.waiting.front() {
+            Some(Request::Command(words)) => of_words(words),
+            Some(Request::Multi(multi)) => multi.commands.iter().map(of_words).sum(),
+            Some(Request::Refused(_) | Request::Invalid(_)) | None => 0,
+        };
+        self.parser.memory()
+            + waiting
+            + self.session.queued_bytes()
+            + self.session.subscription_bytes
+            + self.unread.len()
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.activity == Activity::Idle
+    }
+
+    /// Returns whether the client has to read before there are more replies.
+    pub(super) fn must_read_first(&self) -> bool {
+        let is_blocked = self.parser.len() >= MAX_KEPT;
+        self.unread.len() > if is_blocked { MAX_KEPT } else { SHARE }
+    }
+
+    /// Returns whether the client is to be read. `has_room`: there is memory for more than its share.
+    pub(super) fn wants_input(&self, has_room: bool) -> bool {
+        let most = if has_room && self.unread.len() > SHARE { MAX_KEPT } else { SHARE };
+        !self.is_closing && !self.has_input_ended && (self.parser.lacks_bytes() || self.parser.len() < most)
+    }
+}

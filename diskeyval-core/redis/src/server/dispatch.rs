@@ -1,0 +1,221 @@
+//! Takes the next request of a client, and decides its path.
+
+use alloc::format;
+use alloc::vec;
+
+use bytes::Bytes;
+use diskeyval_proto::Read;
+
+use super::blind_writes::Gathered;
+use super::connection::{Activity, Request, SHARE};
+use super::session::Session;
+use super::views::Queue;
+use super::{BUFFERS_FULL, Server};
+use crate::ClientId;
+use crate::commands::{Command, Run, ServerCommand, sentinel_info, table};
+use crate::protocol::{Failure, Outcome, Reply, Words};
+
+/// What becomes of a request.
+enum Next {
+    Reply(Reply),
+    /// The request is in the next batch of blind writes.
+    Written,
+    /// The request waits until the client's requests before it are answered.
+    Later(Request),
+    /// The request waits for a view.
+    View(Queue, Request),
+    /// The connection ends, perhaps after a last reply.
+    Close(Option<Reply>),
+}
+
+/// Returns `true` for a line of an HTTP request. Any web page can have a browser send one, with commands after it.
+fn is_http(word: &[u8]) -> bool {
+    word.eq_ignore_ascii_case(b"post") || word.eq_ignore_ascii_case(b"host:")
+}
+
+fn refusal(session: &mut Session, command: Option<&Command>, why: Failure) -> Next {
+    session.note_refusal(command, &why);
+    Next::Reply(Reply::Error(why))
+}
+
+impl Server {
+    /// Begins with the next request of a client. Returns whether there may be another one.
+    pub(super) fn serve(&mut self, id: ClientId) -> bool {
+        let Some(connection) = self.connections.get_mut(&id) else { return false };
+        if connection.is_closing || connection.activity == Activity::Waiting {
+            return false;
+        }
+        let is_idle = connection.is_idle();
+        if connection.must_read_first() && !connection.has_to_leave {
+            return false;
+        }
+        let request = if connection.has_to_leave {
+            None
+        } else {
+            connection.take(self.shared.settings.limits().max_batch())
+        };
+        let next = match request {
+            None if is_idle && (connection.has_to_leave || connection.has_input_ended) => Next::Close(None),
+            None => return false,
+            Some(Request::Command(words)) if !is_http(&words[0]) => self.dispatch(id, words),
+            Some(request) if !is_idle => Next::Later(request),
+            Some(request @ Request::Multi(_)) => Next::View(Queue::Update, request),
+            Some(Request::Refused(why)) => refusal(&mut connection.session, None, why),
+            Some(Request::Invalid(error)) => {
+                Next::Close(Some(Reply::Error(format!("ERR Protocol error: {error}").into())))
+            }
+            Some(Request::Command(_)) => Next::Close(None),
+        };
+        let Some(connection) = self.connections.get_mut(&id) else { return false };
+        match next {
+            Next::Written => return true,
+            Next::Reply(reply) => {
+                connection.reply(&reply);
+                self.shared.requests += 1;
+                self.answered.push(id);
+                return true;
+            }
+            Next::Later(request) => connection.waiting.push_front(request),
+            Next::View(queue, request) => {
+                connection.waiting.push_front(request);
+                connection.activity = Activity::Waiting;
+                self.queues.push(queue, id, self.now);
+            }
+            Next::Close(reply) => {
+                reply.iter().for_each(|reply| connection.reply(reply));
+                connection.is_closing = true;
+                self.answered.push(id);
+            }
+        }
+        false
+    }
+
+    fn dispatch(&mut self, id: ClientId, words: Words) -> Next {
+        let (limits, are_buffers_full) = (self.shared.settings.limits(), self.are_buffers_full());
+        let Some(connection) = self.connections.get_mut(&id) else { return Next::Written };
+        let (is_idle, session) = (connection.is_idle(), &mut connection.session);
+        let command = table::of(&words);
+        let known = command.as_ref().ok().copied();
+        session.last = (known.map_or("NULL", |command| command.name), self.shared.unix_ms);
+        let command =
+            match command.and_then(|command| session.check(command, &words, limits).map(|()| command)) {
+                Ok(command) => command,
+                Err(_) if !is_idle => return Next::Later(Request::Command(words)),
+                Err(why) => return refusal(session, known, why),
+            };
+        let queue = match command.run {
+            Run::Write(write) if session.queued.is_none() => {
+                let resolved = session.caller.resolve(command, &words);
+                match self.gather_write(id, &resolved, write) {
+                    Gathered::Yes => return Next::Written,
+                    Gathered::Refused(why) if is_idle => return Next::Reply(Reply::Error(why)),
+                    Gathered::NeedsView if is_idle => Queue::Update,
+                    _ => return Next::Later(Request::Command(words)),
+                }
+            }
+            _ if !is_idle => return Next::Later(Request::Command(words)),
+            Run::Server(ServerCommand::Quit) => return Next::Close(Some(Reply::OK)),
+            Run::Server(ServerCommand::Exec) => {
+                return session
+                    .exec()
+                    .map_or_else(Next::Reply, |multi| Next::View(Queue::Update, Request::Multi(multi)));
+            }
+            Run::Server(own @ (ServerCommand::Multi | ServerCommand::Discard | ServerCommand::Reset)) => {
+                return Next::Reply(self.server_command(id, own, &words));
+            }
+            _ if session.queued.is_some() => {
+                return enqueue(session, command, &words, limits.max_batch(), are_buffers_full);
+            }
+            Run::Local(_) if command.name == "ping" && session.only_listens() && words.len() <= 2 => {
+                let text = words.get(1).cloned().unwrap_or_default();
+                return Next::Reply(Reply::Array(vec![Reply::bulk("pong"), Reply::Bulk(text)]));
+            }
+            Run::Local(run) => {
+                return Next::Reply(
+                    run(&mut self.shared, &mut session.caller, &words).unwrap_or_else(Reply::Error),
+                );
+            }
+            Run::Info(_) if session.endpoints.is_sentinel => {
+                return Next::Reply(sentinel_info(&self.shared, &words));
+            }
+            Run::Server(ServerCommand::Subscribe) if !session.endpoints.is_sentinel => {
+                self.prepare_subscription(id, &words);
+                Queue::Linearizable
+            }
+            Run::Server(ServerCommand::Sentinel) if self.majority.is_lost => {
+                return Next::Reply(super::sentinel::without_majority(
+                    &words,
+                    "TRYAGAIN this node reaches no majority".into(),
+                ));
+            }
+            Run::Info(_) | Run::Server(ServerCommand::Watch | ServerCommand::Sentinel) => Queue::Linearizable,
+            Run::Server(own) => return Next::Reply(self.server_command(id, own, &words)),
+            Run::Read(_) => Queue::of_reads(session.read),
+            Run::Write(_) | Run::Update(_) | Run::Script | Run::Flush => Queue::Update,
+        };
+        Next::View(queue, Request::Command(words))
+    }
+
+    /// Carries out a command that concerns connections and no keys.
+    pub(super) fn server_command(&mut self, id: ClientId, command: ServerCommand, words: &[Bytes]) -> Reply {
+        self.try_server_command(id, command, words).unwrap_or_else(Reply::Error)
+    }
+
+    fn try_server_command(&mut self, id: ClientId, command: ServerCommand, words: &[Bytes]) -> Outcome {
+        let Some(connection) = self.connections.get_mut(&id) else { return Ok(Reply::Null) };
+        let (session, settings) = (&mut connection.session, &self.shared.settings);
+        match command {
+            ServerCommand::Auth => session.auth(&settings.users, words),
+            ServerCommand::Hello => session.hello(&settings.users, words),
+            ServerCommand::Multi => session.multi(),
+            ServerCommand::Discard => session.discard(),
+            ServerCommand::Unwatch => Ok(session.unwatch()),
+            ServerCommand::ReadOnly | ServerCommand::ReadWrite => {
+                session.read = if command == ServerCommand::ReadOnly { Read::Local } else { settings.read };
+                Ok(Reply::OK)
+            }
+            ServerCommand::Reset => Ok(self.reset(id)),
+            ServerCommand::Client => self.client_command(id, words),
+            ServerCommand::Role => Ok(self.sentinel.role(session, settings)),
+            ServerCommand::Sentinel => self.sentinel.command(session, settings, words),
+            ServerCommand::Subscribe => self.subscribe(id, words, 0),
+            ServerCommand::Unsubscribe => Ok(self.unsubscribe(id, words)),
+            ServerCommand::Exec | ServerCommand::Quit | ServerCommand::Watch => {
+                unreachable!("these are never queued")
+            }
+        }
+    }
+
+    fn reset(&mut self, id: ClientId) -> Reply {
+        self.unsubscribe_all(id);
+        if let Some(connection) = self.connections.get_mut(&id) {
+            let Session { endpoints, server_name, since, .. } = core::mem::take(&mut connection.session);
+            connection.session = Session::new(id, endpoints, &self.shared);
+            (connection.session.server_name, connection.session.since) = (server_name, since);
+        }
+        Reply::Simple("RESET")
+    }
+}
+
+/// Adds a command to the open `MULTI` block.
+fn enqueue(
+    session: &mut Session,
+    command: &Command,
+    words: &[Bytes],
+    max_bytes: usize,
+    are_buffers_full: bool,
+) -> Next {
+    let queued = match command.run {
+        Run::Server(ServerCommand::Watch) => {
+            return Next::Reply(Reply::Error("ERR WATCH inside MULTI is not allowed".into()));
+        }
+        Run::Server(ServerCommand::Subscribe) => Err("ERR Command not allowed inside a transaction".into()),
+        _ if are_buffers_full
+            && session.queued_bytes() + words.iter().map(Bytes::len).sum::<usize>() > SHARE =>
+        {
+            Err(BUFFERS_FULL.into())
+        }
+        _ => session.enqueue(words, max_bytes),
+    };
+    queued.map_or_else(|why| refusal(session, None, why), Next::Reply)
+}

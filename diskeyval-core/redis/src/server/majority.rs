@@ -1,0 +1,85 @@
+//! Checks once a second that the node reaches a majority, and disconnects all clients after five seconds without one.
+//!
+//! Libraries and load balancers choose another node only when a connection ends. A subscriber would otherwise wait for ever.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::{Error, Instant, Read};
+
+use super::errors::is_cut_off;
+use super::{Ask, InFlight, Server};
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The checks are counted, and not the time. So a pause of this process counts as one second, however long it is.
+const MAX_FAILED_CHECKS: u32 = 5;
+
+#[derive(Debug, Default)]
+pub(super) struct Majority {
+    /// When the next check is due. `None`: there were no clients.
+    check_at: Option<Instant>,
+    /// The checks since a majority has last confirmed a view or a batch.
+    unconfirmed: u32,
+    pub(super) is_lost: bool,
+}
+
+impl Majority {
+    pub(super) fn confirm(&mut self) {
+        if core::mem::take(&mut self.is_lost) {
+            tracing::info!(target: crate::LOG, "this node reaches a majority again, and keeps its Redis clients");
+        }
+        self.unconfirmed = 0;
+    }
+}
+
+impl Server {
+    pub(super) fn majority_due_at(&self) -> Option<Instant> {
+        self.majority.check_at
+    }
+
+    pub(super) fn check_majority(&mut self) {
+        let majority = &mut self.majority;
+        if majority.check_at.is_none() && self.connections.is_empty()
+            || self.now < *majority.check_at.get_or_insert(self.now + CHECK_INTERVAL)
+        {
+            return;
+        }
+        // Clients that reconnect again and again must not begin the count anew.
+        if self.connections.is_empty() && majority.unconfirmed == 0 {
+            majority.check_at = None;
+            return;
+        }
+        majority.check_at = Some(self.now + CHECK_INTERVAL);
+        if majority.unconfirmed > 0
+            && majority.unconfirmed.is_multiple_of(MAX_FAILED_CHECKS)
+            && !is(Mutant::ClientsStayWithoutMajority)
+        {
+            if !core::mem::replace(&mut majority.is_lost, true) {
+                tracing::warn!(target: crate::LOG, "this node has reached no majority for 5 s, and disconnects its Redis clients until it does");
+            }
+            self.sentinel.forget_failures();
+            self.connections.keys().copied().collect::<Vec<_>>().into_iter().for_each(|id| self.abort(id));
+        }
+        self.majority.unconfirmed += 1;
+        self.ask(Ask::View(Read::Linearizable), InFlight::Probe);
+        if self.sentinel.has_listeners() {
+            self.ask(Ask::Members, InFlight::Members);
+        }
+    }
+
+    pub(super) fn on_probe(&mut self, has_majority: bool) {
+        if has_majority {
+            self.majority.confirm();
+            self.announce_failures();
+        }
+    }
+
+    /// Takes an error of the node. Once the majority is lost, clients that have connected since leave after their reply.
+    pub(super) fn note_error(&mut self, error: &Error) {
+        if self.majority.is_lost && is_cut_off(error) {
+            self.send_away(|_| true);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Carries out the next requests of one client in one transaction.
+//!
+//! So a pipeline in which reads and writes take turns needs no round trip for each of them. After a conflict, all requests from the
+//! first change on run again, and fewer of them share a transaction.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use diskeyval_proto::MAX_OPERATIONS;
+use diskeyval_proto::internal::{Mutant, is};
+
+use super::connection::{Connection, Request, SHARE};
+use super::session::Session;
+use crate::ClientId;
+use crate::commands::{Call, Postponed, Run, table};
+use crate::protocol::Reply;
+use crate::transaction::{Limits, ReadWriteSet};
+
+/// Other clients get their turn when edits have copied so many bytes, or when scripts have run for so long.
+const MAX_COPIED: usize = 32 << 20;
+const MAX_SCRIPT_TIME: Duration = Duration::from_millis(5);
+
+/// Requests of one client whose replies wait for a commit.
+#[derive(Debug)]
+pub(super) struct Attempt {
+    pub(super) client: ClientId,
+    /// The first request that changes keys and all after it, each with its reply.
+    pub(super) requests: Vec<(Request, Reply)>,
+    /// The database of the client afterwards. A `MULTI` block can select another one.
+    pub(super) database: u8,
+}
+
+/// What a transaction has done.
+pub(super) struct Executed {
+    /// The number of requests that have their reply, since nothing had changed until then.
+    pub(super) answered: usize,
+    pub(super) attempt: Attempt,
+    pub(super) set: ReadWriteSet,
+    /// Why the request after the last one was left.
+    pub(super) postponed: Option<Postponed>,
+}
+
+/// Returns whether a request can share a transaction with others. One that lists keys takes a turn of its own.
+pub(super) fn can_share(session: &Session, request: &Request, may_write: bool, limits: Limits) -> bool {
+    let Request::Command(words) = request else { return false };
+    let Ok(command) = table::of(words) else { return false };
+    let fits = match command.run {
+        Run::Read(_) => command.names_keys(),
+        Run::Write(_) | Run::Update(_) | Run::Script => may_write,
+        _ => false,
+    };
+    fits && session.check(command, words, limits).is_ok()
+}
+
+pub(super) fn run(call: &mut Call<'_>, request: &Request) -> Result<Reply, Postponed> {
+    match request {
+        Request::Command(words) => call.command(words),
+        Request::Multi(multi) => call.multi(multi),
+        Request::Refused(why) | Request::Invalid(why) => Ok(Reply::Error(why.clone())),
+    }
+}
+
+/// Carries out a request, and those after it that may use the same view. `may_write`: a majority has confirmed the view.
+pub(super) fn execute(
+    connection: &mut Connection,
+    first: Request,
+    mut call: Call<'_>,
+    may_write: bool,
+) -> Executed {
+    let (limits, mut requests, mut postponed) = (call.keys.limits, Vec::new(), None);
+    let (mut answered, mut bytes, mut scripts_began) = (0, 0, None);
+    let goes_on = connection.waiting.len() + connection.parser.len() > 0
+        && can_share(&connection.session, &first, may_write, limits);
+    let mut next = Some(first);
+    while let Some(request) = next.take() {
+        let reply = match run(&mut call, &request) {
+            Ok(reply) => reply,
+            Err(why) => {
+                connection.waiting.push_front(request);
+                postponed = Some(why);
+                break;
+            }
+        };
+        bytes += reply.size();
+        let waits_for_commit =
+            call.keys.has_changes() && !(call.keys.depends_on_others && is(Mutant::RedisCommitsApart));
+        if waits_for_commit || matches!(request, Request::Multi(_)) {
+            requests.push((request, reply));
+        } else {
+            connection.reply(&reply);
+            answered += 1;
+        }
+        let script_time = call.script_start().map(|start| start.since(*scripts_began.get_or_insert(start)));
+        let has_room = answered + requests.len() < MAX_OPERATIONS
+            && requests.len() < connection.max_pipelined
+            && bytes <= SHARE
+            && call.keys.copied <= MAX_COPIED
+            && script_time.is_none_or(|time| time <= MAX_SCRIPT_TIME);
+        if goes_on && has_room {
+            next = connection.take_confirmed(limits.max_batch(), |session, request| {
+                can_share(session, request, may_write, limits)
+            });
+        }
+    }
+    let attempt = Attempt { client: call.caller.id, requests, database: call.caller.keyspace.database };
+    Executed { answered, attempt, set: call.keys.finish(), postponed }
+}

@@ -1,0 +1,306 @@
+//! Subscriptions, and the delivery of messages from the journal of the node.
+//!
+//! The journal has what the subscribers can match: only published messages, or also the events of keys. It begins before the view that
+//! confirms a `SUBSCRIBE`, so a subscriber gets all messages after that view, or is disconnected.
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::format;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use diskeyval_proto::Error;
+use diskeyval_proto::internal::{JournalPage, JournalScope, Mutant, Step, compact, is};
+
+use super::connection::{MAX_KEPT, Request, SHARE};
+use super::sentinel::SWITCH_MASTER;
+use super::session::Session;
+use super::{Ask, InFlight, Server};
+use crate::commands::{MESSAGES, Message, NO_CHANNEL, Run, ServerCommand, Subscription, is_hash, table};
+use crate::protocol::{Outcome, Reply};
+use crate::transaction::events_of;
+use crate::{ClientId, RequestId};
+
+/// The memory of a subscription besides its name.
+const SUBSCRIPTION_BYTES: usize = 512;
+
+/// One round of deliveries ends after about so many bytes. Then the sockets are written, and other clients get their turn.
+const ROUND_BYTES: usize = 1 << 20;
+
+/// What the journal contains.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Scope {
+    #[default]
+    Nothing,
+    Messages,
+    MessagesAndEvents,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Deliveries {
+    /// What the node was last asked for.
+    scope: Scope,
+    /// The clients whose `SUBSCRIBE` waits for its view, with what it needs.
+    preparing: BTreeMap<ClientId, Scope>,
+    /// The requests for pages, each with its answer once that is here.
+    pages: BTreeMap<RequestId, Option<Result<Box<JournalPage>, Error>>>,
+    steps: VecDeque<Step>,
+    /// The messages of one log entry that are not delivered yet, and its revision.
+    messages: VecDeque<Message>,
+    revision: u64,
+    /// The number of the present round.
+    round: u64,
+}
+
+impl Deliveries {
+    pub(super) fn add_page(&mut self, request: RequestId, page: Result<Box<JournalPage>, Error>) {
+        self.pages.insert(request, Some(page));
+    }
+
+    pub(super) fn has_backlog(&self) -> bool {
+        !self.messages.is_empty() || !self.steps.is_empty()
+    }
+
+    pub(super) fn end_preparation(&mut self, id: ClientId) {
+        self.preparing.remove(&id);
+    }
+
+    /// Returns the next message of the journal.
+    fn next_message(&mut self) -> Option<Message> {
+        while self.messages.is_empty() {
+            self.revision = self.steps.front()?.revision;
+            let count = self.steps.iter().take_while(|step| step.revision == self.revision).count();
+            let steps: Vec<Step> = self.steps.drain(..count).collect();
+            let mut events = events_of(&steps, is_hash);
+            events.dedup_by(|(later, _), (earlier, _)| {
+                later.key == earlier.key && is(Mutant::RedisEventsMerged)
+            });
+            self.messages
+                .extend(events.into_iter().flat_map(|(step, event)| Message::of(step, event)).flatten());
+        }
+        self.messages.pop_front()
+    }
+}
+
+fn is_for_patterns(words: &[Bytes]) -> bool {
+    matches!(words[0][0], b'p' | b'P')
+}
+
+/// Returns the subscriptions that a request names.
+fn named(words: &[Bytes]) -> impl Iterator<Item = Subscription> {
+    words[1..].iter().map(|name| Subscription { is_pattern: is_for_patterns(words), name: name.clone() })
+}
+
+fn scope_of(words: &[Bytes]) -> Scope {
+    if named(words).any(|subscription| subscription.can_match_events()) {
+        Scope::MessagesAndEvents
+    } else {
+        Scope::Messages
+    }
+}
+
+fn bytes_of(subscription: &Subscription) -> usize {
+    SUBSCRIPTION_BYTES + 2 * subscription.name.len()
+}
+
+/// Returns the reply about one channel or pattern.
+fn confirmation(session: &Session, words: &[Bytes], name: Reply) -> Reply {
+    Reply::Push(vec![
+        Reply::bulk(words[0].to_ascii_lowercase()),
+        name,
+        Reply::count(session.subscriptions.len()),
+    ])
+}
+
+impl Server {
+    /// Lets the journal have what a `SUBSCRIBE` needs, before its view is asked for.
+    pub(super) fn prepare_subscription(&mut self, id: ClientId, words: &[Bytes]) {
+        self.deliveries.preparing.insert(id, scope_of(words));
+        self.ask_journal();
+    }
+
+    /// Carries out a `SUBSCRIBE` on a view of this revision, and those after it in the pipeline.
+    pub(super) fn subscribe_confirmed(&mut self, id: ClientId, words: &[Bytes], revision: u64) {
+        let (prepared, limits) =
+            (self.deliveries.preparing.remove(&id).unwrap_or_default(), self.shared.settings.limits());
+        let fits = |_: &Session, request: &Request| {
+            let Request::Command(words) = request else { return false };
+            let run = table::of(words).map(|command| command.run);
+            matches!(run, Ok(Run::Server(ServerCommand::Subscribe))) && scope_of(words) <= prepared
+        };
+        let mut next = Some(Request::Command(words.to_vec()));
+        while let Some(Request::Command(words)) = next {
+            let reply = self.subscribe(id, &words, revision).unwrap_or_else(Reply::Error);
+            self.finish(id, &reply);
+            let connection = self.connections.get_mut(&id).filter(|connection| !connection.must_read_first());
+            next = connection.and_then(|connection| connection.take_confirmed(limits.max_batch(), fits));
+        }
+    }
+
+    /// Adds channels or patterns, for the messages after a revision. Returns a reply for each.
+    pub(super) fn subscribe(&mut self, id: ClientId, words: &[Bytes], since: u64) -> Outcome {
+        // Subscriptions stay, so they leave half of the buffers for requests and replies.
+        let room = self.room().saturating_sub(self.shared.settings.buffer_bytes() / 2);
+        let Some(connection) = self.connections.get_mut(&id) else { return Ok(Reply::Null) };
+        let session = &mut connection.session;
+        // What arrives by a pattern, or about keys, is filtered. Libraries ask sentinels for channels that begin with a sign.
+        let is_open = |channel: &Bytes| {
+            is_for_patterns(words)
+                || [&b"__key"[..], b"+", b"-"].iter().any(|start| channel.starts_with(start))
+        };
+        if !words[1..].iter().all(|channel| is_open(channel) || session.caller.keyspace.may_read(channel)) {
+            return Err(NO_CHANNEL.into());
+        }
+        let added: usize =
+            named(words).filter(|new| !session.subscriptions.contains(new)).map(|new| bytes_of(&new)).sum();
+        if session.subscription_bytes + added > SHARE && added > room {
+            let count = session.subscriptions.len();
+            return Err(format!("ERR there is no memory for more than {count} subscriptions of this client (limit `bufferBytes`)").into());
+        }
+        let mut replies = Vec::new();
+        for Subscription { is_pattern, name } in named(words) {
+            let subscription = Subscription { is_pattern, name: compact(&[&name]) };
+            if subscription.matches(SWITCH_MASTER.as_bytes()) {
+                self.sentinel.listeners.insert(id);
+            }
+            if session.subscriptions.insert(subscription.clone()) {
+                session.subscription_bytes += bytes_of(&subscription);
+                if !session.endpoints.is_sentinel {
+                    Arc::make_mut(&mut self.shared.subscribers).add(&subscription, id, since);
+                }
+            }
+            replies.push(confirmation(session, words, Reply::Bulk(name)));
+        }
+        self.measure(id);
+        Ok(Reply::Several(replies))
+    }
+
+    pub(super) fn unsubscribe(&mut self, id: ClientId, words: &[Bytes]) -> Reply {
+        let Some(connection) = self.connections.get_mut(&id) else { return Reply::Null };
+        let session = &mut connection.session;
+        let given: Vec<Subscription> = match words {
+            [_] => session
+                .subscriptions
+                .iter()
+                .filter(|one| one.is_pattern == is_for_patterns(words))
+                .cloned()
+                .collect(),
+            _ => named(words).collect(),
+        };
+        if given.is_empty() {
+            return confirmation(session, words, Reply::Null);
+        }
+        let remove = |subscription: Subscription| {
+            if session.subscriptions.remove(&subscription) {
+                session.subscription_bytes -= bytes_of(&subscription);
+                if !session.endpoints.is_sentinel {
+                    Arc::make_mut(&mut self.shared.subscribers).remove(&subscription, id);
+                }
+            }
+            confirmation(session, words, Reply::Bulk(subscription.name))
+        };
+        Reply::Several(given.into_iter().map(remove).collect())
+    }
+
+    pub(super) fn unsubscribe_all(&mut self, id: ClientId) {
+        self.deliveries.end_preparation(id);
+        self.sentinel.listeners.remove(&id);
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let session = &mut connection.session;
+        session.subscription_bytes = 0;
+        for subscription in
+            core::mem::take(&mut session.subscriptions).iter().filter(|_| !session.endpoints.is_sentinel)
+        {
+            Arc::make_mut(&mut self.shared.subscribers).remove(subscription, id);
+        }
+    }
+
+    /// Asks for the next page of the journal, or for another scope.
+    pub(super) fn ask_journal(&mut self) {
+        let (subscribers, deliveries) = (&self.shared.subscribers, &mut self.deliveries);
+        let subscribed = match subscribers.want_events() {
+            true => Scope::MessagesAndEvents,
+            false if subscribers.is_empty() => Scope::Nothing,
+            false => Scope::Messages,
+        };
+        let scope = deliveries.preparing.values().copied().fold(subscribed, Scope::max);
+        let needs_page = scope != Scope::Nothing && deliveries.pages.is_empty() && !deliveries.has_backlog();
+        if core::mem::replace(&mut deliveries.scope, scope) != scope || needs_page {
+            let journal =
+                JournalScope { messages: MESSAGES.into(), other_keys: scope == Scope::MessagesAndEvents };
+            let request =
+                self.ask(Ask::Journal((scope != Scope::Nothing).then_some(journal)), InFlight::Journal);
+            self.deliveries.pages.insert(request, None);
+        }
+    }
+
+    /// Passes the next messages on to their subscribers.
+    pub(super) fn deliver(&mut self) {
+        while let Some(page) = self
+            .deliveries
+            .pages
+            .first_entry()
+            .filter(|page| page.get().is_some())
+            .and_then(|page| page.remove())
+        {
+            let page =
+                page.map_or(JournalPage { messages_lost: u64::MAX, ..JournalPage::default() }, |page| *page);
+            self.disconnect_after_loss(&page);
+            self.deliveries.steps.extend(page.steps);
+        }
+        if !self.deliveries.has_backlog() {
+            return;
+        }
+        self.deliveries.round += 1;
+        let (subscribers, mut bytes) = (self.shared.subscribers.clone(), 0);
+        while bytes < ROUND_BYTES
+            && let Some(message) = self.deliveries.next_message()
+        {
+            bytes += message.channel.len();
+            for (pattern, clients) in subscribers.of(&message.channel) {
+                let (reply, revision) = (message.reply(pattern), self.deliveries.revision);
+                for (id, _) in clients.iter().filter(|(_, since)| **since < revision) {
+                    bytes += reply.size();
+                    self.push(*id, &message, &reply);
+                }
+            }
+        }
+    }
+
+    /// Ends the connections of the subscribers that may have missed something. So they find out.
+    fn disconnect_after_loss(&mut self, page: &JournalPage) {
+        if page.messages_lost == 0 && page.others_lost == 0 {
+            return;
+        }
+        let mut lost = BTreeSet::new();
+        for (subscription, clients) in self.shared.subscribers.all() {
+            let up_to =
+                page.messages_lost.max(if subscription.can_match_events() { page.others_lost } else { 0 });
+            lost.extend(clients.iter().filter(|(_, since)| **since < up_to).map(|(id, _)| *id));
+        }
+        if page.messages_lost == u64::MAX {
+            lost.extend(self.deliveries.preparing.keys());
+        }
+        self.send_away(|session| lost.contains(&session.caller.id));
+        lost.into_iter().for_each(|id| self.unsubscribe_all(id));
+    }
+
+    fn push(&mut self, id: ClientId, message: &Message, reply: &Reply) {
+        let max_unread = if self.are_buffers_full() { SHARE } else { MAX_KEPT };
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        if connection.is_closing || !connection.session.caller.keyspace.may_read(&message.subject) {
+            return;
+        }
+        // Only what earlier rounds have left shows that the client does not read.
+        if core::mem::replace(&mut connection.last_delivery, self.deliveries.round) != self.deliveries.round {
+            if connection.unread.len() > max_unread {
+                return self.give_up(id, "does not read its messages");
+            }
+            self.answered.push(id);
+        }
+        connection.reply(reply);
+        self.measure(id);
+    }
+}

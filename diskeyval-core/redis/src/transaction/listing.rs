@@ -1,0 +1,73 @@
+//! Counts and lists the keys of a transaction.
+
+use bytes::Bytes;
+use diskeyval_proto::KeyRange;
+use diskeyval_proto::internal::{Change, KeyRangeExt, ViewExt};
+
+use super::{Keyspace, Transaction, locate};
+
+/// Returns the name of a key of the store in its database.
+fn name(key: &Bytes) -> Bytes {
+    key.slice_ref(locate(key).map_or(key, |(_, name)| name))
+}
+
+impl Transaction<'_> {
+    /// Returns the number of keys that a connection sees. The time does not depend on that number.
+    pub(crate) fn count(&mut self, keyspace: &Keyspace) -> usize {
+        self.listings += 1;
+        let count = |range: &KeyRange| {
+            let changed = self.set.write_set().filter(|key| range.contains(key));
+            changed.fold(self.view.count(range), |count, key| {
+                let is_set = matches!(self.change_of(key), Some(Change::Set(..)));
+                count + usize::from(is_set) - usize::from(self.view.get(key).is_some())
+            })
+        };
+        keyspace.ranges(b"", false).iter().map(count).sum()
+    }
+
+    /// Returns the name of any key that a connection sees, chosen by a random number.
+    pub(crate) fn random_name(&mut self, keyspace: &Keyspace, random: usize) -> Option<Bytes> {
+        let mut place = random.checked_rem(self.count(keyspace))?;
+        for range in keyspace.ranges(b"", false) {
+            match self.view.nth(&range, place) {
+                Some(key) if !matches!(self.change_of(key), Some(Change::Deleted)) => return Some(name(key)),
+                Some(_) => break,
+                None => place -= self.view.count(&range),
+            }
+        }
+        // The place is that of an own change.
+        self.list(keyspace, b"", None).next().map(|(name, _)| name)
+    }
+
+    /// Returns the names with a prefix that a connection sees after a name, sorted, with their values.
+    pub(crate) fn list(
+        &mut self,
+        keyspace: &Keyspace,
+        prefix: &[u8],
+        after: Option<Bytes>,
+    ) -> impl Iterator<Item = (Bytes, &Bytes)> {
+        self.listings += 1;
+        let (this, after) = (&*self, after.map(|after| keyspace.stored(&after)));
+        let ranges = keyspace.ranges(prefix, false).into_iter().filter_map(move |range| match &after {
+            Some(after) if after >= range.start() => range.contains(after).then(|| range.rest(after, false)),
+            _ => Some(range),
+        });
+        ranges.flat_map(|range| this.range(range)).map(|(key, value)| (name(key), value))
+    }
+
+    /// Returns the keys of a range of the store, sorted, with their values.
+    pub(crate) fn range(&self, range: KeyRange) -> impl Iterator<Item = (&Bytes, &Bytes)> {
+        let stored = self.view.range(&range).map(|(key, found)| (key, &found.value));
+        let mut stored = stored.filter(|(key, _)| self.change_of(key).is_none()).peekable();
+        let set = self.set.entries.iter().filter_map(move |(key, entry)| match &entry.access.change {
+            Some(Change::Set(value, _)) if range.contains(key) => Some((key, value)),
+            _ => None,
+        });
+        let mut set = set.peekable();
+        core::iter::from_fn(move || match (set.peek(), stored.peek()) {
+            (Some(new), Some(old)) if new > old => stored.next(),
+            (Some(_), _) => set.next(),
+            (None, _) => stored.next(),
+        })
+    }
+}
