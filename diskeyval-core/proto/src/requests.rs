@@ -547,7 +547,7 @@ impl PendingRequests {
     /// reads, and whether a lease is enough.
     pub(crate) fn take_question(&mut self) -> Option<(u64, bool)> {
         self.route.as_ref()?;
-        self.reads.take_question()
+        self.reads.take_question(self.now)
     }
 
     /// The leader has answered a read-index request. `None` means that it does not lead.

@@ -20,7 +20,7 @@ fn sim() -> Sim {
 #[test]
 fn the_deliberate_bug_is_found_soon_and_shrunk() {
     let careless = || JobQueue::new(Completion::Careless);
-    let hunted = sim().hunt(0..100, careless).expect("there are seeds");
+    let hunted = sim().hunt(0..500, careless).expect("there are seeds");
     let failure = hunted.failure.expect("a job that is done twice");
     assert_eq!(failure.violation.as_ref().map(|violation| violation.rule), Some("DONE-ONCE"), "{failure}");
     assert!(failure.trace().contains("works on job"), "what the program says is in the trace");

@@ -502,14 +502,14 @@ impl Leader {
             return;
         }
         let is_established = self.is_established(common);
-        mutate!(is_established, ReadBeforeOwnCommit => is_established || self.rounds.is_due());
+        mutate!(is_established, ReadBeforeOwnCommit => is_established || self.rounds.is_due(common.now));
         if !is_established {
             return;
         }
-        if self.rounds.is_due() {
+        if self.rounds.is_due(common.now) {
             let round = common.next_round();
             common.metrics.read_rounds += 1;
-            self.rounds.begin(round, common.commit);
+            self.rounds.begin(round, common.commit, common.now);
             self.ask_round(common, round);
         }
         if let Some(round) = self.confirmed_round(common) {

@@ -54,7 +54,7 @@ pub(crate) use message::HashVerdict;
 pub(crate) use message::{Append, Heartbeat, VoteRequest};
 pub(crate) use message::{Directive, Outgoing, Pledge, Received, SnapshotChunk};
 pub(crate) use progress::{Progress, Replication};
-pub(crate) use read_index::Requester;
+pub(crate) use read_index::{READ_GATHERING, Requester};
 pub(crate) use reset_permission::is_reset_permission;
 pub(crate) use snapshot::{Base, SnapshotMessage};
 pub(crate) use transfer::TransferError;

@@ -4,13 +4,19 @@
 //! 1. The number of a round is unique within a process run, across terms.
 //! 2. A round starts after the reads that it serves were requested, and after an entry of the leader's term
 //!    is committed. Its index is the commit index at that time.
-//! 3. A confirmation counts only in the term and on the link of its round.
+//! 3. A confirmation counts only in the term and on the link of its round. It counts for all earlier rounds, too.
 
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::NotNow;
 use crate::mutants::{Mutant, is};
-use crate::types::{Index, NodeId};
+use crate::types::{Index, Instant, NodeId};
+
+/// Reads wait at most so long for the answer to an earlier round or request, so that many share the next one. Where nodes are far
+/// apart, several are open at once, and no read takes two round trips.
+pub(crate) const READ_GATHERING: Duration = Duration::from_millis(4);
 
 /// The origin of a request to the leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -39,26 +45,29 @@ impl Requester {
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Rounds {
     waiting: Vec<Requester>,
-    current: Option<Round>,
+    /// The oldest first.
+    open: VecDeque<Round>,
 }
 
 #[derive(Clone, Debug, Hash)]
 struct Round {
     number: u64,
     index: Index,
+    began: Instant,
     requesters: Vec<Requester>,
 }
 
-/// The largest number of waiting requests. Honest nodes have one open request each, so only a faulty peer
+/// The largest number of unanswered requests. Honest nodes have a few dozen open requests each, so only a faulty peer
 /// can reach this.
 pub(super) const MAX_REQUESTERS: usize = 1024;
 
 impl Rounds {
     pub(super) fn ask(&mut self, requester: Requester) -> Result<(), NotNow> {
-        if self.waiting.len() >= MAX_REQUESTERS {
+        let in_rounds: usize = self.open.iter().map(|round| round.requesters.len()).sum();
+        if self.waiting.len() + in_rounds >= MAX_REQUESTERS {
             return Err(NotNow);
         }
-        match &mut self.current {
+        match self.open.back_mut() {
             Some(round) if is(Mutant::JoinsRoundUnderWay) => round.requesters.push(requester),
             Some(_) | None => self.waiting.push(requester),
         }
@@ -69,45 +78,45 @@ impl Rounds {
     /// and would take a late answer for its own.
     pub(super) fn forget(&mut self, peer: &NodeId) {
         self.waiting.retain(|requester| !requester.is_peer(peer));
-        if let Some(round) = &mut self.current {
+        self.open.retain_mut(|round| {
             round.requesters.retain(|requester| !requester.is_peer(peer));
-        }
+            !round.requesters.is_empty()
+        });
     }
 
     /// Returns `true` if no read waits and no round is open.
     pub(super) fn is_idle(&self) -> bool {
-        self.current.is_none() && self.waiting.is_empty()
+        self.open.is_empty() && self.waiting.is_empty()
     }
 
-    /// Returns `true` if a read waits and no round is open.
-    pub(super) fn is_due(&self) -> bool {
-        self.current.is_none() && !self.waiting.is_empty()
+    /// Returns `true` if a read waits, and no round is open or the open ones are slow.
+    pub(super) fn is_due(&self, now: Instant) -> bool {
+        !self.waiting.is_empty() && self.open.front().is_none_or(|round| now >= round.began + READ_GATHERING)
     }
 
-    pub(super) fn begin(&mut self, number: u64, index: Index) {
+    pub(super) fn begin(&mut self, number: u64, index: Index, now: Instant) {
         let requesters = core::mem::take(&mut self.waiting);
-        self.current = Some(Round { number, index, requesters });
+        self.open.push_back(Round { number, index, began: now, requesters });
     }
 
-    /// Returns the number of the open round.
+    /// Returns the number of the latest open round.
     pub(super) fn current(&self) -> Option<u64> {
-        self.current.as_ref().map(|round| round.number)
+        self.open.back().map(|round| round.number)
     }
 
     /// Handles the confirmation of all rounds up to this number by a majority.
     pub(super) fn confirmed(&mut self, number: u64) -> Vec<(Requester, Option<Index>)> {
         let former = |round: &Round| number > 0 && round.number == number + 1 && is(Mutant::OldRoundConfirms);
-        match self.current.take_if(|round| round.number <= number || former(round)) {
-            Some(round) => {
-                round.requesters.into_iter().map(|requester| (requester, Some(round.index))).collect()
-            }
-            None => Vec::new(),
+        let mut answers = Vec::new();
+        while let Some(round) = self.open.pop_front_if(|round| round.number <= number || former(round)) {
+            answers.extend(round.requesters.into_iter().map(|requester| (requester, Some(round.index))));
         }
+        answers
     }
 
     /// Ends all requests because the leader steps down. The requesters have to ask the next leader.
     pub(super) fn give_up(&mut self) -> Vec<(Requester, Option<Index>)> {
-        let requesters = self.current.take().map(|round| round.requesters).unwrap_or_default();
-        requesters.into_iter().chain(self.waiting.drain(..)).map(|requester| (requester, None)).collect()
+        let requesters = self.open.drain(..).flat_map(|round| round.requesters);
+        requesters.chain(self.waiting.drain(..)).map(|requester| (requester, None)).collect()
     }
 }

@@ -10,14 +10,20 @@ use bytes::Bytes;
 use crate::io::Answer;
 use crate::kv::Scan;
 use crate::mutants::{Mutant, is};
+use crate::raft::READ_GATHERING;
 use crate::types::{Asker, Error, Index, Instant};
+
+/// The largest number of open read-index requests.
+const MAX_ASKED: usize = 64;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Reads {
     /// Reads that are not covered by a request to the leader yet.
     waiting: Vec<PendingRead>,
-    /// The open read-index request, and the reads that it covers.
-    asked: Option<(u64, Vec<PendingRead>)>,
+    /// The open read-index requests, and the reads that each covers.
+    asked: Vec<(u64, Vec<PendingRead>)>,
+    /// Until then, reads wait for the answers to the open requests.
+    gathers_until: Option<Instant>,
     /// Reads that can be answered once this index is applied.
     granted: Vec<(Index, Vec<PendingRead>)>,
     /// The number of the last request.
@@ -73,12 +79,11 @@ impl Reads {
         self.waiting.push(read);
     }
 
-    /// Repeats the open request, because there is another leader or another link.
+    /// Repeats the open requests, because there is another leader or another link.
     pub(super) fn repeat_request(&mut self) {
-        self.again_at = None;
-        if let Some((_, reads)) = self.asked.take() {
-            self.waiting.extend(reads.into_iter().filter(|_| !is(Mutant::ReadsForgotten)));
-        }
+        (self.again_at, self.gathers_until) = (None, None);
+        let reads = self.asked.drain(..).flat_map(|(_, reads)| reads);
+        self.waiting.extend(reads.filter(|_| !is(Mutant::ReadsForgotten)));
     }
 
     /// Returns `true` if a read is not covered by a request yet.
@@ -87,24 +92,28 @@ impl Reads {
     }
 
     /// Returns the number of a new read-index request for all waiting reads, and whether a lease is enough.
-    /// There is one open request at a time; later reads wait for the next one.
-    pub(super) fn take_question(&mut self) -> Option<(u64, bool)> {
-        if self.waiting.is_empty() || self.asked.is_some() || self.again_at.is_some() {
+    pub(super) fn take_question(&mut self, now: Instant) -> Option<(u64, bool)> {
+        let gathers = self.gathers_until.is_some_and(|until| now < until);
+        if self.waiting.is_empty() || gathers || self.asked.len() >= MAX_ASKED || self.again_at.is_some() {
             return None;
         }
         // Numbers are unique, so a late answer to an earlier request does not match.
         self.questions += 1;
         let by_lease = self.waiting.iter().all(|read| read.by_lease);
-        self.asked = Some((self.questions, mem::take(&mut self.waiting)));
+        self.asked.push((self.questions, mem::take(&mut self.waiting)));
+        self.gathers_until = Some(now + READ_GATHERING);
         Some((self.questions, by_lease))
     }
 
     /// The leader has answered a request. Without an index it does not lead, and the next request is sent
     /// after `again_at`.
     pub(super) fn answered(&mut self, question: u64, index: Option<Index>, again_at: Instant) {
-        let mut asked = self.asked.take_if(|(asked, _)| *asked == question);
+        let mut asked = self.asked.extract_if(.., |(asked, _)| *asked == question).next();
         if asked.is_none() && is(Mutant::AnyAnswerToAnyQuestion) {
-            asked = self.asked.take().or_else(|| Some((question, mem::take(&mut self.waiting))));
+            asked = self.asked.pop().or_else(|| Some((question, mem::take(&mut self.waiting))));
+        }
+        if self.asked.is_empty() {
+            self.gathers_until = None;
         }
         let Some((_, reads)) = asked else { return };
         match index {
@@ -118,10 +127,12 @@ impl Reads {
 
     pub(super) fn wake(&mut self, now: Instant) {
         self.again_at.take_if(|at| now >= *at);
+        self.gathers_until.take_if(|until| now >= *until);
     }
 
+    /// Returns when the next request may be sent.
     pub(super) fn again_at(&self) -> Option<Instant> {
-        self.again_at
+        self.again_at.or(self.gathers_until.filter(|_| !self.waiting.is_empty()))
     }
 
     /// Returns the reads that can be answered now that the entries up to `applied` are applied.
@@ -137,7 +148,7 @@ impl Reads {
 
     /// Removes and returns the reads whose deadline fulfils a condition.
     pub(super) fn end_where(&mut self, ends: impl Fn(Instant) -> bool) -> Vec<(Asker, Wanted)> {
-        let asked = self.asked.as_mut().map(|(_, reads)| reads);
+        let asked = self.asked.iter_mut().map(|(_, reads)| reads);
         let granted = self.granted.iter_mut().map(|(_, reads)| reads);
         let mut ended = Vec::new();
         for reads in [&mut self.waiting].into_iter().chain(asked).chain(granted) {
@@ -161,6 +172,25 @@ mod tests {
 
     use super::*;
 
+    #[test]
+    fn a_read_waits_only_a_moment_for_the_answer_to_an_earlier_request() {
+        let (mut reads, later) = (Reads::default(), Instant::ZERO + READ_GATHERING);
+        let read = |nth| PendingRead {
+            ticket: Asker::Client(nth),
+            what: Wanted::View,
+            by_lease: false,
+            deadline: later + Duration::from_secs(1),
+        };
+        reads.push(read(1));
+        assert_eq!((reads.take_question(Instant::ZERO), reads.again_at()), (Some((1, false)), None));
+        reads.push(read(2));
+        assert_eq!((reads.take_question(Instant::ZERO), reads.again_at()), (None, Some(later)));
+        assert_eq!(reads.take_question(later), Some((2, false)));
+        // An answer serves only the reads of its request.
+        reads.answered(1, Some(Index(5)), later);
+        assert!(reads.take_granted(Index(5)).into_iter().map(|(ticket, _)| ticket).eq([Asker::Client(1)]));
+    }
+
     /// A faulty leader may be gone long before its answer matters.
     #[test]
     fn an_unreachable_read_index_does_not_delay_other_reads() {
@@ -173,7 +203,7 @@ mod tests {
                 by_lease: false,
                 deadline: at(nth),
             });
-            let (question, _) = reads.take_question().expect("a question");
+            let (question, _) = reads.take_question(at(0)).expect("a question");
             reads.answered(question, Some(Index(index)), at(9));
         }
         let granted: Vec<Asker> =
