@@ -35,8 +35,11 @@ fn passes<F: Future<Output = ()> + 'static>(
         let counted = move |store: AnyStore| {
             let (service, left) = (service.clone(), left.clone());
             async move {
-                service(store).await;
-                left.set(left.get() - 1);
+                // After the test, the simulator may restart the processes.
+                if left.get() > 0 {
+                    service(store).await;
+                    left.set(left.get() - 1);
+                }
             }
         };
         (0..clients).for_each(|_| cluster.on_new_client(counted.clone()));
@@ -118,7 +121,11 @@ fn calls_of_a_node_that_is_cut_off_return_within_their_timeouts() {
 
 #[test]
 fn no_process_starves_in_its_updates() {
-    passes("hostile 3s\ndelay 2ms 3ms\ndisk 1ms 2ms\n", 2, |store| async move {
+    (0..8).for_each(update_from_five_processes);
+}
+
+fn update_from_five_processes(noise: u64) {
+    passes(&format!("noise {noise}\nhostile 3s\ndelay 2ms 3ms\ndisk 1ms 2ms\n"), 2, |store| async move {
         store.sleep(SECOND).await;
         for _ in 0..60 {
             store

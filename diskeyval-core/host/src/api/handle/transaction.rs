@@ -216,7 +216,7 @@ impl Handle {
             if !(is_first && places.is_stale(&updated)) {
                 let began = self.now();
                 if let Some(revision) = self.until(end).commit(accesses).await? {
-                    places.committed(&updated, revision, began);
+                    places.committed(&updated, revision, began, conflicts > 0);
                     return Ok((value, revision));
                 }
                 conflicts += 1;

@@ -6,6 +6,7 @@
 //!    pauses, and the others, which retry at once, get their turn.
 //! 3. A process sees the commits of others, but not their conflicts. So it also pauses if it seems to be alone, unless the log has no
 //!    other entry at all. Each pause that nobody uses doubles the run before the next one.
+//! 4. Several near processes would fill each other's pauses. So the pauses of a process grow while its commits have conflicts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
@@ -30,6 +31,9 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(250);
 
 /// A pause is as long as so many commits. A follower takes two for an attempt, and may be in the middle of one.
 const COMMITS_OF_A_PAUSE: u32 = 6;
+
+/// Conflicts double a pause at most so often.
+const MAX_DOUBLINGS: u32 = 3;
 
 /// So many keys without a caller are remembered at least.
 const IDLE_KEYS: usize = 256;
@@ -69,9 +73,19 @@ struct Run {
     /// A commit after this time follows a pause, whether one was planned or not.
     rested_at: Instant,
     is_pausing: bool,
+    doublings: u32,
 }
 
 impl Run {
+    /// Notes whether a commit has succeeded at its first attempt.
+    fn adapt(&mut self, had_conflicts: bool) {
+        if had_conflicts {
+            self.doublings = MAX_DOUBLINGS.min(self.doublings + 1);
+        } else if self.is_pausing {
+            self.doublings = self.doublings.saturating_sub(1);
+        }
+    }
+
     fn add(&mut self, read: Option<u64>, revision: u64, began: Instant, now: Instant) {
         if self.rested_at <= began || self.is_pausing {
             self.limit =
@@ -85,7 +99,8 @@ impl Run {
         (self.revision, self.commits) = (revision, self.commits.saturating_add(1));
         let lasted = now.since(self.began);
         self.is_pausing = self.has_other_entries && (self.commits >= self.limit || lasted >= LONGEST_RUN);
-        let pause = (now.since(began) * COMMITS_OF_A_PAUSE).max(lasted.min(LONGEST_RUN) / 8);
+        let pause =
+            (now.since(began) * (COMMITS_OF_A_PAUSE << self.doublings)).max(lasted.min(LONGEST_RUN) / 8);
         self.rested_at = now + pause.min(LONGEST_PAUSE);
     }
 }
@@ -184,9 +199,12 @@ impl Places<'_> {
     }
 
     /// Notes a commit that began at this time.
-    pub(super) fn committed(&self, updated: &[Updated], revision: u64, began: Instant) {
+    pub(super) fn committed(&self, updated: &[Updated], revision: u64, began: Instant, had_conflicts: bool) {
         let now = self.handle.now();
-        self.with_runs(updated, |run, read| run.add(read, revision, began, now));
+        self.with_runs(updated, |run, read| {
+            run.adapt(had_conflicts);
+            run.add(read, revision, began, now);
+        });
     }
 }
 
