@@ -38,6 +38,7 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
         place,
         choices: Choices::from_seed(seed.wrapping_add(program)),
         book: book.clone(),
+        is_of_level_three: false,
     };
     process.spawn(port.clone().serve());
     process.spawn(client(30).count());
@@ -51,6 +52,8 @@ struct Client {
     place: Place,
     choices: Choices<'static>,
     book: Shared,
+    /// The node has applied an entry of level 3.
+    is_of_level_three: bool,
 }
 
 impl Client {
@@ -125,6 +128,9 @@ impl Client {
     async fn watch_absent_key(&mut self) -> Option<()> {
         let (client, id) = (self.port.connect(), self.unique());
         let (watched, written) = (format!("absent/{id}"), format!("watcher/{}", self.place));
+        // Below level 3, a commit cannot see what happens during `EXEC`.
+        let status = self.handle.status().await.ok()?;
+        self.is_of_level_three |= status.level == 3 && status.last_applied == status.last_index;
         let [Reply::Text(_)] = client.ask([&format!("WATCH {watched}")]).await? else { return None };
         let come_and_go =
             || self.handle.batch([Op::set(watched.clone(), format!("w{id}")), Op::delete(watched.clone())]);
@@ -143,7 +149,10 @@ impl Client {
             let [_, _, done] = [client.next().await?, client.next().await?, client.next().await?];
             if let Reply::Array(_) = self.accept("watch", &done)? {
                 let committed = self.handle.get_with(written, Read::Linearizable).await.ok()??;
-                if committed.value == value && changed.ok()?.revision < committed.revision {
+                if self.is_of_level_three
+                    && committed.value == value
+                    && changed.ok()?.revision < committed.revision
+                {
                     self.blame("H12", "a transaction commits after a watched key has come and gone");
                 }
             }

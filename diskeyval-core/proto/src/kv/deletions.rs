@@ -57,6 +57,10 @@ impl Deletions {
         Some(StoredDeletions { after, deletions })
     }
 
+    pub(super) fn are_replicated(&self) -> bool {
+        self.replicated_after.is_some()
+    }
+
     pub(super) fn begin_replicating(&mut self, revision: u64) {
         self.replicated_after = Some(revision);
     }

@@ -60,7 +60,7 @@ pub(super) struct Commits {
     /// Commits with their results. They count as in flight for views that are older.
     pub(super) finished: VecDeque<(Commit, Result<BatchResult, Error>)>,
     priority: Option<Priority>,
-    level_three_from: Instant,
+    pub(super) level_three_from: Instant,
 }
 
 impl Commits {

@@ -136,6 +136,9 @@ impl Server {
             self.majority.confirm();
         }
         self.finish_commits(view.revision());
+        if view.is_of_level_three() {
+            self.commits.level_three_from = Instant::ZERO;
+        }
         self.reservations.read(&view, self.now);
         self.shared.settings.quota = view.usage().quota;
         ids.retain(|id| self.may_use(*id, queue, &view));

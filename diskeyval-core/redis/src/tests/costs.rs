@@ -28,12 +28,12 @@ fn logged(local: &mut LocalRedis, lines: &[&str], is_old: bool) -> usize {
     bytes
 }
 
-fn with_large_values() -> LocalRedis {
+fn with_large_values(is_old: bool) -> LocalRedis {
     let mut local = LocalRedis::new(100, 1_000_000);
     ask(&mut local, &set("text", 500_000));
     for thousand in 0..10 {
         let pairs: String = (0..1000).map(|field| format!(" f{thousand}.{field} {:040}", 0)).collect();
-        expect(&mut local, &[(&format!("HSET hash{pairs}"), ":1000")]);
+        logged(&mut local, &[&format!("HSET hash{pairs}")], is_old);
     }
     local
 }
@@ -59,20 +59,20 @@ fn check_edits(local: &mut LocalRedis) {
 
 #[test]
 fn an_edit_logs_about_what_it_changes() {
-    let mut local = with_large_values();
+    let mut local = with_large_values(false);
     for line in EDITS {
         let bytes = logged(&mut local, &[line], false);
         assert!(bytes < 200, "{line}: {bytes} bytes");
     }
     check_edits(&mut local);
-    let mut local = with_large_values();
+    let mut local = with_large_values(false);
     assert!(logged(&mut local, &EDITS, false) < 500);
     check_edits(&mut local);
 }
 
 #[test]
 fn a_cluster_without_level_3_gets_whole_values() {
-    let mut local = with_large_values();
+    let mut local = with_large_values(true);
     assert!(logged(&mut local, &EDITS, true) > 500_000);
     check_edits(&mut local);
 }
