@@ -8,12 +8,12 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use std::{fs, thread};
 
-use diskeyval_mio::{Config, Redis};
+use diskeyval_mio::{Config, KeyRange, Redis};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
-use crate::common::{Node, Scratch, ports, start, until};
+use crate::common::{Node, Scratch, ports, start, text, until};
 
 const AGES: Duration = Duration::from_secs(120);
 
@@ -79,12 +79,20 @@ fn a_value_that_scripts_move_is_neither_lost_nor_doubled_while_nodes_are_killed(
 
 /// Connects to `n1` by TLS, with the certificate of `n2` or with none.
 fn secure(dir: &Scratch, port: u16, has_certificate: bool) -> StreamOwned<ClientConnection, TcpStream> {
+    secure_with(dir, port, has_certificate, rustls::DEFAULT_VERSIONS)
+}
+
+fn secure_with(
+    dir: &Scratch,
+    port: u16,
+    has_certificate: bool,
+    versions: &[&'static rustls::SupportedProtocolVersion],
+) -> StreamOwned<ClientConnection, TcpStream> {
     let certificate = |file: &str| CertificateDer::from_pem_file(dir.file(file)).expect("a certificate");
     let mut roots = RootCertStore::empty();
     roots.add(certificate("ca.pem")).expect("a CA");
     let builder = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
-    let builder =
-        builder.with_safe_default_protocol_versions().expect("versions").with_root_certificates(roots);
+    let builder = builder.with_protocol_versions(versions).expect("versions").with_root_certificates(roots);
     let config = if has_certificate {
         let key = PrivateKeyDer::from_pem_file(dir.file("n2-key.pem")).expect("a key");
         builder.with_client_auth_cert(vec![certificate("n2.pem")], key).expect("a pair")
@@ -144,16 +152,72 @@ fn a_tls_client_at_a_plain_port_is_named_in_the_log() {
     node.error_with("speaks no TLS");
 }
 
-#[test]
-fn a_flush_leaves_locks_alone() {
+fn node_with_client() -> (diskeyval_mio::Cluster, diskeyval_mio::Node, TcpStream) {
     let with_redis = |mut config: Config| {
         config.redis = Redis::listen("127.0.0.1", 0).ok();
         config
     };
     let cluster = diskeyval_mio::Cluster::dev_with(1, with_redis).expect("a cluster");
-    let node = cluster.leader(AGES).expect("it leads");
+    let node = cluster.leader(AGES).expect("it leads").clone();
+    let client = connect(node.redis_addr().expect("configured").port()).expect("it listens");
+    (cluster, node, client)
+}
+
+#[test]
+fn a_flush_leaves_locks_alone() {
+    let (_cluster, node, mut client) = node_with_client();
     let _lock = node.lock("job", AGES).expect("it is free");
-    let mut client = connect(node.redis_addr().expect("configured").port()).expect("it listens");
     assert_eq!(ask(&mut client, "FLUSHALL").expect("a reply"), "+OK");
     assert!(node.try_lock("job", AGES).expect("an answer").is_none());
+}
+
+#[test]
+fn clients_cannot_change_the_key_of_a_lock() {
+    let (_cluster, node, mut client) = node_with_client();
+    let _lock = node.lock("job", AGES).expect("it is free");
+    let key = text(
+        &node.scan(KeyRange::prefix("lock/"), diskeyval_mio::Read::Linearizable).expect("a page").pairs[0].0,
+    );
+    for request in [
+        format!("DEL {key}"),
+        format!("SET {key} mine"),
+        format!("RENAME {key} k"),
+        format!("EXPIRE {key} 1"),
+    ] {
+        let reply = ask(&mut client, &request).expect("a reply");
+        assert!(reply.starts_with('-'), "{request}: {reply}");
+    }
+    assert_eq!(ask(&mut client, "SET lock/mine 1").expect("a reply"), "+OK");
+    assert!(node.try_lock("job", AGES).expect("an answer").is_none());
+}
+
+#[test]
+fn a_changed_file_is_taken_although_another_one_is_bad() {
+    let (dir, [own, port]) = (Scratch::with_certs(&["n1"]), ports());
+    let (users, cert, key) = (dir.file("users"), dir.file("port.pem"), dir.file("n1-key.pem"));
+    dir.copy("n1.pem", "port.pem");
+    fs::write(&users, "web write password=old").expect("it can be written");
+    let address = format!("127.0.0.1:{port}");
+    let options =
+        ["--redis", &address, "--redis-cert", &cert, "--redis-key", &key, "--redis-users-file", &users];
+    let node = Node::start(&dir, "n1", own, &[], &options);
+    fs::write(&cert, "no certificate").expect("it can be written");
+    fs::write(&users, "web write password=new").expect("it can be written");
+    until("the new password counts", || {
+        ask(&mut secure(&dir, port, false), "AUTH web new").expect("the former certificate") == "+OK"
+    });
+    node.error_with("port.pem");
+}
+
+#[test]
+fn tls_1_2_is_an_option_of_the_port() {
+    let dir = Scratch::with_certs(&["n1"]);
+    for (option, is_accepted) in [("--redis-tls", false), ("--redis-tls12", true)] {
+        let [own, port] = ports();
+        let _node = Node::start(&dir, "n1", own, &[], &["--redis", &format!("127.0.0.1:{port}"), option]);
+        let ping = |port| ask(&mut secure_with(&dir, port, false, &[&rustls::version::TLS12]), "PING");
+        until("it listens", || connect(port).is_ok());
+        assert_eq!(ping(port).is_ok_and(|reply| reply == "+PONG"), is_accepted, "{option}");
+        assert!(ping(own).is_err(), "nodes use TLS 1.3");
+    }
 }

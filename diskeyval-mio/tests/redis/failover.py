@@ -1,14 +1,26 @@
-"""redis-py goes on when its node is killed."""
+"""redis-py goes on at another node when its own is killed, frozen or cut off."""
 
 import sys
+import time
+from contextlib import suppress
 
-from redis.backoff import ConstantBackoff
-from redis.retry import Retry
+from redis.exceptions import RedisError
 from redis.sentinel import Sentinel
 
-sentinel = Sentinel([("127.0.0.1", int(port)) for port in sys.argv[1:]], socket_timeout=5)
-client = sentinel.master_for("diskeyval", retry=Retry(ConstantBackoff(0.2), 50))
-for kills in range(1, 5):
-    input(f"kill {client.info()['tcp_port']}\n")
-    assert client.incr("kills") == kills
-print("redis-py goes on")
+nodes = [("127.0.0.1", int(port)) for port in sys.argv[1:]]
+store = Sentinel(nodes, socket_timeout=2).master_for("diskeyval")
+
+
+def serving_port() -> int:
+    while True:
+        with suppress(RedisError):
+            store.set("k", "v")
+            return int(store.info("server")["tcp_port"])
+        time.sleep(0.1)
+
+
+for fault in "kill", "freeze", "cut":
+    port = serving_port()
+    input(f"{fault} {port}\n")
+    assert serving_port() != port
+    input("went-on redis-py\n")
