@@ -125,7 +125,7 @@ fn no_process_starves_in_its_updates() {
 }
 
 fn update_from_five_processes(noise: u64) {
-    passes(&format!("noise {noise}\nhostile 3s\ndelay 2ms 3ms\ndisk 1ms 2ms\n"), 2, |store| async move {
+    passes(&format!("noise {noise}\nhostile 10s\ndelay 2ms 3ms\ndisk 1ms 2ms\n"), 2, |store| async move {
         store.sleep(SECOND).await;
         for _ in 0..60 {
             store

@@ -33,7 +33,7 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(250);
 const COMMITS_OF_A_PAUSE: u32 = 6;
 
 /// Conflicts double a pause at most so often.
-const MAX_DOUBLINGS: u32 = 3;
+const MAX_DOUBLINGS: u32 = 2;
 
 /// So many keys without a caller are remembered at least.
 const IDLE_KEYS: usize = 256;
