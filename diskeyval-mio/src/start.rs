@@ -79,7 +79,9 @@ fn make_with<P: DiskBackend>(
     let about = NodeInfo::node(&config);
     let (shared, threads, driving) = assemble(about, turns, net, disk, &limits, renewal)?;
     let inner = Inner { shared, local_addr, threads: Mutex::new(threads), control, monitor, redis };
-    Ok((Node::of(inner, budget)?, driving))
+    let node = Node::of(inner, budget)?;
+    diskeyval_host::discover(&config, node.handle.link())?;
+    Ok((node, driving))
 }
 
 /// Starts a client, with a thread of its own.

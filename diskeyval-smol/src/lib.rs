@@ -15,7 +15,7 @@
 //! | Watch keys | [`Watch`] → [`Watcher`] → [`WatchEvent`], [`Update`], [`TypedUpdate`]; [`Position`] |
 //! | Follow the node | [`Events`] → [`Notice`], [`Event`], [`Change`] |
 //! | Send without waiting | [`Command`] → [`Pending`] → [`Outcome`] |
-//! | Configure | [`Peer`], [`Address`], [`NodeId`], [`Tls`], [`TlsFiles`], [`Persistence`], [`Limits`], [`ClientAccess`], [`Redis`], [`RedisTls`] |
+//! | Configure | [`Discovery`], [`Secret`], [`Peer`], [`Address`], [`NodeId`], [`Tls`], [`TlsFiles`], [`Persistence`], [`Limits`], [`ClientAccess`], [`Redis`], [`RedisTls`] |
 //! | Change the members | [`Member`], [`MemberChange`], [`MemberStatus`] |
 //! | Monitor | [`Status`], [`Metrics`], [`openmetrics`], [`explain`], [`FlightRecording`] |
 //! | Back up and recover | [`save_backup`], [`read_backup`], [`restore`], [`Backup`], [`Recoverable`], [`storage`] |
@@ -62,11 +62,11 @@ pub use diskeyval_core::record::FlightRecording;
 pub use diskeyval_core::{
     Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause, CertificateStatus,
     Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command, Config, ConfigError, Damage,
-    DialError, Doubt, Error, Event, Expect, Expiry, Explanation, Fault, FileName, Finding, Hindrance,
-    IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberStatus, Metrics, NodeId, Obstacle, Op,
-    OpResult, Outcome, Page, Part, Peer, Persistence, Position, Read, Recovery, Redis, RedisTls, Refusal,
-    RoleName, Scan, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update, Versioned, View, explain,
-    storage,
+    DialError, Discovery, DiscoveryStatus, Doubt, Error, Event, Expect, Expiry, Explanation, Fault, FileName,
+    Finding, Hindrance, IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberStatus, Metrics,
+    NodeId, Obstacle, Op, OpResult, Outcome, Page, Part, Peer, Persistence, Position, Read, Recovery, Redis,
+    RedisTls, Refusal, RoleName, Scan, Secret, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update,
+    Versioned, View, explain, storage,
 };
 pub use diskeyval_host::{
     Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recovered, RenewalError,

@@ -377,7 +377,8 @@ impl<K> Store<K> {
 
     /// Stops the node and waits until it has stopped. The node transfers leadership, ends pending calls with
     /// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and closes its
-    /// connections. Afterwards its directory is free for another node.
+    /// connections. Afterwards its directory is free for another node. A node with [`Discovery`](crate::Discovery) first hands its role over to another replica,
+    /// which adds at most 10 s.
     ///
     /// This takes two election timeouts and 2 s at most. If the disk does not respond, it takes 5 s more, and the
     /// directory stays locked until the disk responds. You can call it more than once, from several tasks. A node of

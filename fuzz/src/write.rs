@@ -48,6 +48,7 @@ pub fn frame(scene: &Scene, chance: &mut Unstructured<'_>) -> Result<Vec<u8>> {
         8 | 9 => writer.pledge()?,
         10 => writer.service()?,
         _ if writer.chance.ratio(1, 2)? => writer.client()?,
+        _ if writer.chance.ratio(1, 2)? => writer.probe()?,
         _ => {
             writer.kind(8);
             writer.index()?;
@@ -300,6 +301,16 @@ impl Writer<'_, '_, '_> {
         fields.into_iter().try_for_each(|field| field(self))
     }
 
+    fn probe(&mut self) -> Result<()> {
+        self.kind(10);
+        self.str(b"diskeyval");
+        self.fields([Self::wide, Self::wide, Self::bool])?;
+        match self.any_kind(2)? {
+            2 => self.fields([Self::cluster, Self::bool]),
+            _ => Ok(()),
+        }
+    }
+
     fn hello(&mut self) -> Result<()> {
         let honest = self.chance.ratio(3u8, 4u8)?;
         if honest {
@@ -375,9 +386,10 @@ impl Writer<'_, '_, '_> {
 
     fn service(&mut self) -> Result<()> {
         self.kind(7);
-        let kind = self.any_kind(16)?;
+        let kind = self.any_kind(18)?;
         match kind {
-            0 => Ok(()),
+            0 | 18 => Ok(()),
+            17 => self.bool(),
             1 => self.fields([Self::number, Self::attempt, Self::entry]),
             2 => {
                 self.number()?;

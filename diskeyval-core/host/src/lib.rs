@@ -48,10 +48,12 @@ pub use driver::start::{
 };
 pub use driver::turns::{Adapter, Answered, Driven, Tickets, Turns};
 pub use error::{StartError, io_error_text};
+pub use net::discovery::{choose_id, discover};
 pub use net::file_limit::{ConnectionKind, check_file_limit, raise_file_limit};
 pub use net::inbound::{AcceptErrors, InboundConnections};
 pub use net::loopback::Loopback;
 pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError};
+pub use net::secret::new_secret;
 pub use net::send::send;
 pub use ports::control::Control;
 #[cfg(unix)]

@@ -16,7 +16,7 @@ use crate::transport::{PeerState, PeerView};
 use crate::types::Instant;
 
 /// The grace period of a peer that does not respond, as a multiple of that of one that refuses connections.
-const SILENT_GRACE_FACTOR: u32 = 10;
+pub(crate) const SILENT_GRACE_FACTOR: u32 = 10;
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Bootstrap {

@@ -204,7 +204,9 @@ impl ClientEngine {
 
     fn ask(&mut self, ticket: Ticket, request: Request, budget: Duration) {
         let deadline = self.now + budget;
-        if (self.is_stopped || !self.stopping.is_empty()) && !matches!(request, Request::Stop) {
+        if (self.is_stopped || !self.stopping.is_empty())
+            && !matches!(request, Request::Stop | Request::Leave)
+        {
             return self.requests.refuse(ticket, &request, Refusal::Stopped);
         }
         match request {
@@ -220,7 +222,7 @@ impl ClientEngine {
                 self.effects.extend(self.nodes.end_attempts(&CloseReason::Renewed));
                 self.requests.answer(ticket, Answer::LinksRenewed);
             }
-            Request::Stop => self.stop(ticket),
+            Request::Stop | Request::Leave => self.stop(ticket),
             _ if self.questions.is_full() => {
                 self.requests.refuse(ticket, &request, Refusal::Overloaded { limit: "maxReads" });
             }

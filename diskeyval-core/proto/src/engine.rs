@@ -2,8 +2,11 @@
 //! decisions of its own.
 
 mod announced;
+mod autopilot;
 mod clients;
 mod damaged;
+mod deliveries;
+mod handover;
 #[cfg(test)]
 pub(crate) mod harness;
 #[cfg(any(test, feature = "inspect"))]
@@ -31,17 +34,20 @@ use crate::bootstrap::Bootstrap;
 use crate::io::{Answer, Change, Effect, Event, Input, Needs, Read, Request};
 use crate::kv::{Applied, BackupStream};
 use crate::mutants::{Mutant, is};
-use crate::raft::{Raft, Received};
-use crate::requests::{AdminAction, AdminRequests, PendingRequests, PendingWatch, Route, Wanted, check_part};
+use crate::raft::Raft;
+use crate::requests::{AdminAction, AdminRequests, PendingRequests, PendingWatch, Wanted, check_part};
+use crate::roles::Departure;
 use crate::snapshot::{Snapshots, freeze};
-use crate::transport::{Delivery, Transport};
+use crate::transport::Transport;
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, CloseReason, Configuration, Deadline, Error, Fault, Instant, Membership, Metrics, NodeId, Payload,
+    Asker, CloseReason, Configuration, Deadline, Error, Instant, Membership, Metrics, NodeId, Payload,
     Refusal, Standing, Status, Timer, Update, earlier,
 };
 use announced::Announced;
+use autopilot::Autopilot;
 use clients::{Clients, Server};
+pub use handover::HANDOVER_LIMIT;
 use lifecycle::Phase;
 use opening::Disk;
 use own::{EngineSettings, Own, OwnSeat};
@@ -99,6 +105,7 @@ pub struct Engine {
     state: State,
     requests: PendingRequests,
     bootstrap: Bootstrap,
+    autopilot: Autopilot,
     snapshots: Snapshots,
     admin: AdminRequests,
     clients: Clients,
@@ -186,7 +193,11 @@ impl Engine {
             let disk = opener.opening.deadline().map(|at| Deadline { at, why: Timer::Disk });
             return [disk, request, self.recovery.deadline()].into_iter().flatten().min();
         }
-        let stop = if let Phase::Stopping { give_up_at, .. } = self.phase { Some(give_up_at) } else { None };
+        let stop = if let Phase::Stopping { give_up_at, .. } = self.phase {
+            Some(give_up_at)
+        } else {
+            self.autopilot.handover.as_ref().and(self.autopilot.check_at)
+        };
         let tick = self.state.clock.tick_at(self.now, &self.raft, &self.state.kv);
         let own =
             self.raft.deadline().or(request, Timer::Request).or(stop, Timer::Disk).or(tick, Timer::Expiry);
@@ -217,10 +228,13 @@ impl Engine {
     }
 
     /// Returns `true` if this node is admitted and no membership change is in progress. Then a rolling
-    /// restart can continue with the next node.
+    /// restart can continue with the next node. With discovery, the node must also have been a voter, or linked to all voters.
     pub fn is_ready(&self) -> bool {
         let is_joint = self.state.kv.members().is_some_and(Membership::is_joint);
-        self.seat.admitted && !is_joint && self.raft.configuration().entry().index <= self.state.kv.applied()
+        self.seat.admitted
+            && self.autopilot.has_settled
+            && !is_joint
+            && self.raft.configuration().entry().index <= self.state.kv.applied()
     }
 
     /// Returns what this node knows about itself and its peers.
@@ -332,13 +346,21 @@ impl Engine {
                 self.transport.renew();
                 self.requests.answer(ticket, Answer::LinksRenewed);
             }
-            Request::Stop => self.stop(ticket),
+            Request::Discovered { addresses, trouble } => {
+                self.transport.discovered(addresses, trouble);
+                self.requests.answer(ticket, Answer::Discovered);
+            }
+            Request::Stop => self.end(ticket, Departure::End),
+            Request::Leave => self.end(ticket, Departure::Leave),
         }
     }
 
     /// Returns an error if this node refuses a request in its present phase, or in any.
     fn check_request(&self, request: &Request) -> Result<(), Error> {
         match (&self.phase, request.needs()) {
+            (Phase::Running, Needs::Cluster) if self.autopilot.handover.is_some() => {
+                return Err(Refusal::Stopped.into());
+            }
             (Phase::Running, _) | (_, Needs::Nothing) | (Phase::Stopping { .. }, Needs::Node) => {}
             // It recovers by itself, and the other members link to it.
             (Phase::Damaged(..), _) if matches!(request, Request::Recover | Request::RenewLinks) => {}
@@ -401,6 +423,7 @@ impl Engine {
         let most_pinned = self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
         self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
+            Phase::Running if self.autopilot.handover.is_some() => Some(CloseReason::Stopping),
             Phase::Running if self.disk.opening.is_none() && self.seat.admitted && has_leader => None,
             Phase::Running => Some(CloseReason::NotServing),
             Phase::Stopping { .. } | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
@@ -418,81 +441,6 @@ impl Engine {
                 let (clients, mut server) = self.clients();
                 clients.answer(number, answer, &mut server);
             }
-        }
-    }
-
-    // Most inputs deliver nothing, and need not set up its large frame.
-    #[inline(never)]
-    fn deliver(&mut self, delivery: Delivery) {
-        match delivery {
-            // Before the storage is open, there is no term and no log to answer with.
-            Delivery::Raft(..) | Delivery::Service(..) if self.disk.opening.is_some() => {}
-            Delivery::Up(peer, incarnation) => {
-                self.check_bootstrap();
-                self.raft.note_priority(&peer, self.transport.priority_of(&peer).unwrap_or_default());
-                self.raft.note_address(&peer, self.transport.address_of(&peer));
-                self.raft.note_version(&peer, self.transport.version_of(&peer));
-                self.raft.link_up(&peer, incarnation);
-                self.disk.times.link_up(&peer);
-                if self.state.kv.members().is_some_and(|members| !members.names(&peer, incarnation)) {
-                    self.introduce_to(&peer);
-                }
-                self.announced.tell(&peer, &mut self.transport);
-                self.state.quota.link_up(
-                    &peer,
-                    self.now,
-                    self.settings.election_timeout,
-                    &mut self.transport,
-                );
-                self.state.clock.note_link();
-            }
-            Delivery::UpDamaged(peer) => {
-                self.check_bootstrap();
-                self.raft.link_up_damaged(&peer);
-                self.introduce_to_damaged(&peer);
-            }
-            Delivery::Down(peer) => {
-                self.raft.link_down(&peer);
-                self.admin.link_down(&peer);
-                self.disk.times.link_down(&peer);
-                if matches!(self.requests.route(), Some(Route::There(leader, _)) if *leader == peer) {
-                    // The leader may or may not have received what was sent over this link, even if the
-                    // link comes up again.
-                    self.requests.set_route(None);
-                }
-            }
-            // Any node certificate is enough to become a provisional peer, so its claim does not count
-            // while there is a leader: the leader would know.
-            Delivery::Superseded { by_provisional: true }
-            | Delivery::Removed { by_provisional: true, .. }
-                if self.raft.has_living_leader() => {}
-            // A node that was never admitted cannot have lost its seat.
-            Delivery::Superseded { .. } if self.seat.admitted => self.raft.fail(Fault::Superseded),
-            Delivery::Superseded { .. } => {}
-            Delivery::Removed { .. } if self.seat.removed_by.is_some() => {}
-            Delivery::Removed { by, .. } => {
-                self.seat.removed_by = Some(by);
-                self.effects.push_back(Effect::Event(Event::Removed));
-            }
-            Delivery::Raft(from, message) => {
-                if let Received::Pledge(pledge) = &message {
-                    // With a reference to the pledge, the compiler would copy each whole message.
-                    self.disk.times.received(&from, &pledge.clone(), self.now);
-                }
-                if let Err(why) =
-                    self.raft.receive(&from, message).and_then(|()| self.handle_snapshot_messages())
-                {
-                    self.transport.cut(&from, why);
-                }
-            }
-            Delivery::Service(from, service, payload) => self.serve(&from, service, payload),
-            Delivery::Client(conn, message) => {
-                let (clients, mut server) = self.clients();
-                if let Some((asker, request, budget)) = clients.receive(conn, message, &mut server) {
-                    self.ask(asker, request, budget);
-                }
-            }
-            Delivery::ClientGone(conn) => self.clients.left(conn, &mut self.state.watches),
         }
     }
 
@@ -519,6 +467,7 @@ impl Engine {
             self.raft.tick();
             self.transport.tick();
             self.deliver_all();
+            self.tick_autopilot();
             self.state.clock.tick(self.now, &self.settings, &mut self.raft, &self.state.kv);
             let last = loop {
                 match self.pass() {
@@ -607,7 +556,11 @@ impl Engine {
     }
 
     fn report_not_admitted(&mut self) {
-        if self.seat.admitted || self.reported.not_admitted || !is_refused_admission(self) {
+        if self.seat.admitted
+            || self.reported.not_admitted
+            || self.autopilot.discovery.is_some()
+            || !is_refused_admission(self)
+        {
             return;
         }
         self.reported.not_admitted = true;

@@ -183,7 +183,7 @@ impl Word {
     /// Returns `true` for messages that are repeated all the time without new content.
     pub fn is_routine(&self) -> bool {
         match &self.frame {
-            Frame::Hello(_) | Frame::Welcome { .. } | Frame::Confirm | Frame::Ping => true,
+            Frame::Hello(_) | Frame::Welcome { .. } | Frame::Confirm | Frame::Ping | Frame::Probe(_) => true,
             Frame::Raft(Received::Directive(Directive::Heartbeat(heartbeat), _)) => heartbeat.round == 0,
             Frame::Raft(Received::Pledge(Pledge::Confirmed { round, .. })) => *round == 0,
             Frame::Goodbye { .. }
@@ -254,6 +254,8 @@ impl Word {
                 | Service::Room { .. }
                 | Service::Watching { .. }
                 | Service::Limits { .. }
+                | Service::Ending { .. }
+                | Service::NoSuccessor
                 | Service::NotReconfigured { .. } => Claim::Other,
             },
             Frame::Hello(_)
@@ -262,6 +264,7 @@ impl Word {
             | Frame::Goodbye { .. }
             | Frame::Removed { .. }
             | Frame::Client(_)
+            | Frame::Probe(_)
             | Frame::Ping => Claim::Other,
         }
     }

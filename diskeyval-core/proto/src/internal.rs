@@ -18,10 +18,12 @@ use bytes::Bytes;
 pub use self::access::{Access, Change};
 pub use self::id_hasher::{BuildIdHasher, IdHasher};
 pub use self::shared_map::SharedMap;
+pub use crate::engine::HANDOVER_LIMIT;
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
 pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage};
 pub use crate::mutants::Mutant;
+pub use crate::store::superblock::node_of_superblock;
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub use crate::tls::provider;
 pub use crate::types::config::MIN_MEMORY;

@@ -222,6 +222,16 @@ pub enum Request {
     /// Waits for the next page of the journal, for the Redis port. Without a scope, it ends the journal.
     #[doc(hidden)]
     Journal(Option<JournalScope>),
+    /// Stops the node for good. Like [`Request::Stop`], but the node first has itself removed from the members, within 10 s. A node
+    /// with discovery also hands its role over at [`Request::Stop`], if another replica can take it.
+    Leave,
+    /// Gives a node with discovery the addresses that its names have now. Answered at once by [`Answer::Discovered`].
+    Discovered {
+        /// The addresses of all names.
+        addresses: Vec<Address>,
+        /// Why the list may be incomplete, if a name could not be resolved.
+        trouble: Option<String>,
+    },
 }
 
 /// What a request needs. A node that no longer has it refuses the request.
@@ -467,6 +477,8 @@ pub enum Answer {
     /// A page of the journal, for the Redis port.
     #[doc(hidden)]
     Journal(Result<Box<JournalPage>, Error>),
+    /// Confirmation of [`Request::Discovered`].
+    Discovered,
 }
 
 /// What a [`Request::Watch`] has found.
@@ -625,6 +637,18 @@ pub enum Event {
         default: usize,
         /// The quota that the node uses instead.
         quota: usize,
+    },
+    /// This node has decided something about the cluster or its own role, without being asked.
+    #[non_exhaustive]
+    Decision {
+        /// What it does, and why.
+        what: String,
+    },
+    /// Something new keeps a node with discovery from founding or joining a cluster, or from mending it.
+    #[non_exhaustive]
+    Obstacle {
+        /// What it is, and what to do.
+        why: String,
     },
 }
 

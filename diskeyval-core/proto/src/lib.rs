@@ -11,6 +11,7 @@ mod bounded;
 mod client;
 mod engine;
 mod explain;
+mod founding;
 pub mod identity;
 #[cfg(any(test, feature = "inspect"))]
 pub mod inspect;
@@ -27,6 +28,7 @@ mod raft;
 #[cfg(any(test, feature = "record"))]
 pub mod record;
 mod requests;
+mod roles;
 #[cfg(test)]
 mod script;
 mod snapshot;
@@ -55,9 +57,9 @@ pub use turn::{Effects, Turn};
 pub use types::{
     Address, BadPosition, Batch, BatchResult, Cause, CertificateStatus, Certificates, ClientAccess,
     ClientConfig, ClientSettings, CloseReason, ClusterId, Command, Config, ConfigError, ConnId, Damage,
-    Deadline, DialError, DialId, Doubt, EntryId, Error, Expect, Expiry, Fault, FileName, Hindrance,
-    Incarnation, Index, Instant, IntoBytes, KeyRange, LeaseId, Limits, MAX_CLUSTER_NAME, MAX_MEMBERS,
-    MAX_OPERATIONS, Member, MemberChange, MemberStatus, Metrics, NodeId, Obstacle, Op, OpId, OpResult,
-    Outcome, Part, Peer, Persistence, Position, Redis, RedisTls, Refusal, RoleName, Settings, Standing,
-    Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Update, Versioned,
+    Deadline, DialError, DialId, Discovery, DiscoveryStatus, Doubt, EntryId, Error, Expect, Expiry, Fault,
+    FileName, Hindrance, Incarnation, Index, Instant, IntoBytes, KeyRange, LeaseId, Limits, MAX_CLUSTER_NAME,
+    MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberStatus, Metrics, NodeId, Obstacle, Op, OpId,
+    OpResult, Outcome, Part, Peer, Persistence, Position, Redis, RedisTls, Refusal, RoleName, Secret,
+    Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Update, Versioned,
 };

@@ -302,6 +302,18 @@ mutants! {
     RedisEventsMerged, "redis-events-merged", "H15", "Of the commands that share a batch, only the last for each key reports its event.";
     ClientsStayWithoutMajority, "clients-stay-without-majority", "H16", "Redis clients stay connected to a node that has no majority.";
     PatchKeepsChangedBytes, "patch-keeps-changed-bytes", "H17", "A patch of several edits has only the last one.";
+    FoundsBesideSilence, "founds-beside-silence", "A1", "A replica founds a cluster although a listed address does not answer.";
+    FoundsWithoutGrace, "founds-without-grace", "A1", "A replica founds a cluster as soon as all listed addresses are blank.";
+    FoundsWithTooFew, "founds-with-too-few", "A1", "A replica founds a cluster with fewer replicas than there shall be voters.";
+    IgnoresRivalFounder, "ignores-rival-founder", "A1", "A replica founds a cluster although one with a lower id probes it.";
+    ForgetsMetCluster, "forgets-met-cluster", "A1", "A replica forgets that it has met a cluster when the name lists other addresses.";
+    ProbedAddressUnused, "probed-address-unused", "A3", "A member is dialled only at the address that the log has.";
+    SilentLearnerStays, "silent-learner-stays", "A3", "A learner that is silent is never removed.";
+    AdmitsOtherCluster, "admits-other-cluster", "A4", "The leader adds a replica of another cluster as a learner.";
+    SilenceShrinks, "silence-shrinks", "A5", "A silent voter is removed without a successor.";
+    PromotesCopy, "promotes-copy", "A4", "A learner whose id two processes have is promoted.";
+    EndsWithoutHandover, "ends-without-handover", "A2", "A replica stops without handing its role over.";
+    ReadyBeforeRepair, "ready-before-repair", "A2", "A new learner is ready although a voter is missing.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";
 }
 

@@ -16,14 +16,17 @@ mod handshake;
 #[cfg(any(test, feature = "record", feature = "inspect"))]
 mod kinds;
 mod link;
+mod probes;
 mod provisional_peers;
 mod renewal;
+mod replicas;
 #[cfg(test)]
 mod tests;
 mod timers;
 mod views;
 pub(crate) mod wire;
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -50,8 +53,9 @@ use dials::Dials;
 pub(crate) use frame::FrameDecoder;
 #[cfg(any(test, feature = "record", feature = "inspect"))]
 pub(crate) use frame::LENGTH as FRAME_LENGTH;
-use link::Link;
+use link::{Link, Phase};
 use provisional_peers::KnownMembers;
+pub(crate) use replicas::{Probe, Replica, ReplicaState, Replicas, Target};
 pub(crate) use views::PeerView;
 use wire::VERSIONS;
 pub(crate) use wire::{Frame, Hello, Service, WriteRejection, write_client, write_goodbye, write_ping};
@@ -78,6 +82,8 @@ pub(crate) struct Transport {
     peers: BTreeMap<NodeId, Peer>,
     links: BTreeMap<ConnId, Link>,
     pub(crate) clients: ClientLinks,
+    /// What probes have found, if this node uses discovery.
+    replicas: Option<Box<Replicas>>,
     delivered: VecDeque<Delivery>,
     effects: VecDeque<Effect>,
     next_dial: u64,
@@ -214,6 +220,10 @@ impl Transport {
             peers: settings.peers.iter().map(peer).collect(),
             links: BTreeMap::new(),
             clients: ClientLinks::new(&settings.clients),
+            replicas: settings
+                .discovery
+                .as_ref()
+                .map(|_| Replicas::new(settings.founding_grace, settings.rpc_timeout).into()),
             delivered: VecDeque::new(),
             effects: VecDeque::new(),
             next_dial: 0,
@@ -298,10 +308,9 @@ impl Transport {
     pub(crate) fn opened(&mut self, conn: ConnId, who: Identity, origin: Origin) {
         self.idle = None;
         if let Some(why) = self.not_ready.clone() {
-            let mut out = bytes::BytesMut::new();
-            wire::write_goodbye(&mut out, &why.to_string());
-            self.effects.push_back(Effect::Send { conn, bytes: out.freeze() });
-            self.effects.push_back(Effect::Close { conn, why });
+            return self.refuse_quietly(conn, why);
+        }
+        if matches!(origin, Origin::Dialled(dial) if self.probe_opened(conn, &who, dial)) {
             return;
         }
         if let (Identity::Client(name), Origin::Accepted) = (&who, origin) {
@@ -365,7 +374,7 @@ impl Transport {
 
     pub(crate) fn dial_failed(&mut self, dial: DialId, why: DialError) {
         let found = self.peers.iter_mut().find(|(_, peer)| peer.dial == Dial::Asked(dial));
-        let Some((id, peer)) = found else { return };
+        let Some((id, peer)) = found else { return self.probe_failed(dial, &why) };
         self.idle = None;
         self.metrics.dials_failed += 1;
         peer.dials.failed();
@@ -448,11 +457,15 @@ impl Transport {
 
     /// Refuses a connection before the handshake.
     fn refuse(&mut self, conn: ConnId, who: Identity, why: CloseReason) {
+        self.refuse_quietly(conn, why.clone());
+        self.report_refusal(who, why);
+    }
+
+    fn refuse_quietly(&mut self, conn: ConnId, why: CloseReason) {
         let mut out = bytes::BytesMut::new();
         wire::write_goodbye(&mut out, &why.to_string());
         self.effects.push_back(Effect::Send { conn, bytes: out.freeze() });
-        self.effects.push_back(Effect::Close { conn, why: why.clone() });
-        self.report_refusal(who, why);
+        self.effects.push_back(Effect::Close { conn, why });
     }
 
     /// Reports a refused connection. A node that tries again and again is reported once.
@@ -467,7 +480,12 @@ impl Transport {
     fn forget(&mut self, conn: ConnId, why: CloseReason) {
         let Some(link) = self.links.remove(&conn) else { return };
         self.idle = None;
-        let is_same = |other: &Link| other.who == link.who && !is(Mutant::GuestGoesWithNamesake);
+        if let Phase::AwaitProbe(dial) = link.phase {
+            return self.probe_failed(dial, &why);
+        }
+        let is_link = |other: &Link| !matches!(other.phase, Phase::AwaitProbe(_));
+        let is_same =
+            |other: &Link| other.who == link.who && is_link(other) && !is(Mutant::GuestGoesWithNamesake);
         let is_met_elsewhere = self.links.values().any(is_same);
         let Some(peer) = self.peers.get_mut(&link.who) else {
             // A failed connection of a non-member is not reported, except if it belongs to another cluster:
@@ -535,6 +553,7 @@ impl Transport {
         }
         self.serve_clients(Some(CloseReason::Stopping));
         self.peers.clear();
+        self.replicas = None;
         self.idle = None;
     }
 
@@ -629,7 +648,8 @@ impl Transport {
 /// existing cluster.
 pub(crate) fn initial_members(settings: &Settings) -> Option<u64> {
     let mut ids: Vec<&str> = settings.peers.iter().map(|(id, _)| id.as_str()).collect();
-    ids.push(settings.node_id.as_str());
+    // With discovery the list is empty, as it is for no other node.
+    ids.extend(settings.discovery.is_none().then(|| settings.node_id.as_str()));
     ids.sort_unstable();
     let mut hash = Xxh3::new();
     for id in ids {

@@ -27,8 +27,8 @@ pub use command::{Command, Expect, Outcome, Versioned, counter};
 pub use compact::{TOUCHED, compact};
 pub(crate) use compact::{make_room, touch};
 pub use config::{
-    Address, ClientAccess, ClientConfig, ClientSettings, Config, Limits, MAX_CLUSTER_NAME, MAX_MEMBERS, Peer,
-    Persistence, Redis, RedisTls, Settings, Tls, TlsFiles,
+    Address, ClientAccess, ClientConfig, ClientSettings, Config, Discovery, Limits, MAX_CLUSTER_NAME,
+    MAX_MEMBERS, Peer, Persistence, Redis, RedisTls, Secret, Settings, Tls, TlsFiles,
 };
 pub(crate) use config::{MAX_BATCH, MAX_FRAME, StorageKind};
 pub(crate) use entry::{Content, Entry, Genesis, Owner, Payload, SessionId, Write};
@@ -47,7 +47,9 @@ pub(crate) use latency::{SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};
-pub use status::{CertificateStatus, Certificates, MemberStatus, Metrics, Part, RoleName, Standing, Status};
+pub use status::{
+    CertificateStatus, Certificates, DiscoveryStatus, MemberStatus, Metrics, Part, RoleName, Standing, Status,
+};
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
 pub use update::{BadPosition, Cause, Position, Update};

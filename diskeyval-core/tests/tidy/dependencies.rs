@@ -77,6 +77,8 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
         &["bounded", "identity", "io", "raft", "types"],
         "no log, no votes, no keys: from raft/ it names the messages that it carries, no more",
     ),
+    ("founding.rs", &["transport", "types"], "decides by the probes of the transport"),
+    ("roles.rs", &["types"], "is a function of what the leader sees"),
     ("bootstrap.rs", &["transport", "types"], "decides by the contacts of the transport"),
     (
         "requests.rs",
@@ -126,7 +128,11 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
         &["engine", "identity", "io", "kv", "prng", "raft", "transport", "types"],
         "it reads inputs, effects and messages, and no part of the engine knows of it",
     ),
-    ("internal.rs", &["io", "kv", "tls", "types"], "what the host and the Redis server need"),
+    (
+        "internal.rs",
+        &["engine", "io", "kv", "store", "tls", "types"],
+        "what the host and the Redis server need",
+    ),
     ("internal/", &["inspect", "kv", "testkit", "types"], "the same"),
     ("lib.rs", &[], "the public API"),
 ];

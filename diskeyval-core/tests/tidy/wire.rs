@@ -12,6 +12,8 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Hello.address", "where the sender is: a hint for dialling"),
     ("Hello.cluster_name", "which cluster is meant"),
     ("Hello.incarnation", "which life of the node that the certificate names"),
+    ("Probe.cluster_name", "which cluster is meant"),
+    ("Probe.incarnation", "which life of the node that the certificate names"),
     ("Hello.node", "compared with the certificate before anything else, and then forgotten"),
     ("Lagging", "why leadership was not handed over, or the members not changed: who lags"),
     ("Member.node", "a member, in what is asked or told of the members"),

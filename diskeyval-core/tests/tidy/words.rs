@@ -28,8 +28,11 @@ const PROCESSES: &str = "diskeyval-sim/src/processes/";
 const ABSENT: &[Absent] = &[
     Absent {
         within: &[ENGINE, REDIS],
-        // It names the type `Path`, in that module alone.
-        but: &["diskeyval-core/proto/src/types/config/paths.rs"],
+        // They name the type `Path`, and read the variables of the process for a configuration.
+        but: &[
+            "diskeyval-core/proto/src/types/config/paths.rs",
+            "diskeyval-core/proto/src/types/config/variables.rs",
+        ],
         words: &["extern crate std"],
         why: "without std, the compiler keeps sockets, files, threads and clocks out",
     },
@@ -112,6 +115,7 @@ const ABSENT: &[Absent] = &[
             "diskeyval-core/proto/src/client/nodes.rs",
             "diskeyval-core/proto/src/transport.rs",
             "diskeyval-core/proto/src/transport/clients.rs",
+            "diskeyval-core/proto/src/transport/probes.rs",
             "diskeyval-core/proto/src/transport/timers.rs",
             "diskeyval-core/proto/src/record/",
             "diskeyval-core/proto/src/testkit/world.rs",

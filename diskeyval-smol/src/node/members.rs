@@ -97,6 +97,17 @@ impl Node {
         self.handle.change(MemberChange::Remove { node: node.clone() }).await
     }
 
+    /// Removes this node from its cluster, and then stops it as [`end`](Node::end) does. The cluster has one voter less, unless a
+    /// learner of a cluster with [`Discovery`](crate::Discovery) takes the place. The last voter stays a member, and so does a node that
+    /// was not removed within 10 s.
+    ///
+    /// # Cancellation
+    /// The node leaves once the future was polled, even if the future is dropped.
+    pub async fn leave(&self) {
+        self.handle.link().leave();
+        self.end().await;
+    }
+
     /// Sets the address at which the other members connect to a node. Returns the revision at which the change is in
     /// force.
     ///

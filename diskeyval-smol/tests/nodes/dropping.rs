@@ -194,6 +194,7 @@ fn calls_of_operators_can_be_dropped_anywhere() {
                 async { Client::connect(ClientConfig::new("web").expect("a good name")).await };
             }
         }
+        dropped_everywhere("leave", || Box::pin(cluster.node(2).leave()), || async {}).await;
         for node in cluster.nodes() {
             dropped_everywhere("end", || Box::pin(node.end()), || async {}).await;
         }

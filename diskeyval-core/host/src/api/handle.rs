@@ -192,6 +192,11 @@ impl Link {
         self.inbox.stop(|| Promise::new::<()>(|_| None).0);
     }
 
+    /// Asks the engine to leave its cluster and stop, unless it was asked to stop before.
+    pub fn leave(&self) {
+        self.inbox.stop_by(Request::Leave, || Promise::new::<()>(|_| None).0);
+    }
+
     /// Takes the requests that were sent since the last call. This is for simulations, which have no driver.
     pub fn take_requests(&self) -> Vec<(Request, Duration, Promise)> {
         let mut messages = Vec::new();

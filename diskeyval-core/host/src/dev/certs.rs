@@ -34,6 +34,8 @@ use x509_cert::der::{Decode, Tag, Tagged};
 use x509_cert::ext::pkix::{BasicConstraints as FoundConstraints, SubjectKeyIdentifier};
 use x509_cert::name::Name;
 
+#[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
+pub use self::files::write_from_secret;
 pub use self::files::{Files, Written, write_new};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);

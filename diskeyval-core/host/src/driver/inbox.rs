@@ -115,8 +115,12 @@ impl<R: Requester> Inbox<R> {
 
     /// Asks the engine to stop, unless it was asked before.
     pub fn stop(&self, reply: impl FnOnce() -> R) {
+        self.stop_by(Request::Stop, reply);
+    }
+
+    pub(crate) fn stop_by(&self, request: Request, reply: impl FnOnce() -> R) {
         if !mem::replace(&mut self.lock().stopping, true) {
-            self.ask(Request::Stop, Duration::from_secs(3600), reply());
+            self.ask(request, Duration::from_secs(3600), reply());
         }
     }
 

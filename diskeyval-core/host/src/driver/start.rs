@@ -1,7 +1,7 @@
 //! Prepares everything that a node needs, before it runs.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr, TcpListener, ToSocketAddrs};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 
 use diskeyval_proto::internal::{AddressExt, pem};
@@ -98,7 +98,14 @@ pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
     let settings = config.validate()?;
     let address = settings.own_address();
     address.check()?;
-    let bound = resolve(address).and_then(|addresses| TcpListener::bind(&*addresses));
+    let mut bound = resolve(address).and_then(|addresses| TcpListener::bind(&*addresses));
+    // Discovery listens on all addresses by default, and not every machine has IPv6.
+    if config.discovery.is_some()
+        && address.host() == "::"
+        && bound.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::AddrInUse)
+    {
+        bound = TcpListener::bind((Ipv4Addr::UNSPECIFIED, address.port()));
+    }
     bound.map_err(|source| StartError::Bind { address: address.clone(), source })
 }
 
@@ -118,6 +125,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     if config.host.parse::<IpAddr>().is_ok() {
         config.host = local_addr.ip().to_string();
     }
+    crate::choose_id(config)?;
     config.limits = with_memory(&config.limits);
     let settings = config.validate()?;
     let (renewal, policy) = Renewal::begin(config)?;
@@ -208,7 +216,7 @@ fn provider() -> Option<CryptoProvider> {
 pub(crate) fn no_tls() -> ConfigError {
     ConfigError::BadTls {
         part: "cert",
-        why: "there is none, and nodes speak only mutual TLS: set certificate, key and CA with `Config::tls`, or \
+        why: "there is none, and nodes speak only mutual TLS: give a secret with `Config::secret_file`, or set certificate, key and CA with `Config::tls`, or \
               their files with `Config::tls_files` (for a client, `ClientConfig` has the same methods)"
             .into(),
     }

@@ -203,8 +203,10 @@ impl<R: Requester> Turns<R> {
             dropped_writes: DroppedWrites::default(),
             syncs: Vec::new(),
             latencies: Latencies::default(),
-            // The engine stops within an election timeout, which is at most twice the configured one.
-            stop_timeout: election_timeout * 2 + Duration::from_secs(1),
+            // The engine stops within an election timeout, which is at most twice the configured one, after its handover.
+            stop_timeout: diskeyval_proto::internal::HANDOVER_LIMIT
+                + election_timeout * 2
+                + Duration::from_secs(1),
             stop_by: None,
             resume_at: None,
             events: Vec::new(),
@@ -281,7 +283,7 @@ impl<R: Requester> Turns<R> {
                 }
                 InboxMessage::Listen { changes } => Input::Listen { changes },
                 InboxMessage::Request { request, budget, mut reply } => {
-                    if matches!(request, Request::Stop) {
+                    if matches!(request, Request::Stop | Request::Leave) {
                         self.stop_by.get_or_insert(now + self.stop_timeout);
                     }
                     let has_effect = request.has_effect();

@@ -9,12 +9,13 @@ use std::time::Duration;
 use diskeyval_proto::identity::Identity;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    CertificateStatus, Certificates, ClientConfig, Config, ConfigError, Error, Event, Tls, TlsFiles,
+    CertificateStatus, Certificates, ClientConfig, Config, ConfigError, Error, Event, Secret, Tls, TlsFiles,
 };
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::disk::text_files::{read_pem, shown};
 use crate::driver::start::{no_tls, policy};
+use crate::net::secret::Secrets;
 
 /// A warning is given when fewer days than these are left.
 const WARNING_DAYS: [i64; 4] = [0, 1, 7, 30];
@@ -23,11 +24,16 @@ const WARNING_DAYS: [i64; 4] = [0, 1, 7, 30];
 /// purpose.
 const MAX_WARNINGS: usize = 1024;
 
+/// How often the file of a secret is read.
+const SECRET_INTERVAL: Duration = Duration::from_secs(2);
+
 /// The certificates that a node uses, and the files that it checks for new ones.
 #[derive(Debug)]
 pub struct Renewal {
     own: Identity,
     files: Option<TlsFiles>,
+    /// The file of the secret, if certificates are derived from one.
+    secret_file: Option<Secret>,
     /// A hash of the certificates in use.
     hash_in_use: u128,
     /// A hash of the content of the files that was used last.
@@ -43,20 +49,30 @@ impl Renewal {
     /// [`ConfigError::BadTls`], which names the invalid part and the remedy.
     pub fn begin(config: &Config) -> Result<(Renewal, Policy), ConfigError> {
         let own = Identity::Node(config.node_id.clone());
-        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref())
+        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref(), config.tls_from.as_ref())
     }
 
     /// Loads the certificates of a client, like [`begin`](Renewal::begin).
     pub(crate) fn load_for_client(config: &ClientConfig) -> Result<(Renewal, Policy), ConfigError> {
         let own = Identity::Client(config.name.clone());
-        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref())
+        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref(), config.tls_from.as_ref())
     }
 
     fn load(
         own: Identity,
         tls: Option<&Tls>,
         files: Option<&TlsFiles>,
+        secret: Option<&Secret>,
     ) -> Result<(Renewal, Policy), ConfigError> {
+        if let Some(secret) = secret {
+            let secrets = Secrets::read(secret)?;
+            let (policy, found) = (policy(&secrets.issue(&own)?, &own)?, secrets.hash());
+            let secret_file = matches!(secret, Secret::File(_)).then(|| secret.clone());
+            return Ok((
+                Renewal { own, files: None, secret_file, hash_in_use: found, found, last_error: None },
+                policy,
+            ));
+        }
         let tls = match (tls, files) {
             (_, Some(files)) => read(files)?,
             (Some(tls), None) => tls.clone(),
@@ -64,13 +80,26 @@ impl Renewal {
         };
         let policy = policy(&tls, &own).map_err(|error| in_file(error, files))?;
         let files = files.cloned();
-        Ok((Renewal { own, files, hash_in_use: hash(&tls), found: hash(&tls), last_error: None }, policy))
+        Ok((
+            Renewal {
+                own,
+                files,
+                secret_file: None,
+                hash_in_use: hash(&tls),
+                found: hash(&tls),
+                last_error: None,
+            },
+            policy,
+        ))
     }
 
     /// Returns how often to call [`look`](Renewal::look), or `None` if the node has no certificate files.
     #[doc(alias = "poll_interval")]
     pub fn look_every(&self) -> Option<Duration> {
-        self.files.as_ref().map(|files| files.look_every)
+        self.files
+            .as_ref()
+            .map(|files| files.look_every)
+            .or(self.secret_file.as_ref().map(|_| SECRET_INTERVAL))
     }
 
     /// Uses other certificates from now on, and returns the TLS settings for new connections. If the certificates are
@@ -115,6 +144,14 @@ impl Renewal {
     }
 
     fn load_files_if_changed(&mut self, known: u128) -> Result<Option<Policy>, RenewalError> {
+        if let Some(file) = &self.secret_file {
+            let secrets = Secrets::read(file)?;
+            let is_new = secrets.hash() != known;
+            let policy = if is_new { Some(self.take(&secrets.issue(&self.own)?)?) } else { None };
+            (self.found, self.last_error) = (secrets.hash(), None);
+            self.hash_in_use = if is_new { self.found } else { self.hash_in_use };
+            return Ok(policy);
+        }
         let tls = read(self.files.as_ref().ok_or(RenewalError::NoFiles)?)?;
         let is_known = hash(&tls) == known;
         let taken = if is_known { Ok(None) } else { self.take(&tls).map(Some) };

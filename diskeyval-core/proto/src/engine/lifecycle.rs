@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use super::Engine;
 use super::announced::Announced;
+use super::autopilot::Autopilot;
 use super::clients::Clients;
 use super::damaged::{NextIncarnation, take_reset_permission};
 use super::opening::{Disk, Opener, origin};
@@ -80,6 +81,7 @@ impl Engine {
             state: State::new(&settings.limits),
             requests: PendingRequests::new(settings),
             bootstrap: Bootstrap::new(settings.founding_grace),
+            autopilot: Autopilot::new(settings),
             snapshots: Snapshots::new(settings),
             admin: AdminRequests::default(),
             clients: Clients::default(),
@@ -262,8 +264,12 @@ impl Engine {
 
     /// Answers all requests to stop. Returns `true` if there were any.
     fn answer_stops(&mut self) -> bool {
-        let Phase::Stopping { tickets, .. } = &mut self.phase else { return false };
-        for ticket in core::mem::take(tickets) {
+        let tickets = match &mut self.phase {
+            Phase::Stopping { tickets, .. } => core::mem::take(tickets),
+            _ if self.autopilot.handover.is_some() => self.take_handover_tickets(),
+            _ => return false,
+        };
+        for ticket in tickets {
             self.requests.answer(ticket, Answer::Stopped);
         }
         true
@@ -329,7 +335,7 @@ impl Engine {
 
     /// Lets this node found the cluster once its peers allow that.
     pub(super) fn check_bootstrap(&mut self) {
-        if self.raft.is_bootstrapped() {
+        if self.raft.is_bootstrapped() || self.autopilot.discovery.is_some() {
             return;
         }
         let status = self.bootstrap.check(self.now, self.transport.peers());

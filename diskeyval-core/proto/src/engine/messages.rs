@@ -132,6 +132,8 @@ impl Engine {
                     self.transport.add_reported_members(known);
                 }
             }
+            Service::Ending { leaves } => self.peer_is_ending(from, leaves),
+            Service::NoSuccessor => self.no_successor(from),
             Service::Room { is_full } => self.note_peer_room(from, is_full),
             Service::Limits { quota, log_bytes } => {
                 self.state.quota.receive(from, quota, log_bytes);

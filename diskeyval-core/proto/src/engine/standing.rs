@@ -61,6 +61,7 @@ pub(super) fn status(engine: &Engine) -> Status {
         trouble: engine.disk.lacks_room().then(|| NO_ROOM.into()).or_else(|| slow.trouble()),
         certificates: None,
         redis_certificates: alloc::vec::Vec::new(),
+        discovery: engine.discovery_status(),
         latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
     }
 }
@@ -140,10 +141,14 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
 pub(super) fn standing(engine: &Engine) -> Standing {
     match &engine.phase {
         Phase::Running if engine.disk.opening.is_some() => return Standing::Opening,
+        Phase::Running if engine.autopilot.handover.is_some() => return Standing::Stopping,
         Phase::Running => {}
         Phase::Stopping { .. } | Phase::Stopped => return Standing::Stopping,
         Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
+    }
+    if let Some(standing) = engine.standing_outside() {
+        return standing;
     }
     // An admitted node that has applied later entries than its removal was added again.
     if engine.seat.removed_by.is_some_and(|by| !engine.seat.admitted || engine.state.kv.applied() < by) {

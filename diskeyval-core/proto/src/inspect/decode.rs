@@ -93,6 +93,7 @@ fn encode_frame(frame: &Frame) -> Bytes {
         Frame::Welcome { version, hello } => wire::write_welcome(&mut out, version, hello),
         Frame::Confirm => wire::write_confirm(&mut out),
         Frame::Goodbye { reason } => wire::write_goodbye(&mut out, &reason),
+        Frame::Probe(probe) => wire::write_probe(&mut out, probe),
         Frame::Ping => wire::write_ping(&mut out),
         Frame::Client(message) => wire::write_client(&mut out, message),
         Frame::Removed { by } => wire::write_removed(&mut out, by),

@@ -19,6 +19,7 @@ pub(super) fn frame(f: &mut Formatter<'_>, frame: &Frame) -> Result {
             one_line(f, reason)
         }
         Frame::Removed { by } => write!(f, "removed by {by}"),
+        Frame::Probe(probe) => write!(f, "probe: {:?}", probe.state),
         Frame::Ping => f.write_str("ping"),
         Frame::Client(message) => write!(f, "client {message:?}"),
         Frame::Raft(Received::Directive(directive, entries)) => self::directive(f, directive, entries),
@@ -114,6 +115,9 @@ fn service(f: &mut Formatter<'_>, service: &Service, payload: &Bytes) -> Result 
         }
         Service::Room { is_full: true } => f.write_str("my disk is full"),
         Service::Room { is_full: false } => f.write_str("my disk has room again"),
+        Service::Ending { leaves: true } => f.write_str("I am leaving"),
+        Service::Ending { leaves: false } => f.write_str("I am ending"),
+        Service::NoSuccessor => f.write_str("you have no successor"),
         Service::Limits { quota: Some(quota), .. } => write!(f, "my quota is {quota}"),
         Service::Limits { quota: None, .. } => f.write_str("my quota is as before"),
         Service::OutOfMemory { seq, attempt, quota, member, .. } => {

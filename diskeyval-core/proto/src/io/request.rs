@@ -20,7 +20,9 @@ impl Request {
 
     pub(crate) fn needs(&self) -> Needs {
         match self {
-            Request::View | Request::Status | Request::Stop => Needs::Nothing,
+            Request::View | Request::Status | Request::Stop | Request::Leave | Request::Discovered { .. } => {
+                Needs::Nothing
+            }
             Request::RenewLinks
             | Request::Get { read: Read::Local, .. }
             | Request::ViewWith { read: Read::Local }
@@ -69,6 +71,8 @@ impl Request {
             | Request::Journal(_)
             | Request::Status
             | Request::RenewLinks
+            | Request::Discovered { .. }
+            | Request::Leave
             | Request::Stop => false,
         }
     }
@@ -95,7 +99,8 @@ impl Request {
             Request::Recover | Request::Restore { .. } => Answer::Recovered(Err(why)),
             // There are no links any more that use the former certificates.
             Request::RenewLinks => Answer::LinksRenewed,
-            Request::Stop => Answer::Stopped,
+            Request::Stop | Request::Leave => Answer::Stopped,
+            Request::Discovered { .. } => Answer::Discovered,
         }
     }
 }

@@ -374,7 +374,7 @@ impl Leader {
             .is_some_and(|follower| follower.linked && seat.bound == Some(follower.progress.incarnation))
     }
 
-    fn is_ready_to_vote(&self, common: &Common, seat: &Seat) -> bool {
+    pub(super) fn is_ready_to_vote(&self, common: &Common, seat: &Seat) -> bool {
         (seat.id == common.id && seat.bound == Some(common.own))
             || self
                 .follower(&seat.id)

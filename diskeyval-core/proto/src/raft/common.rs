@@ -172,7 +172,8 @@ impl Common {
     pub(super) fn new(settings: &Settings, own: Incarnation, prng: Prng) -> Common {
         let store = Store::new(settings.storage, settings.election_timeout);
         let mut initial: Vec<NodeId> = settings.peers.iter().map(|(id, _)| id.clone()).collect();
-        initial.push(settings.node_id.clone());
+        // With discovery, nobody votes by name.
+        initial.extend(settings.discovery.is_none().then(|| settings.node_id.clone()));
         initial.sort();
         let mut common = Common {
             id: settings.node_id.clone(),

@@ -334,6 +334,8 @@ impl Leader {
             self.commit_messages.awaited = index;
         }
         if changes_members {
+            // A node that is added again begins with nothing that the leader relies on.
+            self.lost_entries.retain(|id, _| common.configuration().has_name(id));
             let links: Vec<_> =
                 common.peers.links.iter().map(|(id, incarnation)| (id.clone(), *incarnation)).collect();
             for (peer, incarnation) in links {

@@ -10,6 +10,7 @@ mod change;
 mod check_quorum;
 mod commit_message;
 mod common;
+mod discovery;
 mod eligibility;
 mod follower;
 mod lag;

@@ -69,6 +69,8 @@ pub(super) enum RecordedRequest<'i> {
     RenewLinks,
     Stop,
     Journal(Option<JournalScope>),
+    Leave,
+    Discovered(Vec<crate::types::Address>, Option<alloc::string::String>),
 }
 
 fn write_batch<S: Serializer>(batch: &Batch, serializer: S) -> Result<S::Ok, S::Error> {
@@ -148,6 +150,10 @@ impl<'i> RecordedRequest<'i> {
             Request::RenewLinks => RecordedRequest::RenewLinks,
             Request::Journal(scope) => RecordedRequest::Journal(scope.clone()),
             Request::Stop => RecordedRequest::Stop,
+            Request::Leave => RecordedRequest::Leave,
+            Request::Discovered { addresses, trouble } => {
+                RecordedRequest::Discovered(addresses.clone(), trouble.clone())
+            }
         }
     }
 
@@ -185,6 +191,8 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::RenewLinks => Request::RenewLinks,
             RecordedRequest::Journal(scope) => Request::Journal(scope),
             RecordedRequest::Stop => Request::Stop,
+            RecordedRequest::Leave => Request::Leave,
+            RecordedRequest::Discovered(addresses, trouble) => Request::Discovered { addresses, trouble },
         })
     }
 }
@@ -207,6 +215,8 @@ struct StoredSettings {
     announced: Option<Address>,
     joins: bool,
     peers: Vec<(NodeId, Address)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    discovery: Option<crate::types::Discovery>,
     cluster: String,
     election_timeout: Duration,
     heartbeat: Duration,

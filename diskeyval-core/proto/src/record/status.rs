@@ -58,6 +58,8 @@ struct StoredStatus {
     #[serde(skip)]
     redis_certificates: Vec<crate::types::CertificateStatus>,
     #[serde(skip)]
+    discovery: Option<crate::types::DiscoveryStatus>,
+    #[serde(skip)]
     latencies: Box<Latencies>,
 }
 

@@ -69,6 +69,7 @@ pub(super) fn answer(answer: &Answer) -> String {
             if seen > kept { format!("{told}; entries up to {seen} are lost") } else { told }
         }
         Answer::Recovered(Err(error)) => error.to_string(),
+        Answer::Discovered => "discovered".into(),
         Answer::LinksRenewed => "links renewed".into(),
         Answer::Stopped => "stopped".into(),
     }
@@ -97,6 +98,8 @@ pub(super) fn event(event: &Event) -> Option<String> {
         Event::QuotaRaised { used, default, quota } => {
             Some(format!("has {used} bytes, and raises its quota from {default} to {quota}"))
         }
+        Event::Decision { what } => Some(what.clone()),
+        Event::Obstacle { why } => Some(format!("is hindered: {why}")),
         Event::Removed => Some("is removed".into()),
         Event::Admitted => Some("is admitted".into()),
         Event::NotAdmitted { why } => Some(format!("is not admitted: {why}")),

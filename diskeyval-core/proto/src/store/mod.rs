@@ -24,7 +24,7 @@ mod repeat;
 mod replay;
 mod salvage;
 mod snapshot;
-mod superblock;
+pub(crate) mod superblock;
 mod verdict;
 mod wal;
 

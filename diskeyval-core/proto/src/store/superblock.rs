@@ -191,6 +191,15 @@ impl Names {
     }
 }
 
+/// Returns the id of the node that has written a superblock, if one of its slots can be read.
+pub fn node_of_superblock(file: &[u8]) -> Option<NodeId> {
+    Names::decode_both(file)
+        .into_iter()
+        .flatten()
+        .max_by_key(|names| names.generation)
+        .map(|names| names.node)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

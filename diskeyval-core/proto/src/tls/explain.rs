@@ -11,7 +11,8 @@ use x509_cert::der::DateTime;
 
 use crate::identity::IdentityError;
 
-const ONE_CA: &str = "all members and clients need certificates of one CA, and that CA in `ca`";
+const ONE_CA: &str =
+    "all members and clients need certificates of one CA, and that CA in `ca`; or else the same secret";
 const CLOCKS: &str = "issue a new one, or set the clocks of both machines right";
 
 /// Explains a TLS error: which side refuses what, and what to do. Use the text for logs, [`DialError::Tls`]

@@ -26,6 +26,15 @@ impl Dials {
         self.is_second_next = self.second.is_some() && self.second == next;
     }
 
+    /// Makes an address the next one. Returns `true` if it was not.
+    pub(super) fn prefer(&mut self, address: &Address) -> bool {
+        let is_new = self.next() != Some(address);
+        if is_new {
+            *self = Dials::to(Some(address), self.next());
+        }
+        is_new
+    }
+
     pub(super) fn next(&self) -> Option<&Address> {
         if self.is_second_next { self.second.as_ref() } else { self.first.as_ref() }
     }

@@ -17,6 +17,9 @@ use crate::types::{CloseReason, ConnId, MAX_FRAME, Membership, NodeId};
 /// leader. After that, the other one gets its turn.
 const TURN: u32 = 4;
 
+/// The first protocol version with probes.
+const PROBES_SINCE: u16 = 4;
+
 impl Transport {
     /// Checks the identity in the certificate, before any message is exchanged.
     pub(super) fn check_identity(&mut self, who: &Identity, origin: Origin) -> Result<NodeId, CloseReason> {
@@ -35,7 +38,10 @@ impl Transport {
         }
         match who {
             Identity::Client(_) => Err(CloseReason::NotANode),
-            Identity::Node(id) if *id == self.hello.node => Err(CloseReason::OwnName),
+            // With discovery, this may be a probe.
+            Identity::Node(id) if *id == self.hello.node && self.replicas.is_none() => {
+                Err(CloseReason::OwnName)
+            }
             Identity::Node(id) => Ok(id.clone()),
         }
     }
@@ -60,6 +66,17 @@ impl Transport {
                 self.delivered.push_back(Delivery::Service(link.who.clone(), service, payload));
             }
             (Phase::Up(_), Frame::Ping) => {}
+            (Phase::AwaitHello, Frame::Probe(probe)) if self.hello.versions.1 >= PROBES_SINCE => {
+                let from = link.who.clone();
+                self.answer_probe(conn, &from, &probe);
+            }
+            (Phase::AwaitProbe(dial), Frame::Probe(probe)) => {
+                let (dial, from) = (*dial, link.who.clone());
+                self.probe_answered(conn, dial, from, probe);
+            }
+            (Phase::AwaitHello, Frame::Hello(_)) if link.who == self.hello.node => {
+                return Err(CloseReason::OwnName);
+            }
             (Phase::AwaitHello, Frame::Hello(hello)) => {
                 // The welcome is sent even if the hello is refused, so that the peer can check it and
                 // report the reason.
@@ -206,6 +223,11 @@ impl Transport {
                 && self.now.since(old.established_at) >= self.timeouts.election * TURN;
             let holds = is_alive && (!had_its_turn || is(Mutant::NameIsHeldForEver));
             if holder.incarnation != partner.incarnation && holds && rank(&partner) <= rank(holder) {
+                return Err(CloseReason::NameInUse { holder: holder.incarnation });
+            }
+            // A copy of a directory has the same incarnation.
+            let is_copy = self.replicas().is_some_and(|replicas| replicas.duplicate_of(&who).is_some());
+            if holder.boot != partner.boot && is_copy && is_alive {
                 return Err(CloseReason::NameInUse { holder: holder.incarnation });
             }
             let dialled_by_smaller = dialled_by_us == (self.hello.node < who);

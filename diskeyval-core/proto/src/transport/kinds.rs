@@ -43,6 +43,9 @@ impl Frame {
         "watching",
         "limits",
         "out-of-memory",
+        "probe",
+        "ending",
+        "no-successor",
     ];
 
     /// Returns the position of its kind in [`Frame::KINDS`].
@@ -55,6 +58,7 @@ impl Frame {
             Frame::Ping => 4,
             Frame::Removed { .. } => 31,
             Frame::Client(_) => 34,
+            Frame::Probe(_) => 38,
             Frame::Raft(Received::Directive(directive, _)) => match directive {
                 Directive::Append(_) => 5,
                 Directive::Commit { .. } => 6,
@@ -91,6 +95,8 @@ impl Frame {
                 Service::Watching { .. } => 35,
                 Service::Limits { .. } => 36,
                 Service::OutOfMemory { .. } => 37,
+                Service::Ending { .. } => 39,
+                Service::NoSuccessor => 40,
             },
         }
     }

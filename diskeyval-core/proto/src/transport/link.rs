@@ -7,7 +7,9 @@ use bytes::{Bytes, BytesMut};
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::frame::{FrameDecoder, TooLarge};
 use crate::transport::wire::{Frame, Hello};
-use crate::types::{Address, CloseReason, ClusterId, Incarnation, Index, Instant, NodeId, StorageKind};
+use crate::types::{
+    Address, CloseReason, ClusterId, DialId, Incarnation, Index, Instant, NodeId, StorageKind,
+};
 
 /// The largest frame during the handshake. A hello has a few hundred bytes.
 const MAX_HELLO: usize = 4096;
@@ -55,6 +57,8 @@ pub(super) enum Phase {
     AwaitWelcome,
     /// This node has accepted the hello. The peer may still refuse the welcome.
     AwaitConfirm(Partner),
+    /// This node has dialled and sent a probe.
+    AwaitProbe(DialId),
     /// The handshake is complete.
     Up(Partner),
 }
@@ -99,7 +103,7 @@ impl Link {
     pub(super) fn partner(&self) -> Option<&Partner> {
         match &self.phase {
             Phase::Up(partner) => Some(partner),
-            Phase::AwaitHello | Phase::AwaitWelcome | Phase::AwaitConfirm(_) => None,
+            Phase::AwaitHello | Phase::AwaitWelcome | Phase::AwaitConfirm(_) | Phase::AwaitProbe(_) => None,
         }
     }
 

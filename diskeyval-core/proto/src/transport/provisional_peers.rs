@@ -22,8 +22,8 @@ const MAX_PROVISIONAL: usize = MAX_KNOWN;
 /// The members that this node knows.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct KnownMembers {
-    /// The initial members and their configured addresses.
-    listed: BTreeMap<NodeId, Address>,
+    /// The initial members and their configured addresses; with discovery, the addresses at which probes have found nodes.
+    pub(super) listed: BTreeMap<NodeId, Address>,
     /// The latest membership in the log, applied or not, and its entry. The entry is reset when a
     /// membership is applied, since the members that left in between are no longer known.
     pub(super) latest: Option<(EntryId, Membership)>,
@@ -133,7 +133,8 @@ impl Transport {
     /// a hello stay: they are refused during the handshake, so that the peer learns the reason.
     fn remove_peer(&mut self, id: &NodeId) {
         let why = if self.members.applied.is_some() { CloseReason::Removed } else { CloseReason::NotAMember };
-        let is_met = |link: &Link| link.who == *id && link.phase != Phase::AwaitHello;
+        let is_met =
+            |link: &Link| link.who == *id && !matches!(link.phase, Phase::AwaitHello | Phase::AwaitProbe(_));
         let conns: alloc::vec::Vec<ConnId> =
             self.links.iter().filter(|(_, link)| is_met(link)).map(|(conn, _)| *conn).collect();
         for conn in conns {
@@ -149,7 +150,13 @@ impl Transport {
         let place = |entry: EntryId| (entry.term, entry.index);
         let is_expected = self.members.is_applied(&hello.node);
         mutate!(is_expected, AppliedMembersAreStrangers => false, RemovedIsWelcome => true);
-        if hello.cluster.is_none() {
+        // A replica without a cluster knows no members, and any founder or leader may call.
+        if self.replicas.is_some()
+            && self.hello.cluster.is_none()
+            && hello.configuration != EntryId::default()
+        {
+            Ok(())
+        } else if hello.cluster.is_none() {
             Err(CloseReason::NotAMember)
         } else if place(hello.configuration) > place(self.hello.configuration) || is_expected {
             Ok(())

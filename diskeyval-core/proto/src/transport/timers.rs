@@ -41,6 +41,7 @@ impl Transport {
                 self.effects.push_back(Effect::Dial { dial, peer, address, within: self.timeouts.rpc });
             }
         }
+        self.begin_probes();
         let has_member_link = self.peers.values().any(|peer| peer.link.is_some() && !peer.is_provisional);
         if has_member_link {
             self.last_member_link = self.now;
@@ -105,6 +106,6 @@ impl Transport {
             (Dial::At(at), Some(_)) => Some(at),
             _ => None,
         });
-        dials.min()
+        dials.chain(self.replicas().and_then(super::Replicas::next_probe)).min()
     }
 }

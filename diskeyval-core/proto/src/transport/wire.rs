@@ -13,14 +13,15 @@ use crate::bounded::bounded;
 use crate::raft::{Directive, Outgoing, Pledge, Received, ReconfigureError, SnapshotChunk, TransferError};
 use crate::transport::client_wire::ClientMessage;
 use crate::transport::frame;
+use crate::transport::replicas::Probe;
 use crate::types::entry::{read_batch, write_batch, write_head};
 use crate::types::{
     Address, ClusterId, EntryId, Incarnation, Index, MAX_KNOWN, Member, MemberChange, NodeId, StorageKind,
 };
 
 /// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
-/// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`]
-/// and the log entries of level 3.
+/// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`],
+/// [`Service::Ending`], [`Service::NoSuccessor`], probes, and the log entries of level 3.
 pub(crate) const VERSIONS: (u16, u16) = (1, 4);
 
 /// The longest reason in a goodbye, in bytes.
@@ -47,6 +48,8 @@ enum Head {
     },
     /// Only between a client and its node.
     Client(ClientMessage),
+    /// In place of a hello, and its answer.
+    Probe(Probe),
 }
 
 /// The first message of each end of a connection.
@@ -127,13 +130,20 @@ pub(crate) enum Service {
     Limits { quota: Option<u64>, log_bytes: u64 },
     /// This attempt was not appended to the log, because of the quota of this member. Requires version 4.
     OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
+    /// I am about to stop: replace me. With `leaves`, remove me even without a successor. Requires version 4.
+    Ending { leaves: bool },
+    /// Nobody can take your place, so do not wait for your removal. Requires version 4.
+    NoSuccessor,
 }
 
 impl Service {
     /// Returns the first protocol version that has this message.
     pub(crate) fn version(&self) -> u16 {
         match self {
-            Service::Limits { .. } | Service::OutOfMemory { .. } => 4,
+            Service::Limits { .. }
+            | Service::OutOfMemory { .. }
+            | Service::Ending { .. }
+            | Service::NoSuccessor => 4,
             Service::TooNew { .. } | Service::Watching { .. } => 3,
             Service::Room { .. } => 2,
             _ => 1,
@@ -159,6 +169,8 @@ impl Service {
             | Service::Watching { .. }
             | Service::Limits { .. }
             | Service::OutOfMemory { .. }
+            | Service::Ending { .. }
+            | Service::NoSuccessor
             | Service::TooNew { .. } => false,
         }
     }
@@ -191,6 +203,7 @@ pub(crate) enum Frame {
     Service(Service, Bytes),
     Removed { by: Index },
     Client(ClientMessage),
+    Probe(Probe),
 }
 
 /// The bytes are no valid frame.
@@ -242,6 +255,7 @@ impl From<Head> for Frame {
             // The reason appears in logs, which have one event per line.
             Head::Goodbye { reason } => Frame::Goodbye { reason: reason.replace(char::is_control, " ") },
             Head::Ping => Frame::Ping,
+            Head::Probe(probe) => Frame::Probe(probe),
             Head::Removed { by } => Frame::Removed { by },
             Head::Client(message) => Frame::Client(message),
         }
@@ -284,6 +298,10 @@ fn write_introduction(out: &mut BytesMut, head: &Head, renewals: u32) {
 
 pub(crate) fn write_confirm(out: &mut BytesMut) {
     write_frame(out, &Head::Confirm, &[]);
+}
+
+pub(crate) fn write_probe(out: &mut BytesMut, probe: Probe) {
+    write_frame(out, &Head::Probe(probe), &[]);
 }
 
 pub(crate) fn write_ping(out: &mut BytesMut) {

@@ -3,12 +3,15 @@
 
 mod address;
 mod clients;
+mod discovery;
 mod limits;
 mod members;
 #[cfg(feature = "paths")]
 mod paths;
 mod redis;
+mod secret;
 mod tls;
+mod variables;
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -19,10 +22,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::types::{ConfigError, Level, NodeId};
 pub use address::Address;
 pub use clients::{ClientAccess, ClientConfig, ClientSettings};
+pub use discovery::Discovery;
 pub use limits::Limits;
 pub use limits::MIN_MEMORY;
 pub(crate) use limits::{MAX_BATCH, MAX_FRAME, MAX_KEY};
 pub use redis::{Redis, RedisTls};
+pub use secret::Secret;
 pub use tls::{Tls, TlsFiles};
 
 /// Largest number of voters in a cluster. There can be as many learners.
@@ -72,7 +77,13 @@ pub struct Config {
     /// Default: empty.
     #[serde(default)]
     pub peers: Vec<Peer>,
-    /// Certificate, private key and CA certificates as PEM text. Adapters need this or `tls_files`.
+    /// Finds the other replicas by a DNS name, in place of `peers`, and manages the membership by itself. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub discovery: Option<Discovery>,
+    /// A secret from which the node derives its certificates, in place of `tls` or `tls_files`. Default: none.
+    #[serde(rename = "secret", default, skip_serializing_if = "Option::is_none")]
+    pub tls_from: Option<Secret>,
+    /// Certificate, private key and CA certificates as PEM text. Adapters need this, `tls_files` or `tls_from`.
     #[serde(default)]
     pub tls: Option<Tls>,
     /// Files with certificate, private key and CA certificates. Adapters reload them when they change.
@@ -243,6 +254,8 @@ impl Config {
             advertise: None,
             join: false,
             peers: Vec::new(),
+            discovery: None,
+            tls_from: None,
             tls: None,
             tls_files: None,
             cluster: default::cluster(),
@@ -343,6 +356,8 @@ impl Config {
             let why = "it is given both as text (`tls`) and as a file (`tlsFiles`): give one of them".into();
             return Err(ConfigError::BadTls { part: "cert", why });
         }
+        secret::check_alone(self.tls_from.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
+        self.discovery.iter().try_for_each(|discovery| discovery.check(self))?;
         self.limits.check()?;
         let compact_every = self.persistence.as_ref().map_or(default::compact_every(), |p| p.compact_every);
         if !(MIN_COMPACT_EVERY..=MAX_COMPACT_EVERY).contains(&compact_every) {
@@ -366,7 +381,7 @@ impl Config {
         }
         self.advertise.iter().chain(&self.monitor).try_for_each(Address::check)?;
         self.redis.iter().try_for_each(Redis::check)?;
-        if self.join && peers.is_empty() {
+        if self.join && peers.is_empty() && self.discovery.is_none() {
             return Err(ConfigError::NobodyToJoin);
         }
         self.clients.iter().try_for_each(ClientAccess::check)?;
@@ -376,6 +391,7 @@ impl Config {
             announced,
             joins: self.join,
             peers,
+            discovery: self.discovery.clone(),
             cluster: self.cluster.clone(),
             election_timeout: self.election_timeout,
             heartbeat: self.heartbeat,
@@ -444,6 +460,7 @@ pub struct Settings {
     pub(crate) joins: bool,
     /// The other initial members, sorted by id.
     pub(crate) peers: Vec<(NodeId, Address)>,
+    pub(crate) discovery: Option<Discovery>,
     pub(crate) cluster: String,
     pub(crate) election_timeout: Duration,
     pub(crate) heartbeat: Duration,

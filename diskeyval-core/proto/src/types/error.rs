@@ -562,6 +562,24 @@ pub enum ConfigError {
         /// The path, with replacement characters.
         given: String,
     },
+    /// The options of discovery cannot be used.
+    #[non_exhaustive]
+    BadDiscovery {
+        /// What is wrong, and what to do.
+        why: &'static str,
+    },
+    /// The secret cannot be used.
+    BadSecret {
+        /// What is wrong, and what to do. It quotes nothing of the secret.
+        why: String,
+    },
+    /// A variable of the environment cannot be used.
+    BadVariable {
+        /// The name of the variable.
+        name: String,
+        /// What is wrong, and what to do.
+        why: String,
+    },
     /// The password for Redis clients is empty. Everybody could give it.
     EmptyRedisPassword,
     /// TLS 1.2 is allowed for Redis clients, and the program was built without it.
@@ -603,6 +621,9 @@ impl fmt::Display for ConfigError {
                 f,
                 "everybody who reaches {address} could read and change all keys: set a password for Redis clients, or listen on 127.0.0.1"
             ),
+            ConfigError::BadDiscovery { why } => write!(f, "`discovery` cannot be used: {why}"),
+            ConfigError::BadSecret { why } => write!(f, "the secret cannot be used: {why}"),
+            ConfigError::BadVariable { name, why } => write!(f, "the variable {name} cannot be used: {why}"),
             ConfigError::EmptyRedisPassword => {
                 f.write_str("the password for Redis clients is empty: give one, or remove the option `password`")
             }

@@ -72,8 +72,23 @@ pub struct Status {
     /// Expiry dates of the own certificate of the Redis port, and of the CA certificates for its clients. Filled in by the adapter.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub redis_certificates: Vec<CertificateStatus>,
+    /// What a node with discovery has found and decided.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub discovery: Option<DiscoveryStatus>,
     #[serde(skip)]
     pub(crate) latencies: alloc::boxed::Box<super::Latencies>,
+}
+
+/// What a node with [`Discovery`](crate::Discovery) has found and decided, in words for people.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
+#[non_exhaustive]
+pub struct DiscoveryStatus {
+    /// Each listed address, with the id that has answered there, or why none has.
+    pub addresses: Vec<String>,
+    /// The latest decisions of this node, the oldest first. The leader decides about members.
+    pub decisions: Vec<String>,
+    /// What keeps this node from founding or joining a cluster, or from mending it.
+    pub obstacles: Vec<String>,
 }
 
 impl Status {

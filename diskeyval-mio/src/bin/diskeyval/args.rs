@@ -40,6 +40,8 @@ pub(crate) enum Command {
     Recover(RecoverArgs),
     Replay(crate::replay::ReplayArgs),
     Restore(RestoreArgs),
+    /// Print a new secret for a cluster: `diskeyval secret > FILE`
+    Secret,
     Timeline(crate::timeline::TimelineArgs),
     #[command(subcommand)]
     Wal(WalCommand),
@@ -111,12 +113,16 @@ pub(crate) struct CertsArgs {
     pub(crate) dir: PathBuf,
 
     /// The ids of the nodes: 1 to 63 of A-Z a-z 0-9 _ . -
-    #[arg(value_name = "NODE", value_parser = node_id, required_unless_present = "client")]
+    #[arg(value_name = "NODE", value_parser = node_id, required_unless_present_any = ["client", "secret_file"])]
     pub(crate) nodes: Vec<NodeId>,
 
     /// The name of a client; can be given several times
     #[arg(long, value_name = "NAME")]
     pub(crate) client: Vec<String>,
+
+    /// Use the CA of the secret in this file, for clients that must not have the secret. Its key is not written
+    #[arg(long, value_name = "FILE")]
+    pub(crate) secret_file: Option<PathBuf>,
 }
 
 /// Run one node of a cluster
@@ -151,13 +157,34 @@ pub(crate) struct CertsArgs {
     after_help = format!("Commands on stdin:\n{}\n{NODE_EXAMPLES}", list())
 )]
 pub(crate) struct NodeArgs {
+    /// A DNS name that lists all replicas, or names and addresses with commas between them. The node draws its id, listens on all
+    /// addresses at the port of the name, and the cluster manages its members by itself
+    #[arg(long, value_name = "HOST:PORT", conflicts_with_all = ["peer", "join"])]
+    pub(crate) discover: Option<String>,
+
+    /// With --discover: the number of voters; further replicas are learners [default: 3]
+    #[arg(long, value_name = "N")]
+    pub(crate) voters: Option<usize>,
+
+    /// With --discover: how long a member may be silent before it is replaced, in milliseconds [default: 10000]
+    #[arg(long, value_name = "MS")]
+    pub(crate) replace_after_ms: Option<u64>,
+
+    /// With --discover: never found a cluster, only join one
+    #[arg(long)]
+    pub(crate) no_founding: bool,
+
+    /// The file with the secret of the cluster (`diskeyval secret`), in place of --certs; the node watches it
+    #[arg(long, value_name = "FILE", conflicts_with = "certs")]
+    pub(crate) secret_file: Option<PathBuf>,
+
     /// The id of this node, as in its certificate
-    #[arg(long, value_name = "ID", value_parser = node_id, required_unless_present = "config")]
+    #[arg(long, value_name = "ID", value_parser = node_id, required_unless_present_any = ["config", "discover"])]
     pub(crate) id: Option<NodeId>,
 
     /// The address to listen on. Port 0 selects a free port; IPv6 addresses are in brackets. Other machines cannot connect
     /// to a loopback address, to which a machine's own name may resolve
-    #[arg(long, value_name = "HOST:PORT", required_unless_present = "config")]
+    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["config", "discover"])]
     pub(crate) listen: Option<Address>,
 
     /// The other initial members and their addresses, separated by commas or spaces; can be given several times
@@ -173,7 +200,7 @@ pub(crate) struct NodeArgs {
     pub(crate) advertise: Option<Address>,
 
     /// The directory of the certificates
-    #[arg(long, value_name = "DIR", required_unless_present = "config")]
+    #[arg(long, value_name = "DIR", required_unless_present_any = ["config", "secret_file"])]
     pub(crate) certs: Option<PathBuf>,
 
     /// The directory of the log and the snapshots; created if missing. Without it, the data is in memory only, and
@@ -304,6 +331,7 @@ pub(crate) struct NodeArgs {
 
 const NODE_EXAMPLES: &str = "\
 Examples:
+  diskeyval node --discover app.internal:8050 --secret-file secret --data data
   diskeyval node --id n1 --listen 127.0.0.1:8051 --peer n2=127.0.0.1:8052 n3=127.0.0.1:8053 --certs certs
   diskeyval node --id n1 --listen 127.0.0.1:8051 --certs certs --data /var/lib/n1
   diskeyval node --id n4 --listen 127.0.0.1:8054 --join n1=127.0.0.1:8051,n2=127.0.0.1:8052 --certs certs
@@ -354,17 +382,25 @@ pub(crate) struct ClientArgs {
     #[arg(long, value_name = "HOST:PORT", required = true, value_delimiter = ',')]
     pub(crate) connect: Vec<Address>,
 
+    /// The file with the secret of the cluster, in place of --cert, --key and --ca
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["cert", "key", "ca"])]
+    pub(crate) secret_file: Option<PathBuf>,
+
+    /// With --secret-file: the name of the client, as --allow-client has it [default: admin]
+    #[arg(long, value_name = "NAME", requires = "secret_file")]
+    pub(crate) name: Option<String>,
+
     /// The certificate of the client
-    #[arg(long, value_name = "FILE")]
-    pub(crate) cert: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "secret_file")]
+    pub(crate) cert: Option<PathBuf>,
 
     /// Its private key
-    #[arg(long, value_name = "FILE")]
-    pub(crate) key: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "secret_file")]
+    pub(crate) key: Option<PathBuf>,
 
     /// The certificate of the cluster's CA
-    #[arg(long, value_name = "FILE")]
-    pub(crate) ca: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "secret_file")]
+    pub(crate) ca: Option<PathBuf>,
 
     /// The timeout of reads and writes in milliseconds [default: 2000]
     #[arg(long, value_name = "MS")]
@@ -527,6 +563,9 @@ impl Command {
     /// The log level if none was given.
     pub(crate) fn log_level(&self) -> LogLevel {
         match self {
+            // Its clients would report every replica that ends.
+            #[cfg(unix)]
+            Command::Demo(demo) if demo.discover => LogLevel::Error,
             // It starts and ends clusters all the time, which is worth no word.
             Command::Bench(_) => LogLevel::Error,
             _ => LogLevel::Warn,

@@ -1,17 +1,31 @@
-//! `certs`: makes a CA and issues certificates.
+//! `certs` and `secret`: make a CA or a secret, and issue certificates.
 
 use std::io::{self, Write};
 
 use diskeyval_core::identity::Identity;
+use diskeyval_mio::Secret;
 use diskeyval_mio::certs::{self, CertsError, Files, Written};
 
 use crate::args::CertsArgs;
+use crate::config::text_of;
 use crate::exit::Failure;
 
 pub(crate) fn run(args: &CertsArgs) -> Result<(), Failure> {
-    let written = certs::write_new(&args.dir, &args.nodes, &args.client).map_err(failure)?;
-    report(&written, &mut io::stdout().lock())
+    let written = match &args.secret_file {
+        Some(file) => {
+            certs::write_from_secret(&args.dir, &Secret::File(text_of(file)?), &args.nodes, &args.client)
+        }
+        None => certs::write_new(&args.dir, &args.nodes, &args.client),
+    };
+    let written = written.map_err(failure)?;
+    report(&written, args.secret_file.is_some(), &mut io::stdout().lock())
         .map_err(|error| Failure::failed(format!("the certificates are written, but not reported: {error}")))
+}
+
+pub(crate) fn print_secret() -> Result<(), Failure> {
+    let secret = diskeyval_host::new_secret().map_err(Failure::failed)?;
+    writeln!(io::stdout(), "{secret}")
+        .map_err(|error| Failure::failed(format!("cannot print the secret: {error}")))
 }
 
 fn failure(error: CertsError) -> Failure {
@@ -23,9 +37,11 @@ fn failure(error: CertsError) -> Failure {
     }
 }
 
-fn report(written: &Written, out: &mut impl Write) -> io::Result<()> {
+fn report(written: &Written, is_derived: bool, out: &mut impl Write) -> io::Result<()> {
     let ca = written.ca.display();
-    if written.new_ca {
+    if is_derived {
+        writeln!(out, "CA: {ca} (of the secret)")?;
+    } else if written.new_ca {
         let key = written.ca.with_file_name("ca-key.pem");
         writeln!(out, "CA: {ca}, {} (new; keep the key away from the nodes' machines)", key.display())?;
     } else {

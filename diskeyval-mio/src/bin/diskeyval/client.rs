@@ -61,14 +61,20 @@ fn with_lock(args: &ClientArgs, job: &crate::locked::Job<'_>) -> Result<(), Fail
 }
 
 fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
-    let name = read_name(&args.cert)?;
-    let mut config = ClientConfig::new(&name).map_err(Failure::input)?;
+    let named = |name: &str| ClientConfig::new(name).map_err(Failure::input);
+    let mut config = match (&args.secret_file, &args.cert, &args.key, &args.ca) {
+        (Some(file), ..) => named(args.name.as_deref().unwrap_or("admin"))?.secret_file(&text_of(file)?),
+        (None, Some(cert), Some(key), Some(ca)) => {
+            named(&read_name(cert)?)?.tls_files(&text_of(cert)?, &text_of(key)?, &text_of(ca)?)
+        }
+        _ => return Err(Failure::input("give --secret-file, or --cert, --key and --ca")),
+    };
     config.nodes.clone_from(&args.connect);
     if let Some(timeout) = args.timeout_ms {
         config.timeout = Duration::from_millis(timeout);
     }
     config.instance.clone_from(&args.instance);
-    Ok(config.tls_files(&text_of(&args.cert)?, &text_of(&args.key)?, &text_of(&args.ca)?))
+    Ok(config)
 }
 
 /// Returns the name in the certificate of a client.

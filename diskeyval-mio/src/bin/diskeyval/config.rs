@@ -5,8 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_host::{describe_lookalike, read_pem, read_text};
-use diskeyval_mio::{Config, NodeId, Persistence, Redis, StartError, StorageFault, TlsFiles};
+use diskeyval_host::{choose_id, describe_lookalike, read_pem, read_text};
+use diskeyval_mio::{
+    Config, Discovery, NodeId, Persistence, Redis, Secret, StartError, StorageFault, TlsFiles,
+};
 use jsonc_parser::ParseOptions;
 use serde_json::{Map, Value};
 use serde_path_to_error::Segment;
@@ -16,11 +18,16 @@ use crate::exit::Failure;
 
 /// Combines all sources. Options take precedence over the file.
 pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
+    let drawn = args.discover.as_ref().map(|_| Discovery::DRAWN_ID);
     let mut config = match (&args.config, &args.id) {
-        (Some(path), id) => from_file(path, id.as_ref())?,
+        (Some(path), id) => from_file(path, id.as_ref().map(NodeId::as_str).or(drawn))?,
         (None, Some(id)) => Config::new(id.as_str()).map_err(Failure::input)?,
-        (None, None) => return Err(Failure::input("the node has no name: give it one with --id")),
+        (None, None) => {
+            let id = drawn.ok_or_else(|| Failure::input("the node has no name: give it one with --id"))?;
+            Config::new(id).map_err(Failure::input)?
+        }
     };
+    discovery_options(args, &mut config)?;
     if let Some(listen) = &args.listen {
         config.host = listen.host().to_owned();
         config.port = listen.port();
@@ -87,7 +94,12 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
     config.leader_priority = args.leader_priority.unwrap_or(config.leader_priority);
     // Errors in the options are reported before certificates are read.
     config.validate().map_err(Failure::input)?;
+    choose_id(&mut config).map_err(explain)?;
+    if let Some(file) = &args.secret_file {
+        (config.tls, config.tls_files, config.tls_from) = (None, None, Some(Secret::File(text_of(file)?)));
+    }
     if let Some(dir) = &args.certs {
+        config.tls_from = None;
         let files = Certificates::new(dir, &config.node_id);
         // The error names the missing files, with the command that creates them.
         files.read()?;
@@ -96,8 +108,10 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
         files.look_every = look_every.unwrap_or(files.look_every);
         (config.tls, config.tls_files) = (None, Some(files));
     }
-    if config.tls.is_none() && config.tls_files.is_none() {
-        return Err(Failure::input("there are no certificates: give their directory as --certs"));
+    if config.tls.is_none() && config.tls_files.is_none() && config.tls_from.is_none() {
+        return Err(Failure::input(
+            "there are no certificates: give their directory as --certs, or a secret as --secret-file",
+        ));
     }
     Ok(config)
 }
@@ -112,6 +126,29 @@ pub(crate) fn explain(error: StartError) -> Failure {
         }
         _ => Failure::failed(error),
     }
+}
+
+fn discovery_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure> {
+    if let Some(names) = &args.discover {
+        let defaults = Config::discover(names).map_err(Failure::input)?;
+        if config.port == 0 {
+            (config.host, config.port) = (defaults.host, defaults.port);
+        }
+        let given = Discovery::at(names).map_err(Failure::input)?;
+        config.discovery.get_or_insert(given.clone()).names = given.names.clone();
+    }
+    let Some(discovery) = &mut config.discovery else {
+        let is_given = args.voters.is_some() || args.replace_after_ms.is_some() || args.no_founding;
+        return if is_given {
+            Err(Failure::input("--voters, --replace-after-ms and --no-founding need --discover"))
+        } else {
+            Ok(())
+        };
+    };
+    discovery.voters = args.voters.unwrap_or(discovery.voters);
+    discovery.replace_after = args.replace_after_ms.map_or(discovery.replace_after, Duration::from_millis);
+    config.join |= args.no_founding;
+    Ok(())
 }
 
 /// Applies the options of the port for Redis clients.
@@ -204,7 +241,7 @@ pub(crate) fn text_of(path: &Path) -> Result<String, Failure> {
     text.map(str::to_owned)
 }
 
-fn from_file(path: &Path, id: Option<&NodeId>) -> Result<Config, Failure> {
+fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure> {
     let bad = |why: &dyn std::fmt::Display| Failure::input(format!("{}: {why}", path.display()));
     let text = read_text(path)
         .map_err(|error| Failure::input(format!("cannot read --config {}: {error}", path.display())))?;
@@ -220,8 +257,9 @@ fn from_file(path: &Path, id: Option<&NodeId>) -> Result<Config, Failure> {
             None => format!("{error}"),
         })
     })?;
-    if let Some(id) = id {
-        options.insert("nodeId".to_owned(), id.as_str().into());
+    // An id in the file takes precedence over a drawn one.
+    if let Some(id) = id.filter(|id| *id != Discovery::DRAWN_ID || !options.contains_key("nodeId")) {
+        options.insert("nodeId".to_owned(), id.into());
     }
     typed(Value::Object(options)).map_err(|error| bad(&error))
 }

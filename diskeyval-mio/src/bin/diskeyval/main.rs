@@ -67,6 +67,7 @@ fn run(args: Args) -> Result<(), Failure> {
         Command::Recover(recover) => recover::run(&recover),
         Command::Replay(replay) => replay::run(&replay),
         Command::Restore(restore) => restore::run(restore),
+        Command::Secret => certs::print_secret(),
         Command::Timeline(timeline) => timeline::run(&timeline),
         Command::Wal(command) => wal::run(&command),
         #[cfg(unix)]

@@ -97,6 +97,7 @@ impl Starting {
     fn start(&self, config: Config, hangups: Hangups) -> Result<(), Failure> {
         let (id, longest) = (config.node_id.clone(), max_line_len(&config.limits));
         let (host, advertised) = (config.host.clone(), config.advertise.clone());
+        let discovers = config.discovery.is_some();
         let refused = |error| config::explain(error);
         let no_thread = |error| cannot("start a thread", &error);
         let (node, mut driver) = make(config).map_err(refused)?;
@@ -128,9 +129,11 @@ impl Starting {
         if let Some(address) = node.redis_sentinel_addr() {
             terminal::notice(&format!("sentinel {address}\n"));
         }
-        say_how_to_join(&node, &host, advertised);
+        if !discovers {
+            say_how_to_join(&node, &host, advertised);
+        }
         hangups.reload(&node).map_err(|error| cannot("heed signals", &error))?;
-        watch(&node, &self.session, has_prompt).map_err(no_thread)?;
+        watch(&node, &self.session, has_prompt, discovers).map_err(no_thread)?;
         // The thread that reads commands may have ended.
         let _ = ready.send(());
         Ok(())
@@ -178,13 +181,13 @@ fn reached_at(node: &Node, host: &str) -> Option<Address> {
 
 /// Ends the process if the node halts or is removed. Reports when a joining node is admitted and, on a
 /// terminal, each new leader.
-fn watch(node: &Node, session: &Arc<Session>, at_terminal: bool) -> io::Result<()> {
+fn watch(node: &Node, session: &Arc<Session>, at_terminal: bool, discovers: bool) -> io::Result<()> {
     let (events, session) = (node.events_without_changes().map_err(io::Error::other)?, session.clone());
     // There are no events for what happened before the subscription.
     let mut known = node.status().map_or((None, Term(0)), |status| (status.leader, status.term));
     let own = node.id().clone();
     let mut serves = node.ready();
-    let joins = is_no_member(node);
+    let joins = !discovers && is_no_member(node);
     thread::Builder::new().name("notices-of-node".to_owned()).spawn(move || {
         if at_terminal && known.0.is_some() {
             terminal::notice(&leadership(&known, &own));

@@ -21,6 +21,7 @@ macro_rules! api_methods {
         fn monitor_addr(&self) -> Option<SocketAddr>;
         fn redis_addr(&self) -> Option<SocketAddr>;
         fn redis_sentinel_addr(&self) -> Option<SocketAddr>;
+        async leave(&self) -> ();
         fn peers(&self) -> Vec<Peer>;
         fn is_leader(&self) -> bool;
         fn leader_id(&self) -> Option<NodeId>;

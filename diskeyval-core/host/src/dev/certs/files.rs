@@ -46,6 +46,32 @@ pub struct Files {
 /// [`CertsError::Exists`] if one of the files exists, [`CertsError::HalfAuthority`] if only one file of the
 /// CA exists. Each error says what to do.
 pub fn write_new(dir: &Path, nodes: &[NodeId], clients: &[String]) -> Result<Written, CertsError> {
+    write(dir, None, nodes, clients)
+}
+
+/// Works like [`write_new`], with the CA of a secret. `ca.pem` gets the CAs of all its lines, and no key of a CA is written.
+///
+/// # Errors
+/// As [`write_new`]; [`CertsError::BadAuthority`] if the secret cannot be used.
+#[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
+pub fn write_from_secret(
+    dir: &Path,
+    secret: &diskeyval_proto::Secret,
+    nodes: &[NodeId],
+    clients: &[String],
+) -> Result<Written, CertsError> {
+    let derived = crate::net::secret::Secrets::read(secret).and_then(|secrets| secrets.authorities());
+    let (certs, key) =
+        derived.map_err(|error| CertsError::BadAuthority { part: "key", why: error.to_string() })?;
+    write(dir, Some(Authority::from_pem(&certs, &key)?), nodes, clients)
+}
+
+fn write(
+    dir: &Path,
+    given: Option<Authority>,
+    nodes: &[NodeId],
+    clients: &[String],
+) -> Result<Written, CertsError> {
     let (ca_cert, ca_key) = (dir.join("ca.pem"), dir.join("ca-key.pem"));
     let nodes = nodes.iter().map(|id| (Identity::Node(id.clone()), id.to_string()));
     let clients = clients.iter().map(|name| Ok((client(name)?, format!("client-{name}"))));
@@ -61,14 +87,19 @@ pub fn write_new(dir: &Path, nodes: &[NodeId], clients: &[String]) -> Result<Wri
         return Err(CertsError::Exists { path: path.clone() });
     }
 
-    let (authority, new_ca) = match (exists(&ca_cert), exists(&ca_key)) {
-        (true, true) => {
+    let is_given = given.is_some();
+    let (authority, new_ca) = match (given, exists(&ca_cert), exists(&ca_key)) {
+        (Some(given), true, _) if read(&ca_cert)? != given.cert_pem() => {
+            return Err(CertsError::Exists { path: ca_cert });
+        }
+        (Some(given), is_there, _) => (given, !is_there),
+        (None, true, true) => {
             let authority = Authority::from_pem(&read(&ca_cert)?, &read(&ca_key)?);
             (authority.map_err(|error| in_file(error, &ca_cert, &ca_key))?, false)
         }
-        (false, false) => (Authority::new("diskeyval CA")?, true),
-        (true, false) => return Err(CertsError::HalfAuthority { found: ca_cert, missing: ca_key }),
-        (false, true) => return Err(CertsError::HalfAuthority { found: ca_key, missing: ca_cert }),
+        (None, false, false) => (Authority::new("diskeyval CA")?, true),
+        (None, true, false) => return Err(CertsError::HalfAuthority { found: ca_cert, missing: ca_key }),
+        (None, false, true) => return Err(CertsError::HalfAuthority { found: ca_key, missing: ca_cert }),
     };
     let issue = |files: &Files| match &files.identity {
         Identity::Node(id) => authority.issue_node(id),
@@ -76,8 +107,10 @@ pub fn write_new(dir: &Path, nodes: &[NodeId], clients: &[String]) -> Result<Wri
     };
     let issued: Vec<Issued> = wanted.iter().map(issue).collect::<Result<_, _>>()?;
 
-    if new_ca {
+    if new_ca && !is_given {
         write_file(&ca_key, &authority.key_pem(), Readers::Owner)?;
+    }
+    if new_ca {
         write_file(&ca_cert, authority.cert_pem(), Readers::Anyone)?;
     }
     for (files, issued) in wanted.iter().zip(&issued) {

@@ -77,6 +77,7 @@ fn some_status() -> impl Strategy<Value = Status> {
             level: 2,
             certificates: None,
             redis_certificates: alloc::vec::Vec::new(),
+            discovery: None,
             latencies: Default::default(),
         },
     )

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Address, Tls, TlsFiles, default, is_false};
+use super::{Address, Secret, Tls, TlsFiles, default, is_false};
 use crate::types::{ConfigError, NodeId};
 
 /// What a client may do at a node. Without such an entry, it may do nothing.
@@ -126,6 +126,9 @@ pub struct ClientConfig {
     /// Files with certificate, private key and CA certificates. They are read again when they change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_files: Option<TlsFiles>,
+    /// The secret of the cluster, in place of `tls` or `tls_files`. Default: none.
+    #[serde(rename = "secret", default, skip_serializing_if = "Option::is_none")]
+    pub tls_from: Option<Secret>,
     /// Time limit of a read or write. Default: 2 s.
     #[serde(rename = "timeoutMs", with = "super::millis", default = "default::proposal_timeout")]
     pub timeout: Duration,
@@ -150,6 +153,7 @@ impl ClientConfig {
             nodes: Vec::new(),
             tls: None,
             tls_files: None,
+            tls_from: None,
             timeout: default::proposal_timeout(),
             instance: None,
         })
@@ -217,6 +221,7 @@ impl ClientConfig {
             let why = "it is given both as text (`tls`) and as a file (`tls_files`): give one of them".into();
             return Err(ConfigError::BadTls { part: "cert", why });
         }
+        super::secret::check_alone(self.tls_from.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
         let session_ttl = Duration::from_secs(60);
         Ok(ClientSettings {
             name: NodeId::new(&self.name)?,

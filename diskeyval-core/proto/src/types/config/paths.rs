@@ -26,6 +26,11 @@ impl Config {
         Ok(self.persist(text(&dir)?))
     }
 
+    /// As [`secret_file`](Config::secret_file), with a path.
+    pub fn secret_file_at(self, path: impl AsRef<Path>) -> Result<Config, ConfigError> {
+        Ok(self.secret_file(text(&path)?))
+    }
+
     /// As [`control`](Config::control()), with a path.
     pub fn control_at(self, path: impl AsRef<Path>) -> Result<Config, ConfigError> {
         Ok(self.control(text(&path)?))

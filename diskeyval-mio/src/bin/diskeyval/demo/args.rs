@@ -66,6 +66,11 @@ pub(crate) struct DemoArgs {
     #[arg(long, conflicts_with_all = ["kills", "memory"])]
     pub(super) reshape: bool,
 
+    /// Instead, run identical replicas that find each other by a name. They are scaled, replaced, killed and moved, which takes about
+    /// two minutes. Needs Linux with user namespaces
+    #[arg(long, conflicts_with_all = ["nodes", "seconds", "disturb_every", "disturb_for", "kills", "reshape", "mixed", "remote", "memory", "data", "record", "json"])]
+    pub(crate) discover: bool,
+
     /// Run every second node with the async adapter `diskeyval-smol`. Needs the feature `smol`
     #[arg(long)]
     pub(super) mixed: bool,

@@ -10,6 +10,7 @@ mod child;
 mod clients;
 mod clock;
 mod cluster;
+mod discovery;
 mod disturb;
 mod failover;
 mod interrupt;
@@ -57,6 +58,9 @@ const REFRESH: Duration = Duration::from_millis(200);
 
 /// Runs the demo.
 pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
+    if args.discover {
+        return discovery::run(args);
+    }
     let interrupt = Interrupt::watch().map_err(Failure::failed)?;
     let file = args.history.as_ref().map(|path| {
         let create = File::create(path);

@@ -63,6 +63,8 @@ pub(super) fn one_joins_is_promoted_and_is_removed(fixture: &Fixture<'_>) {
     nodes[1].add_learner(member("n4")).expect("announced");
     n4.wait_ready(AGES).expect("a learner serves");
     assert_eq!(value(&n4, "k").as_deref(), Some("after"));
+    n4.leave();
+    until("it has removed itself", || part(&nodes[0], "n4").is_none());
     end_all(&[n4, nodes[0].clone(), nodes[1].clone(), nodes[2].clone()]);
 }
 

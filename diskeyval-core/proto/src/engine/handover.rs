@@ -1,0 +1,147 @@
+//! How a node hands its role over before it stops.
+//!
+//! It ends its leases, tells the members, and takes part until it is removed, the leader has no successor for it, or the time is over.
+//! A learner does so too: the leader may have begun to promote it.
+
+use alloc::vec;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::Engine;
+use super::lifecycle::Phase;
+use crate::mutants::{Mutant, is};
+use crate::roles::Departure;
+use crate::transport::Service;
+use crate::types::{Asker, Instant, NodeId, StorageKind};
+
+/// The longest time that a node waits for its removal.
+pub const HANDOVER_LIMIT: Duration = Duration::from_secs(10);
+
+/// After so many election timeouts without a leader, nobody is going to remove this node.
+const WITHOUT_LEADER: u32 = 6;
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Handover {
+    departure: Departure,
+    tickets: Vec<Asker>,
+    began: Instant,
+    last_leader: Instant,
+    /// The members know of it. That comes after the end of the leases, which needs a membership.
+    is_announced: bool,
+    /// The leader has no successor for this node.
+    is_released: bool,
+}
+
+impl Handover {
+    pub(super) fn announced(&self) -> Option<Departure> {
+        self.is_announced.then_some(self.departure)
+    }
+}
+
+impl Engine {
+    /// Stops the node. It hands its role over first if it leaves, or uses discovery.
+    pub(super) fn end(&mut self, asker: Asker, departure: Departure) {
+        if let Some(handover) = &mut self.autopilot.handover {
+            return handover.tickets.push(asker);
+        }
+        self.transport.replicas_mut().into_iter().for_each(|replicas| replicas.is_hidden = true);
+        let hands_over = self.autopilot.discovery.is_some() || departure == Departure::Leave;
+        let takes_part = matches!(self.phase, Phase::Running) && self.disk.opening.is_none();
+        if !hands_over || !takes_part || !self.is_named() || is(Mutant::EndsWithoutHandover) {
+            return self.stop(asker);
+        }
+        self.requests.end_leases(self.now + self.settings.election_timeout / 2);
+        self.autopilot.check_at = Some(self.now);
+        self.autopilot.handover = Some(Handover {
+            // Without a directory, nothing can come back.
+            departure: if self.settings.storage == StorageKind::Memory {
+                Departure::Leave
+            } else {
+                departure
+            },
+            tickets: vec![asker],
+            began: self.now,
+            last_leader: self.now,
+            is_announced: false,
+            is_released: false,
+        });
+    }
+
+    /// Returns `true` if the cluster may count on this node.
+    fn is_named(&self) -> bool {
+        let is_in_log =
+            self.raft.configuration().has_name(&self.own.id) && self.raft.log().genesis().is_some();
+        (self.seat.admitted || is_in_log) && self.seat.removed_by.is_none()
+    }
+
+    pub(super) fn continue_handover(&mut self) {
+        let (is_named, timeout) = (self.is_named(), self.settings.election_timeout);
+        let Some(handover) = &mut self.autopilot.handover else { return };
+        if !handover.is_announced
+            && (!self.requests.are_leases_ending() || self.now.since(handover.began) >= timeout)
+        {
+            handover.is_announced = true;
+            let leaves = handover.departure == Departure::Leave;
+            self.transport.send_to_all(|| Service::Ending { leaves });
+        }
+        if self.raft.has_living_leader() {
+            handover.last_leader = self.now;
+        }
+        let is_old = |leader: &NodeId| {
+            self.transport.is_linked(leader)
+                && self.transport.version_of(leader) < Service::NoSuccessor.version()
+        };
+        let why = if !is_named {
+            "stops, since it is no member any more"
+        } else if handover.is_released {
+            "stops as a member, since it has no successor"
+        } else if handover.is_announced && self.raft.leader().is_some_and(is_old) {
+            "stops as a member, since the leader runs an older version"
+        } else if self.now.since(handover.last_leader) >= timeout * WITHOUT_LEADER {
+            "stops as a member, since there is no leader"
+        } else if self.now.since(handover.began) >= HANDOVER_LIMIT {
+            "stops as a member, since it was not replaced in time"
+        } else {
+            return;
+        };
+        self.decide(why.into());
+        self.take_handover_tickets().into_iter().for_each(|asker| self.stop(asker));
+    }
+
+    /// Ends the handover, and returns its requests to stop.
+    pub(super) fn take_handover_tickets(&mut self) -> Vec<Asker> {
+        self.autopilot.handover.take().map(|handover| handover.tickets).unwrap_or_default()
+    }
+
+    /// Tells a newly linked member that this node is ending.
+    pub(super) fn tell_handover(&mut self, peer: &NodeId) {
+        if let Some(departure) = self.autopilot.handover.as_ref().and_then(Handover::announced) {
+            self.transport.send_service(peer, Service::Ending { leaves: departure == Departure::Leave }, &[]);
+        }
+    }
+
+    pub(super) fn peer_is_ending(&mut self, peer: &NodeId, leaves: bool) {
+        self.autopilot
+            .departures
+            .insert(peer.clone(), if leaves { Departure::Leave } else { Departure::End });
+        self.autopilot.check_at = Some(self.now);
+        self.transport.replicas_mut().into_iter().for_each(|replicas| replicas.forget(peer));
+    }
+
+    /// Lets a member stop that has no successor.
+    pub(super) fn release(&mut self, id: &NodeId) {
+        if *id != self.own.id {
+            self.transport.send_service(id, Service::NoSuccessor, &[]);
+        } else if self.autopilot.departures.is_empty() {
+            // Once the leader has gone, the others would wait for a new one.
+            self.no_successor(id);
+        }
+    }
+
+    pub(super) fn no_successor(&mut self, from: &NodeId) {
+        if let Some(handover) = self.autopilot.handover.as_mut().filter(|_| self.raft.leader() == Some(from))
+        {
+            handover.is_released = true;
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Whether a replica that has found others by discovery may found a cluster with them.
+//!
+//! A blank node founds when all this has held throughout the grace period:
+//!
+//! 1. Discovery has listed the same addresses, its own among them.
+//! 2. Each address has answered every probe as the same blank process. Refusal and silence are no answers.
+//! 3. These are at least as many ids as the cluster shall have voters.
+//! 4. Its id is the lowest of them, and of all that have probed it.
+//!
+//! Of two nodes that would found, one has probed the other. Either that one was no longer blank, or the higher id has yielded.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::mutants::{Mutant, is};
+use crate::transport::{Probe, Replica, ReplicaState, Replicas};
+use crate::types::{Address, Instant, NodeId, Seat};
+
+/// What a node needs to decide about founding.
+pub(crate) struct Founding<'f> {
+    pub(crate) id: &'f NodeId,
+    pub(crate) own: Probe,
+    pub(crate) replicas: &'f Replicas,
+    pub(crate) voters: usize,
+    pub(crate) grace: Duration,
+    pub(crate) now: Instant,
+}
+
+impl Founding<'_> {
+    /// Returns the first voters, or what keeps this node from founding.
+    pub(crate) fn check(&self) -> Result<Vec<Seat>, String> {
+        let found = self.blank_replicas()?;
+        if !self.replicas.answered().any(|(_, replica)| replica.said.boot == self.own.boot) {
+            return Err("the name does not list this replica: it must list every replica, also those that are not ready, \
+                with the port on which they listen"
+                .into());
+        }
+        if found.len() < self.voters && !is(Mutant::FoundsWithTooFew) {
+            return Err(format!(
+                "founding takes {} replicas (`voters`), and the name leads to {}: start more, and use a name that lists each of \
+                them, not the address of a load balancer",
+                self.voters,
+                found.len()
+            ));
+        }
+        if let Some(lowest) = found.keys().next().filter(|lowest| **lowest != self.id) {
+            return Err(format!("{lowest} has the lowest id, and is going to found the cluster"));
+        }
+        if self.own.state != ReplicaState::Blank {
+            return Err("another replica is founding the cluster".into());
+        }
+        let replicas = self.replicas.answered().map(|(_, replica)| replica);
+        let since =
+            replicas.clone().map(|replica| replica.since).fold(self.replicas.disturbed_at, Instant::max);
+        let has_lasted = |replica: &Replica| {
+            replica.probed_at >= since + self.grace && self.replicas.is_fresh(replica, self.now)
+        };
+        if !replicas.into_iter().all(has_lasted) && !is(Mutant::FoundsWithoutGrace) {
+            let grace = self.grace.as_secs();
+            return Err(format!(
+                "this node founds the cluster once the replicas have stayed the same for {grace} s"
+            ));
+        }
+        let seat = |(id, (address, replica)): (&NodeId, (&Address, &Replica))| Seat {
+            id: id.clone(),
+            bound: Some(replica.said.incarnation),
+            address: Some(address.clone()),
+        };
+        Ok(found.into_iter().take(self.voters).map(seat).collect())
+    }
+
+    /// Returns the replicas by their ids, if all are blank.
+    fn blank_replicas(&self) -> Result<BTreeMap<&NodeId, (&Address, &Replica)>, String> {
+        if let Some(trouble) = &self.replicas.trouble {
+            return Err(trouble.clone());
+        }
+        let mut found = BTreeMap::new();
+        for (address, target) in &self.replicas.targets {
+            let replica = match &target.answer {
+                Ok(replica) => replica,
+                Err(_) if is(Mutant::FoundsBesideSilence) => continue,
+                Err(why) => {
+                    return Err(format!(
+                        "{address} may belong to a cluster, and gives no answer ({why}): every listed replica must run, with the \
+                        same secret"
+                    ));
+                }
+            };
+            if let Some(why) = mismatch(address, replica, &self.own) {
+                return Err(why);
+            }
+            if replica.said.state != ReplicaState::Blank {
+                return Err(format!(
+                    "{} at {address} is not blank: it takes part in a founding, waits for a cluster that it has met, or is set to \
+                    `join`",
+                    replica.id
+                ));
+            }
+            let (first, known) = *found.entry(&replica.id).or_insert((address, replica));
+            if known.said.boot != replica.said.boot {
+                return Err(duplicate(&replica.id, first, address));
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// Returns why a replica cannot be in one cluster with this node.
+pub(crate) fn mismatch(address: &Address, replica: &Replica, own: &Probe) -> Option<String> {
+    let Replica { id, said, .. } = replica;
+    match (said.state, own.state) {
+        _ if said.cluster_name != own.cluster_name => Some(format!(
+            "{id} at {address} has another cluster name: give all replicas the same one, and each cluster a DNS name of its own"
+        )),
+        (ReplicaState::InCluster { id: theirs, .. }, ReplicaState::InCluster { id: ours, .. })
+            if theirs != ours =>
+        {
+            Some(format!(
+                "there are two clusters: {id} at {address} belongs to {theirs}, and this node to {ours}. Give each environment its \
+                own secret; or stop the replicas of the wrong cluster, and delete their directories"
+            ))
+        }
+        _ if said.storage != own.storage => Some(format!(
+            "{id} at {address} and this node differ in their storage: give all replicas a directory, or none"
+        )),
+        _ => None,
+    }
+}
+
+/// Describes two processes with one id.
+pub(crate) fn duplicate(id: &NodeId, one: &Address, other: &Address) -> String {
+    format!(
+        "two processes have the id {id}, at {one} and {other}: a directory was copied. Stop the copy, and start it with an empty \
+        directory"
+    )
+}

@@ -1,0 +1,92 @@
+//! Configuration of replicas that find each other, and manage their membership by themselves.
+
+use alloc::string::ToString;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Address, Config, MAX_MEMBERS, millis};
+use crate::types::ConfigError;
+
+/// Where the replicas of a cluster are, and how many of them vote.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Discovery {
+    /// Names or addresses, each with its port. Together they must list every replica, also those that are not ready.
+    pub names: Vec<Address>,
+    /// The number of voters, 1 to 7. Further replicas are learners. Default: 3.
+    #[serde(default = "default_voters")]
+    pub voters: usize,
+    /// How long a member may be silent before the leader replaces or removes it. At least `rpcTimeoutMs`. Default: 10 s.
+    #[serde(rename = "replaceAfterMs", with = "millis", default = "default_replace_after")]
+    pub replace_after: Duration,
+}
+
+const fn default_voters() -> usize {
+    3
+}
+
+const fn default_replace_after() -> Duration {
+    Duration::from_secs(10)
+}
+
+impl Discovery {
+    /// The id in a configuration with discovery that lets the node draw its own. A node keeps that id in its directory.
+    pub const DRAWN_ID: &'static str = "auto";
+
+    /// Finds replicas at `HOST:PORT`, or at several of these with commas between them.
+    ///
+    /// # Errors
+    /// [`ConfigError::BadAddress`] if one of them is invalid.
+    pub fn at(names: &str) -> Result<Discovery, ConfigError> {
+        let names = names.split(',').map(|name| name.trim().parse()).collect::<Result<_, _>>()?;
+        Ok(Discovery { names, voters: default_voters(), replace_after: default_replace_after() })
+    }
+
+    pub(super) fn check(&self, config: &Config) -> Result<(), ConfigError> {
+        let bad = |why| Err(ConfigError::BadDiscovery { why });
+        if self.names.is_empty() {
+            return bad("it has no name: give `HOST:PORT` of a name that lists all replicas");
+        }
+        if !config.peers.is_empty() {
+            return bad("it takes the place of `peers`: remove those");
+        }
+        for name in &self.names {
+            name.check()?;
+            if !name.can_be_dialled() {
+                return Err(ConfigError::BadAddress { given: name.to_string(), why: "nobody can dial it" });
+            }
+        }
+        if !(1..=MAX_MEMBERS).contains(&self.voters) {
+            return Err(ConfigError::BadLimit { limit: "voters", given: self.voters, must: "1 to 7" });
+        }
+        if !(config.rpc_timeout..=Duration::from_secs(3600)).contains(&self.replace_after) {
+            let must = "from rpcTimeoutMs to 1 hour";
+            return Err(ConfigError::BadTiming { option: "replaceAfterMs", given: self.replace_after, must });
+        }
+        Ok(())
+    }
+}
+
+impl Config {
+    /// Creates the configuration of a replica that finds the others at a DNS name, or at names and addresses with commas between them.
+    /// All replicas can have the same one. The node draws its id, and listens on all addresses at the port of the first name.
+    ///
+    /// ```
+    /// use diskeyval_core::Config;
+    ///
+    /// let config = Config::discover("app.internal:8050")?.secret_file("secret").persist("data");
+    /// assert_eq!(config.port, 8050);
+    /// # Ok::<(), diskeyval_core::ConfigError>(())
+    /// ```
+    ///
+    /// # Errors
+    /// [`ConfigError::BadAddress`] if a name is invalid.
+    pub fn discover(names: &str) -> Result<Config, ConfigError> {
+        let discovery = Discovery::at(names)?;
+        let port = discovery.names.first().map_or(0, Address::port);
+        Ok(Config { discovery: Some(discovery), ..Config::new(Discovery::DRAWN_ID)?.listen("::", port) })
+    }
+}
