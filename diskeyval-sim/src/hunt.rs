@@ -9,12 +9,12 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::coverage::Coverage;
 use crate::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 use crate::observe::Violation;
-use crate::procedures;
 use crate::run::{Ran, Wanted, run_without};
+use crate::{procedures, replicas};
 
-/// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`], and one under load. They find
+/// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`], one under load, and one with discovery. They find
 /// other faults than the standard clients do.
-const FURTHER_RUNS: [(u64, u64); 2] = [(8, procedures::FIRST), (10, FIRST_UNDER_LOAD)];
+const FURTHER_RUNS: [(u64, u64); 3] = [(8, procedures::FIRST), (10, FIRST_UNDER_LOAD), (4, replicas::FIRST)];
 
 /// The options of a hunt.
 #[derive(Clone, Debug)]
@@ -56,6 +56,10 @@ pub struct Bag {
 
 /// Draws the plan of a seed, and runs it.
 pub fn run_seed(seed: u64, wishes: &Wishes, wanted: Wanted<'_>, off: &[&str]) -> Ran {
+    if replicas::SEEDS.contains(&seed) {
+        let ran = replicas::run(seed, None);
+        return Ran { violation: ran.violation.filter(|violation| !off.contains(&violation.rule)), ..ran };
+    }
     let plan = plan_of(seed, wishes);
     run_without(&plan, wanted, off)
 }
@@ -79,7 +83,10 @@ pub fn hunt(quarry: &Quarry, go_on: &(dyn Fn(&Bag) -> bool + Sync)) -> Bag {
             let wanted = Wanted { notes: None, history: searched };
             let ran = run_seed(seed, &quarry.wishes, wanted, &quarry.off);
             shared.lock().expect("no thread panics").1.add(seed, ran);
-            let is_due = |(every, _): &(u64, u64)| seed % every == 0 && seed < FIRST_UNDER_LOAD;
+            // Runs with discovery have no options.
+            let fits = |first: u64| first != replicas::FIRST || quarry.wishes == Wishes::default();
+            let is_due =
+                |(every, first): &(u64, u64)| seed % every == 0 && seed < FIRST_UNDER_LOAD && fits(*first);
             for (_, first) in FURTHER_RUNS.into_iter().filter(is_due) {
                 let seed = first + seed;
                 let wanted = Wanted { notes: None, history: false };

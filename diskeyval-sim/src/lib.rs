@@ -51,6 +51,9 @@ pub mod program;
 #[cfg(feature = "testing")]
 pub mod recordings;
 #[cfg(feature = "testing")]
+#[doc(hidden)]
+pub mod replicas;
+#[cfg(feature = "testing")]
 pub mod run;
 #[cfg(feature = "testing")]
 pub mod shrink;

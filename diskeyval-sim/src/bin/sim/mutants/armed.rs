@@ -252,6 +252,10 @@ fn look_at(mutant: Mutant, args: &MutantsArgs) -> Result<ExitCode, Failure> {
         Some(file) => (read_plan(file)?, format!("{only} --file {}", file.display())),
         None => {
             let seed = killing_seed(mutant, args)?;
+            if diskeyval_sim::replicas::SEEDS.contains(&seed) {
+                arm(Some(mutant));
+                return crate::look::look_at_replicas(seed, &format!("{only} --seed {seed}"), &args.look);
+            }
             (plan_of(seed, &Wishes::default()), format!("{only} --seed {seed}"))
         }
     };
