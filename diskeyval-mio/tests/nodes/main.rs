@@ -8,6 +8,7 @@ mod command;
 #[path = "../common/mod.rs"]
 mod common;
 mod ctl;
+mod discovery;
 mod durable;
 mod examples;
 mod functions;
