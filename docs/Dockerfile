@@ -7,7 +7,7 @@ RUN rustup target add "$(uname -m)-unknown-linux-musl"
 RUN TARGET_CC=musl-gcc cargo install --locked --path diskeyval-mio --features cli \
     --target "$(uname -m)-unknown-linux-musl" --root /installed
 
-# The shell is for start scripts and the dated names of backups.
+# Its `find` removes old backups.
 FROM busybox:1.37
 COPY --from=build /installed/bin/diskeyval /bin/
 RUN mkdir /data /certs && chown 65532:65532 /data /certs

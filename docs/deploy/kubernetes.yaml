@@ -1,4 +1,4 @@
-# The names of the members. They must resolve before the pods are ready: no pod is until a majority has met.
+# The name that lists all replicas, also before they are ready: none is until they have met.
 apiVersion: v1
 kind: Service
 metadata:
@@ -62,22 +62,17 @@ spec:
       containers:
         - name: diskeyval
           image: diskeyval:1
-          env:
-            # Set this to "no" once the cluster has formed: pods with empty volumes then never form another one.
-            - {name: BOOTSTRAP, value: "yes"}
-          command: [sh, -ec]
           args:
-            - |
-              others= how=--join
-              for name in diskeyval-0 diskeyval-1 diskeyval-2; do
-                if [ $name != $HOSTNAME ]; then others="$others $name=$name.diskeyval-nodes:8050"
-                elif [ $BOOTSTRAP = yes ]; then how=--peer
-                fi
-              done
-              exec diskeyval node --id $HOSTNAME $how $others --data /data --certs /certs \
-                --listen 0.0.0.0:8050 --advertise $HOSTNAME.diskeyval-nodes:8050 --election-timeout-ms 1000 \
-                --proposal-timeout-ms 5000 --rpc-timeout-ms 5000 \
-                --monitor 0.0.0.0:9100 --redis 0.0.0.0:6379 --redis-password-file /certs/password
+            - node
+            - --discover=diskeyval-nodes:8050
+            - --secret-file=/secrets/secret
+            - --data=/data
+            - --election-timeout-ms=1000
+            - --proposal-timeout-ms=5000
+            - --rpc-timeout-ms=5000
+            - --monitor=0.0.0.0:9100
+            - --redis=0.0.0.0:6379
+            - --redis-password-file=/secrets/password
           ports:
             - {name: nodes, containerPort: 8050}
             - {name: redis, containerPort: 6379}
@@ -100,30 +95,10 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
-            - {name: certs, mountPath: /certs, readOnly: true}
+            - {name: secrets, mountPath: /secrets, readOnly: true}
       volumes:
-        - name: certs
-          projected:
-            defaultMode: 0440
-            sources:
-              - secret: {name: diskeyval-redis}
-              - secret:
-                  name: diskeyval-0
-                  items: [{key: tls.crt, path: diskeyval-0.pem}, {key: tls.key, path: diskeyval-0-key.pem}, {key: ca.crt, path: ca.pem}]
-              - secret:
-                  name: diskeyval-1
-                  items: [{key: tls.crt, path: diskeyval-1.pem}, {key: tls.key, path: diskeyval-1-key.pem}]
-              - secret:
-                  name: diskeyval-2
-                  items: [{key: tls.crt, path: diskeyval-2.pem}, {key: tls.key, path: diskeyval-2-key.pem}]
-              - secret:
-                  name: diskeyval-3
-                  optional: true
-                  items: [{key: tls.crt, path: diskeyval-3.pem}, {key: tls.key, path: diskeyval-3-key.pem}]
-              - secret:
-                  name: diskeyval-4
-                  optional: true
-                  items: [{key: tls.crt, path: diskeyval-4.pem}, {key: tls.key, path: diskeyval-4-key.pem}]
+        - name: secrets
+          secret: {secretName: diskeyval, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -151,6 +126,8 @@ spec:
   concurrencyPolicy: Replace
   jobTemplate:
     spec:
+      # A finished pod keeps the volume of diskeyval-0 from being deleted.
+      ttlSecondsAfterFinished: 60
       template:
         spec:
           restartPolicy: OnFailure
@@ -167,19 +144,27 @@ spec:
                 - topologyKey: kubernetes.io/hostname
                   labelSelector:
                     matchLabels: {statefulset.kubernetes.io/pod-name: diskeyval-0}
-          containers:
+          initContainers:
             - name: backup
               image: diskeyval:1
-              command: [sh, -ec]
-              args:
-                - |
-                  diskeyval ctl --data /data backup /backups/$(date +%F-%H%M%S).dkv
-                  find /backups -maxdepth 1 -name '*.dkv' -mtime +14 -exec rm {} \;
+              env:
+                - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+              args: [ctl, --data, /data, backup, /backups/$(POD).dkv]
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities: {drop: [ALL]}
               volumeMounts:
                 - {name: data, mountPath: /data, readOnly: true}
+                - {name: backups, mountPath: /backups}
+          # Old backups go only after a new one has succeeded.
+          containers:
+            - name: prune
+              image: diskeyval:1
+              command: [find, /backups, -maxdepth, "1", -name, "*.dkv", -mtime, "+14", -delete]
+              securityContext:
+                allowPrivilegeEscalation: false
+                capabilities: {drop: [ALL]}
+              volumeMounts:
                 - {name: backups, mountPath: /backups}
           volumes:
             - {name: data, persistentVolumeClaim: {claimName: data-diskeyval-0}}
