@@ -172,6 +172,7 @@ const ABSENT: &[Absent] = &[
             SUITE,
             SUITE_PARTS,
             PROCESSES,
+            "diskeyval-sim/src/replicas/explore.rs",
         ],
         words: &["std::thread", "mpsc", "Mutex", "RwLock", "Condvar"],
         why: "one thread with one event queue, since several would race",
