@@ -50,7 +50,6 @@ fn each_example_differs() {
             clients.observe(0, &request(&["CONFIG", "SET", "notify-keyspace-events", "KEg$hx"]));
             requests.iter().map(|words| clients.observe(0, &request(words))).collect::<Vec<_>>()
         });
-        println!("{title}\n    Redis: {theirs:?}\n    here:  {ours:?}");
         assert_ne!(theirs, ours, "this is no difference any more: {title}");
     }
 }
