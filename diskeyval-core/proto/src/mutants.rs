@@ -311,7 +311,7 @@ mutants! {
     SilentLearnerStays, "silent-learner-stays", "A3", "A learner that is silent is never removed.";
     AdmitsOtherCluster, "admits-other-cluster", "A4", "The leader adds a replica of another cluster as a learner.";
     SilenceShrinks, "silence-shrinks", "A5", "A silent voter is removed without a successor.";
-    PromotesCopy, "promotes-copy", "A4", "A learner whose id two processes have is promoted.";
+    PromotesCopy, "promotes-copy", "A4", "An id that two processes have is admitted and promoted.";
     EndsWithoutHandover, "ends-without-handover", "A2", "A replica stops without handing its role over.";
     ReadyBeforeRepair, "ready-before-repair", "A2", "A new learner is ready although a voter is missing.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";

@@ -185,8 +185,7 @@ impl Engine {
         let Autopilot { heard: (_, heard), discovery, departures, handover, .. } = &self.autopilot;
         let (id, is_voter) = (seat.id.clone(), members.seat(&seat.id).is_some());
         let silence = heard.get(&id).map_or(Duration::ZERO, |at| self.now.since(*at));
-        let is_unfit =
-            !is_voter && (self.is_duplicate(&id) && !is(Mutant::PromotesCopy) || self.raft.is_disk_full(&id));
+        let is_unfit = !is_voter && (self.is_duplicate(&id) || self.raft.is_disk_full(&id));
         let health = if discovery.as_ref().is_some_and(|discovery| silence >= discovery.replace_after) {
             Health::Silent
         } else if is_unfit || silence >= self.settings.election_timeout * NEAR {
@@ -205,6 +204,7 @@ impl Engine {
 
     fn is_duplicate(&self, id: &NodeId) -> bool {
         self.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some())
+            && !is(Mutant::PromotesCopy)
     }
 
     /// Returns the replicas that this node's own probes have found, and that it could admit.
