@@ -219,7 +219,8 @@ impl Client {
         self.accept("expiry", &expires).and(self.accept("expiry", &set))?;
         self.port.step_date(STEP, self.choices.chance(1, 2));
         let [Reply::Number(left)] = client.ask([&format!("TTL {key}")]).await? else { return None };
-        if left == 0 || left > TTL.as_secs().cast_signed() {
+        // The date also follows the smaller jumps of the node's clock, and one may have come before `PEXPIREAT`.
+        if left == 0 || left > (TTL + STEP / 2).as_secs().cast_signed() {
             self.blame("H14", &format!("a key of {TTL:?} has {left} s left after the clock was set"));
         }
         self.book.borrow_mut().complete("expiry");
