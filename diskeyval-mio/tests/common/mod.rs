@@ -8,10 +8,8 @@ pub(crate) mod terminal;
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, ExitStatus, Output, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -74,21 +72,9 @@ pub(crate) fn until(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// Ports that are free, each given once. They are none of those that systems give to whoever dials (from
-/// 32768 on, or 49152): such a one, once let go, could be taken by a connection before its node starts.
+/// Returns free ports that no other test gets.
 pub(crate) fn ports<const N: usize>() -> [u16; N] {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    [(); N].map(|()| {
-        loop {
-            // Another run of these tests begins elsewhere.
-            let place =
-                std::process::id().wrapping_mul(61).wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed));
-            let port = 10_000 + u16::try_from(place % 20_000).expect("small");
-            if TcpListener::bind(("127.0.0.1", port)).is_ok() {
-                return port;
-            }
-        }
-    })
+    [(); N].map(|()| diskeyval_sim::processes::free_address().port())
 }
 
 /// A node in a process of its own.

@@ -1,10 +1,10 @@
 //! The addresses of a cluster's nodes before they run.
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::ops::Range;
 use std::process;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use diskeyval_core::{Address, Config, NodeId, Peer, Tls};
 
@@ -62,19 +62,66 @@ pub fn release(listener: TcpListener) {
     drop(listener);
 }
 
-/// Returns a free address, a new one each time. Its port is outside the ranges that systems use for outgoing
-/// connections (from 32768 or 49152). Otherwise a connection could take the port before the node starts, or
-/// while it is down.
+/// The ports that are given out. Systems use none of them for outgoing connections (from 32768 or 49152). Otherwise a
+/// connection could take a port before its node starts, or while the node is down.
+const PORTS: Range<u16> = 10_000..30_000;
+
+/// The number of ports that a process reserves at once.
+const BLOCK: u16 = 100;
+
+/// Ports that no other process takes from [`free_address`] while this value lives.
+struct Block {
+    unused: Range<u16>,
+    /// Bound to the first port. The system lets only one process do that, and UDP is in the way of no node.
+    _reservation: UdpSocket,
+}
+
+impl Block {
+    /// Reserves the first block that is not reserved, searching from the block with this number on.
+    fn reserve(first: u32) -> Option<Block> {
+        let starts = PORTS.step_by(BLOCK.into());
+        starts.clone().cycle().skip(first as usize % starts.len()).take(starts.len()).find_map(|start| {
+            let reservation = UdpSocket::bind((Ipv4Addr::LOCALHOST, start)).ok()?;
+            Some(Block { unused: start..start + BLOCK, _reservation: reservation })
+        })
+    }
+}
+
+/// The blocks of this process.
+static BLOCKS: Mutex<Vec<Block>> = Mutex::new(Vec::new());
+
+/// Returns the number of file descriptors that reserve ports. They stay open until the process ends.
+#[cfg(feature = "conformance")]
+pub(crate) fn reservations() -> usize {
+    lock(&BLOCKS).len()
+}
+
+/// Returns a free address that neither this process nor another has got from this function.
+///
+/// # Panics
+/// If all ports from 10,000 to 30,000 are in use or reserved.
 pub fn free_address() -> SocketAddr {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
+    let mut blocks = lock(&BLOCKS);
     loop {
-        // Other processes begin with other ports.
-        let place = process::id().wrapping_mul(67).wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed));
-        let port = 10_000 + u16::try_from(place % 20_000).expect("small");
+        let Some(port) = blocks.last_mut().and_then(|block| block.unused.next()) else {
+            blocks.push(Block::reserve(process::id()).expect("a free port between 10,000 and 30,000"));
+            continue;
+        };
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         if let Ok(listener) = TcpListener::bind(address) {
             release(listener);
             return address;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_searches_from_the_same_block_get_different_ports() {
+        let [one, other] = [7, 7].map(|first| Block::reserve(first).expect("a block"));
+        assert!(one.unused.clone().all(|port| !other.unused.contains(&port)));
     }
 }

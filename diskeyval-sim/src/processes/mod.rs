@@ -18,6 +18,8 @@ mod proxy;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use child::Child;
+#[cfg(feature = "conformance")]
+pub(crate) use layout::reservations;
 pub use layout::{Layout, free_address, release};
 pub use parent::{Request, answer, report, requests};
 pub use proxy::{Passage, Proxies};
