@@ -1,6 +1,7 @@
 //! The thread that runs the callbacks of the embedding program: a callback that is slow, blocks or panics never delays
 //! the driver.
 
+use std::any::Any;
 use std::mem;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -137,10 +138,7 @@ impl Hub {
             }
             for job in jobs {
                 if let Err(panic) = catch_unwind(AssertUnwindSafe(job)) {
-                    error!(
-                        what = panic_message(&*panic),
-                        "the function that was to take an answer has panicked"
-                    );
+                    log_panic(&*panic);
                 }
             }
         }
@@ -186,6 +184,11 @@ impl Hub {
             );
         }
     }
+}
+
+/// Logs the panic of a callback for an answer.
+pub(crate) fn log_panic(panic: &(dyn Any + Send)) {
+    error!(what = panic_message(panic), "the function that was to take an answer has panicked");
 }
 
 /// Drops a reference to a function. It is the last one after an `off` during a call, and what the function owns may

@@ -8,10 +8,10 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use diskeyval_core::{Error, host};
-use diskeyval_host::{Blocking, wait, within};
+use diskeyval_host::{Blocking, wait, within, without_waiting};
 
 use crate::lock;
-use crate::notifier::Hub;
+use crate::notifier::{Hub, log_panic};
 
 /// The pending answer to a request that was sent, for example by [`Node::submit`](crate::Node::submit).
 ///
@@ -62,37 +62,68 @@ impl<T> Pending<T> {
     where
         T: Send + 'static,
     {
+        self.call_back(Box::new(f), false);
+    }
+
+    /// Passes the answer to `f` on the thread that runs the node. That saves two switches between threads for each request.
+    ///
+    /// **`f` must be short, and must not block**: meanwhile the node sends no heartbeat and answers nothing. `f` may send further
+    /// requests by the calls that return a `Pending`. A call that would wait for a node panics instead; a panic is logged, and harms
+    /// nothing else. `f` can run before the callbacks of [`Node::on`](crate::Node::on) have seen the change of its write. If the
+    /// answer has arrived already, this does the same as [`on_complete`](Pending::on_complete).
+    ///
+    /// ```
+    /// # fn example(node: &diskeyval_mio::Node) {
+    /// let (sender, results) = std::sync::mpsc::channel();
+    /// node.submit(diskeyval_mio::Command::set("k", "v")).on_complete_inline(move |result| _ = sender.send(result));
+    /// # }
+    /// ```
+    pub fn on_complete_inline(self, f: impl FnOnce(Result<T, Error>) + Send + 'static)
+    where
+        T: Send + 'static,
+    {
+        self.call_back(Box::new(f), true);
+    }
+
+    fn call_back(self, f: Callback<T>, is_inline: bool)
+    where
+        T: Send + 'static,
+    {
         self.answer.check_not_taken();
         let Pending { mut answer, hub } = self;
         if let Some(answer) = answer.try_take() {
             return hub.run(Box::new(move || f(answer)));
         }
-        let call = Arc::new(Call { waits: Mutex::new(None), hub });
+        let call = Arc::new(Call { waits: Mutex::new(None), hub, is_inline });
         // Locked until the waker is registered, so that a call at this moment finds the function.
         let mut waits = lock(&call.waits);
         let waker = Waker::from(call.clone());
         match answer.poll_answer(&mut Context::from_waker(&waker)) {
             Poll::Ready(answer) => call.hub.run(Box::new(move || f(answer))),
-            Poll::Pending => *waits = Some((answer, Box::new(f))),
+            Poll::Pending => *waits = Some((answer, f)),
         }
     }
 }
 
 /// A function that waits for an answer. It is called when its waker is.
 struct Call<T> {
-    waits: Mutex<Option<Waits<T>>>,
+    waits: Mutex<Option<(host::Pending<T>, Callback<T>)>>,
     hub: Arc<Hub>,
+    is_inline: bool,
 }
 
-type Waits<T> = (host::Pending<T>, Box<dyn FnOnce(Result<T, Error>) + Send>);
+type Callback<T> = Box<dyn FnOnce(Result<T, Error>) + Send>;
 
 impl<T: Send + 'static> Wake for Call<T> {
     fn wake(self: Arc<Self>) {
         let waits = lock(&self.waits).take();
-        if let Some((mut answer, f)) = waits
-            && let Some(answer) = answer.try_take()
-        {
+        let Some((answer, f)) = waits.and_then(|(mut answer, f)| Some((answer.try_take()?, f))) else {
+            return;
+        };
+        if !self.is_inline {
             self.hub.run(Box::new(move || f(answer)));
+        } else if let Err(panic) = without_waiting(move || f(answer)) {
+            log_panic(&*panic);
         }
     }
 }
@@ -170,6 +201,18 @@ mod tests {
             }
             assert_eq!(receiver.try_recv(), Ok(Ok(1)));
         }
+    }
+
+    #[test]
+    fn an_inline_callback_runs_on_the_thread_that_answers_and_cannot_block_it() {
+        let (sender, receiver) = mpsc::channel();
+        let ((promise, pending), (_unanswered, other)) = (pair(), pair());
+        pending.on_complete_inline(move |answer| {
+            sender.send((answer, thread::current().id())).expect("still received");
+            sender.send((other.wait(), thread::current().id())).expect("still received");
+        });
+        keep(promise, 1);
+        assert!(receiver.iter().eq([(Ok(1), thread::current().id())]));
     }
 
     /// Many waiters and answers at once: no wake-up is lost.

@@ -21,9 +21,11 @@ mod tree;
 
 use core::time::Duration;
 
+use bytes::Bytes;
 use diskeyval_core::inspect::Claim;
 use diskeyval_core::{
-    Answer, Engine, EntryId, Error, Event, Fault, Limits, NodeId, Record, Request, RoleName, Ticket,
+    Answer, Engine, EntryId, Error, Event, Fault, Limits, NodeId, Read, Record, Request, RoleName, Ticket,
+    Versioned,
 };
 
 use crate::notes::name;
@@ -169,6 +171,14 @@ impl Invariants {
     #[must_use]
     pub fn with_leases(mut self, lease: Duration) -> Invariants {
         self.promises = Some(Promises::new(self.disks.len(), lease));
+        self
+    }
+
+    /// Expects no promises for the rounds of these nodes, which use no lease reads.
+    pub(crate) fn without_leases_of(mut self, nodes: impl Iterator<Item = usize>) -> Invariants {
+        if let Some(promises) = &mut self.promises {
+            promises.without_leases.extend(nodes);
+        }
         self
     }
 
@@ -445,6 +455,18 @@ impl Checker for Invariants {
             self.clusters.of(node).clients.counted = Some(expiry.counted());
         }
         self.clusters.of(node).clients.asked(node, ticket, request);
+        self.findings.take()
+    }
+
+    fn read_between_turns(
+        &mut self,
+        _: Time,
+        node: usize,
+        key: &Bytes,
+        read: Read,
+        found: Option<&Versioned>,
+    ) -> Result<(), Violation> {
+        self.clusters.of(node).clients.read_between_turns(node, key, read, found, &mut self.findings);
         self.findings.take()
     }
 

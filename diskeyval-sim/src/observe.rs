@@ -5,9 +5,11 @@
 
 use core::fmt;
 
+use bytes::Bytes;
 use diskeyval_core::inspect::{Vitals, Word};
 use diskeyval_core::{
-    Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, Record, Request, Ticket,
+    Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, Read, Record, Request, Ticket,
+    Versioned,
 };
 
 pub use crate::time::Time;
@@ -143,6 +145,20 @@ pub trait Checker {
     /// A client sends a request to a node. If the node crashes before it answers, the outcome stays unknown.
     fn asked(&mut self, at: Time, node: usize, ticket: Ticket, request: &Request) -> Result<(), Violation> {
         let _ = (at, node, ticket, request);
+        Ok(())
+    }
+
+    /// A thread of the program has read a key between two turns of its node. Neither [`asked`](Checker::asked) nor a turn reports
+    /// such a read.
+    fn read_between_turns(
+        &mut self,
+        at: Time,
+        node: usize,
+        key: &Bytes,
+        read: Read,
+        found: Option<&Versioned>,
+    ) -> Result<(), Violation> {
+        let _ = (at, node, key, read, found);
         Ok(())
     }
 

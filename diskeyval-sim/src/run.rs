@@ -4,6 +4,7 @@ mod addresses;
 mod catch_up;
 pub(crate) mod caught;
 mod expiry;
+mod failover;
 mod leaders;
 mod leases;
 mod mass_expiry;
@@ -112,7 +113,9 @@ pub(crate) fn invariants(plan: &Plan) -> Invariants {
         .with_quota(quotas.and_then(|quotas| quotas.into_iter().max()))
         .with_expiry(setting.election_timeout, plan.has_even_clocks());
     match setting.lease && plan.has_even_clocks() {
-        true => invariants.with_leases(setting.election_timeout * (1000 - DRIFT) / 1000),
+        true => invariants.with_leases(setting.election_timeout * (1000 - DRIFT) / 1000).without_leases_of(
+            (0..setting.nodes).filter(|node| !ExtraSetting::allows_leases(&plan.deeds, *node)),
+        ),
         false => invariants,
     }
 }
@@ -285,6 +288,7 @@ pub(crate) fn finish(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
     }
     work_under_load(world, &core, &bounds)?;
     leases::end_with_a_node(world, &core, &bounds)?;
+    failover::a_crashed_leader_is_replaced_at_once(world, &core, &bounds)?;
     // The node that answered last may know of its write before the others do.
     converge(world, &core, &bounds)?;
     world.finish(&core)
@@ -301,7 +305,7 @@ fn work_under_load(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bound
             ExtraSetting::MassExpiry { keys } => {
                 mass_expiry::a_lock_does_not_wait_for_other_keys(world, core, bounds, keys)?;
             }
-            ExtraSetting::Quota { .. } => {}
+            ExtraSetting::Quota { .. } | ExtraSetting::NoLease { .. } => {}
         }
     }
     quota::work_goes_on_at_the_quota(world, core, bounds)

@@ -4,6 +4,7 @@ pub(crate) mod clock;
 pub(crate) mod dropped_writes;
 pub(crate) mod event_log;
 pub(crate) mod inbox;
+pub(crate) mod local_reads;
 pub(crate) mod memory;
 pub(crate) mod node_state;
 pub(crate) mod recorders;

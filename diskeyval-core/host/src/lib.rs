@@ -18,7 +18,7 @@ pub use api::handle::simulation;
 pub use api::handle::{
     Blocking, Campaign, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView, NodeInfo,
     Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription, Transaction, Watcher,
-    wait, within,
+    wait, within, without_waiting,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers};
@@ -37,6 +37,7 @@ pub use disk::recover::{RecoverError, Recoverable, Recovered};
 pub use disk::restore::restore;
 pub use disk::text_files::{describe_lookalike, read_pem, read_text};
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
+pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt};
 pub use driver::clock::{Clock, TimeSource};
 pub use driver::dropped_writes::DroppedWrites;
 pub use driver::event_log::EventLog;

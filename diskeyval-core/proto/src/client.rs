@@ -539,6 +539,7 @@ impl ClientEngine {
         }
         if let Connection::Open(open) = mem::replace(&mut self.connection, Connection::None) {
             self.requests.set_route(None);
+            self.nodes.dial_last(&open.node, &open.address);
             self.nodes.failed(&open.address, why.clone(), self.now, &mut self.prng);
             let (peer, why) = (Identity::Node(open.node), CloseReason::Broken(why));
             self.effects.push_back(Effect::Event(Event::LinkDown { peer, why }));

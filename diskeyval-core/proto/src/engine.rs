@@ -2,6 +2,7 @@
 //! decisions of its own.
 
 mod announced;
+mod applying;
 mod autopilot;
 mod clients;
 mod damaged;
@@ -12,6 +13,7 @@ pub(crate) mod harness;
 #[cfg(any(test, feature = "inspect"))]
 mod inspect;
 mod lifecycle;
+mod local_reads;
 mod messages;
 mod opening;
 mod own;
@@ -45,10 +47,12 @@ use crate::types::{
     Refusal, Standing, Status, Timer, Update, earlier,
 };
 use announced::Announced;
+use applying::Applying;
 use autopilot::Autopilot;
 use clients::{Clients, Server};
 pub use handover::HANDOVER_LIMIT;
 use lifecycle::Phase;
+pub use local_reads::Reader;
 use opening::Disk;
 use own::{EngineSettings, Own, OwnSeat};
 use recovery::Recovery;
@@ -103,6 +107,7 @@ pub struct Engine {
     raft: Raft,
     transport: Transport,
     state: State,
+    applying: Applying,
     requests: PendingRequests,
     bootstrap: Bootstrap,
     autopilot: Autopilot,
@@ -171,6 +176,7 @@ impl Engine {
         // Consensus has to check its timers before it handles messages that arrived while this process may
         // have been suspended.
         self.raft.wake(self.now);
+        self.applying.begin_turn(&self.raft, self.state.kv.applied());
         self.transport.set_leader(self.raft.has_living_leader(), self.raft.is_leader());
         Turn::of(self)
     }
@@ -201,6 +207,7 @@ impl Engine {
         let tick = self.state.clock.tick_at(self.now, &self.raft, &self.state.kv);
         let own =
             self.raft.deadline().or(request, Timer::Request).or(stop, Timer::Disk).or(tick, Timer::Expiry);
+        let own = own.or(self.applying.deadline(self.now), Timer::Commit);
         let own = own.or_other(self.transport.deadline()).or_other(self.recovery.deadline());
         Some(own.or_other(self.snapshots.deadline(&self.raft)))
     }
@@ -574,7 +581,8 @@ impl Engine {
         let mut advance = Advance::None;
         self.report_resync();
         let mut touched = 0;
-        while let Some((index, mut payload)) = self.raft.take_committed() {
+        let limit = self.applying.limit(&self.raft, self.state.kv.applied());
+        while let Some((index, mut payload)) = self.raft.take_committed(limit) {
             // Alone, an entry would only be looked up twice.
             if touched == 0 && self.raft.next_committed().next().is_some() {
                 touched = self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));
@@ -592,6 +600,9 @@ impl Engine {
                 write.floor = write.seq;
             }
             advance = advance.max(if payload.is_write() { Advance::Writes } else { Advance::Other });
+            if matches!(payload, Payload::Noop) && !is(Mutant::PauseOutlivesElection) {
+                self.requests.leader_is_established();
+            }
             match self.state.apply(index, payload, &self.raft) {
                 Applied::Nothing => {}
                 Applied::Members => self.members_applied(),

@@ -256,6 +256,8 @@ impl Word {
                 | Service::Limits { .. }
                 | Service::Ending { .. }
                 | Service::NoSuccessor
+                | Service::NoLeaseReads
+                | Service::Replicated { .. }
                 | Service::NotReconfigured { .. } => Claim::Other,
             },
             Frame::Hello(_)

@@ -18,7 +18,8 @@ use bytes::Bytes;
 pub use self::access::{Access, Change};
 pub use self::id_hasher::{BuildIdHasher, IdHasher};
 pub use self::shared_map::SharedMap;
-pub use crate::engine::HANDOVER_LIMIT;
+use crate::engine::Engine;
+pub use crate::engine::{HANDOVER_LIMIT, Reader};
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
 pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage};
@@ -80,6 +81,10 @@ extend!(BatchExt for Batch {
 
 extend!(BatchResultExt for BatchResult {
     fn value_mut(&mut self) -> &mut Option<Bytes> { &mut self.value }
+});
+
+extend!(EngineExt for Engine {
+    fn reader(&self) -> Option<Reader> { self.reader() }
 });
 
 extend!(KeyRangeExt for KeyRange {

@@ -171,6 +171,11 @@ mutants! {
     PromiseLostByRestart, "promise-lost-by-restart", "30", "A restarted node votes at once, though it may have had contact with a leader.";
     PromiseLostWithEmptyLog, "promise-lost-with-empty-log", "30", "A restarted node votes at once if it has stored a term, but no entry yet.";
     TermEndsPromise, "term-ends-promise", "30", "A node that learns of a later term votes at once, though it had contact with a leader.";
+    ReaderOutlivesLease, "reader-outlives-lease", "28", "A thread of the program reads by a lease that has ended since the last turn.";
+    ReleasedDespitePromise, "released-despite-promise", "30", "A follower votes at once when the link to its leader breaks, though a lease may rely on it.";
+    OldLeaderIsDeclared, "old-leader-is-declared", "30", "A leader of an earlier release counts as using no lease reads.";
+    NeverReleased, "never-released", "F1", "A follower waits for its election timer although its leader has crashed.";
+    PauseOutlivesElection, "pause-outlives-election", "F1", "A write that a new leader has rejected waits for a whole heartbeat.";
     AnyAnswerToAnyQuestion, "any-answer-to-any-question", "57", "Waiting reads accept any read index from any node.";
 
     // Sessions and pending requests.

@@ -423,7 +423,17 @@ impl PendingRequests {
         self.now = now;
         self.reads.wake(now);
         self.keep_leases();
-        if self.to_send.resume(now)
+        self.resume();
+    }
+
+    /// The first entry of the leader's term was applied. The leader now takes what it has rejected before.
+    pub(crate) fn leader_is_established(&mut self) {
+        self.to_send.shorten_pause(self.now);
+        self.resume();
+    }
+
+    fn resume(&mut self) {
+        if self.to_send.resume(self.now)
             && let Session::Wanted { asked } = &mut self.session
         {
             *asked = false;

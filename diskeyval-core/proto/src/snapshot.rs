@@ -15,7 +15,7 @@ use crate::io::Answer;
 use crate::kv::{Machine, Snapshot};
 use crate::raft::{Base, Raft, SnapshotMessage};
 use crate::requests::PendingRequests;
-use crate::types::{Asker, CloseReason, Deadline, Instant, Refusal, Settings, Timer};
+use crate::types::{Asker, CloseReason, Deadline, Index, Instant, Refusal, Settings, Timer};
 use catch_up::CatchUps;
 use compaction::Compaction;
 use incoming::Incoming;
@@ -84,6 +84,11 @@ impl Snapshots {
             self.compaction.ask(ticket, kv.applied(), self.now + budget);
         }
         has_state
+    }
+
+    /// Lets a memory-only node release the entries up to this one, since every member holds them.
+    pub(crate) fn shorten_log(&mut self, up_to: Index) {
+        self.compaction.shorten(up_to);
     }
 
     /// Refuses all open requests for snapshots.

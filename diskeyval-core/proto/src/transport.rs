@@ -171,7 +171,11 @@ pub(crate) enum Delivery {
     /// A link to a node with damaged files is up. It may only receive a reset permission and the member
     /// list.
     UpDamaged(NodeId),
-    Down(NodeId),
+    Down {
+        peer: NodeId,
+        /// The connection ended without a goodbye, and this node did not close it.
+        is_broken: bool,
+    },
     /// A peer reports that another incarnation of this node is admitted.
     Superseded {
         /// The peer is no member, as far as this node knows.
@@ -514,7 +518,8 @@ impl Transport {
         if was_up {
             peer.link = None;
             self.metrics.links_down += 1;
-            self.delivered.push_back(Delivery::Down(link.who.clone()));
+            let is_broken = matches!(why, CloseReason::Broken(_));
+            self.delivered.push_back(Delivery::Down { peer: link.who.clone(), is_broken });
         }
         let is_replaced = why == CloseReason::Replaced;
         if peer.is_provisional && peer.link.is_none() && !is_met_elsewhere {

@@ -15,6 +15,8 @@ mod renewal;
 mod socket;
 #[cfg(all(test, any(feature = "ring", feature = "aws-lc-rs")))]
 mod tests;
+#[cfg(target_os = "linux")]
+mod timer;
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::io;
@@ -26,7 +28,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{CloseReason, ConnId, DialError, Input, Instant, Limits, NodeId, Origin};
-use diskeyval_host::{Clock, ConnectionKind, InboundConnections, Loopback, check_file_limit, io_error_text};
+use diskeyval_host::{
+    BuildIdHasher, Clock, ConnectionKind, InboundConnections, Loopback, check_file_limit, io_error_text,
+};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
 use tracing::{debug, warn};
@@ -39,7 +43,9 @@ use crate::tls::{self, Context};
 
 const WAKER: Token = Token(0);
 const LISTENER: Token = Token(1);
-const FIRST: usize = 2;
+#[cfg(target_os = "linux")]
+const TIMER: Token = Token(2);
+const FIRST: usize = 3;
 
 /// The largest number of events per poll.
 const EVENTS: usize = 256;
@@ -55,6 +61,8 @@ pub(crate) struct Net {
     /// Whether peers can connect to the address on which this node listens.
     pub(crate) loopback: Loopback,
     poll: Poll,
+    #[cfg(target_os = "linux")]
+    timer: timer::Timer,
     events: Events,
     /// The last poll may have had more events than `EVENTS`.
     has_more: bool,
@@ -67,7 +75,7 @@ pub(crate) struct Net {
     /// The next socket number. It is the socket's token, and its [`ConnId`] once it is open.
     next: usize,
     dials: HashMap<usize, Dialling>,
-    sockets: HashMap<usize, Socket>,
+    sockets: HashMap<usize, Socket, BuildIdHasher>,
     /// Inbound connections without a certificate yet. The lowest number is the oldest.
     strangers: BTreeSet<usize>,
     deadlines: BTreeSet<(Instant, usize)>,
@@ -109,6 +117,8 @@ impl Net {
             loopback: Loopback::default(),
             names: Names::new(waker.clone(), format!("dkv-{node}-dns")),
             door: Door::new(listener, node.clone()),
+            #[cfg(target_os = "linux")]
+            timer: timer::Timer::new(poll.registry(), TIMER)?,
             poll,
             events: Events::with_capacity(EVENTS),
             has_more: false,
@@ -118,7 +128,7 @@ impl Net {
             handshake,
             next: FIRST,
             dials: HashMap::new(),
-            sockets: HashMap::new(),
+            sockets: HashMap::default(),
             strangers: BTreeSet::new(),
             deadlines: BTreeSet::new(),
             undated: Vec::new(),
@@ -159,6 +169,8 @@ impl Net {
 
     /// Waits for an event or the waker, for `span` at most.
     pub(crate) fn wait(&mut self, span: Option<Duration>) -> io::Result<()> {
+        #[cfg(target_os = "linux")]
+        let span = span.and_then(|span| self.timer.timeout(span));
         match self.poll.poll(&mut self.events, span) {
             Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
             _ => {}
@@ -167,6 +179,8 @@ impl Net {
         for event in &self.events {
             match event.token() {
                 WAKER => {}
+                #[cfg(target_os = "linux")]
+                TIMER => self.timer.fired(),
                 LISTENER => self.door.knocked(),
                 Token(id) => {
                     if let Some(socket) = self.sockets.get_mut(&id) {

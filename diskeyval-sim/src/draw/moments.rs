@@ -3,6 +3,8 @@
 //! Few runs have one. They are drawn from a random stream of their own, so that the other runs stay the same when a scenario
 //! changes.
 
+mod failovers;
+
 use core::time::Duration;
 
 use super::Wishes;
@@ -17,7 +19,7 @@ use crate::plan::{
 /// Separates this stream from the others that begin with the same number.
 const STREAM: u64 = 0x6d_6f_6d_65_6e_74;
 
-/// Draws at most one scenario, if the settings allow it.
+/// Draws at most one scenario, and perhaps one about failovers, if the settings allow it.
 pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
     if wishes.faults.is_some() || setting.nodes < 3 {
         return;
@@ -50,6 +52,9 @@ pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
         22 => script.restart_clients(),
         23 => script.freeze_nodes_of_clients(),
         _ => {}
+    }
+    if !may_be_replaced {
+        script.disturb_failovers();
     }
 }
 

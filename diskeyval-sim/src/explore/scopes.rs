@@ -19,6 +19,7 @@ pub struct Scope {
 const SCOPES: &[(&str, &str)] = &[
     ("election", include_str!("scopes/election.schedule")),
     ("leader-change", include_str!("scopes/leader-change.schedule")),
+    ("failover", include_str!("scopes/failover.schedule")),
     ("membership", include_str!("scopes/membership.schedule")),
     ("lease-read", include_str!("scopes/lease-read.schedule")),
     ("expiring-lock", include_str!("scopes/expiring-lock.schedule")),

@@ -518,6 +518,26 @@ impl Clients {
         }
     }
 
+    /// Checks a read that took no time: it has the state at the end of the node's last turn.
+    pub(crate) fn read_between_turns(
+        &mut self,
+        node: usize,
+        key: &Bytes,
+        read: Read,
+        found: Option<&Versioned>,
+        findings: &mut Findings,
+    ) {
+        self.lives[node].before = self.lives[node].applied;
+        self.read(
+            node,
+            Then { seen: self.seen, committed: self.store.applied() },
+            key,
+            read,
+            found,
+            findings,
+        );
+    }
+
     fn read(
         &mut self,
         node: usize,

@@ -16,6 +16,8 @@ use crate::observe::{Time, Turn};
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Promises {
     lease: Duration,
+    /// The nodes that use no lease reads.
+    pub(super) without_leases: BTreeSet<usize>,
     /// When a leader first sent a round of its term.
     asked: BTreeMap<(usize, u64, u64), Time>,
     /// Candidates that were told by their leader to start an election in this term. For them, no node has to
@@ -28,7 +30,13 @@ pub(crate) struct Promises {
 
 impl Promises {
     pub(crate) fn new(nodes: usize, lease: Duration) -> Promises {
-        Promises { lease, asked: BTreeMap::new(), handed_over: BTreeSet::new(), promised: vec![None; nodes] }
+        Promises {
+            lease,
+            without_leases: BTreeSet::new(),
+            asked: BTreeMap::new(),
+            handed_over: BTreeSet::new(),
+            promised: vec![None; nodes],
+        }
     }
 
     pub(crate) fn check(&mut self, turn: &Turn<'_>, findings: &mut Findings) {
@@ -39,7 +47,7 @@ impl Promises {
 
     fn says(&mut self, at: Time, node: usize, to: usize, claim: &Claim, findings: &mut Findings) {
         match *claim {
-            Claim::Heartbeat { term, round, .. } if round > 0 => {
+            Claim::Heartbeat { term, round, .. } if round > 0 && !self.without_leases.contains(&node) => {
                 self.asked.entry((node, term.0, round)).or_insert(at);
             }
             Claim::Confirmed { term, round } => {

@@ -53,6 +53,8 @@ kinds! {
         MassExpiry = "mass-expiry" { keys: u32 [1..=100_000] },
         /// The nodes of the group have this quota. A later line overrides an earlier one.
         Quota = "quota" { group: Group, bytes: u32 [1 << 10..=16 << 20] },
+        /// The nodes of the group use no lease reads, although the others do.
+        NoLease = "no-lease" { group: Group },
     }
 }
 
@@ -93,6 +95,12 @@ impl ExtraSetting {
             _ => None,
         });
         quotas.last()
+    }
+
+    /// Returns whether a node uses lease reads if the plan has them.
+    pub(crate) fn allows_leases(deeds: &[Deed], node: usize) -> bool {
+        !ExtraSetting::all_of(deeds)
+            .any(|setting| matches!(setting, ExtraSetting::NoLease { group } if group.contains(node)))
     }
 
     /// Returns the settings among the deeds of a plan.

@@ -53,7 +53,7 @@ pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: 
     config.election_timeout = setting.election_timeout;
     config.heartbeat = setting.heartbeat;
     config.leader_priority = priority_of(setting, node);
-    config.max_clock_drift = setting.lease.then_some(DRIFT);
+    config.max_clock_drift = (setting.lease && ExtraSetting::allows_leases(deeds, node)).then_some(DRIFT);
     config.limits = limits(setting.log_bytes);
     config.limits.state_bytes = ExtraSetting::quota_of(deeds, node);
     config.clients = Plan::outside_clients(deeds)

@@ -2,11 +2,13 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Engine, Input, Request, RoleName, Term};
+use diskeyval_core::{Answer, Engine, Input, Request, RoleName, Term, Ticket};
+use diskeyval_host::EngineExt;
 
 use super::{Due, Node, World};
 use crate::notes::What;
 use crate::observe::Time;
+use crate::plan::extra::ExtraSetting;
 use crate::program::{Hands, Program, Wish};
 use crate::tasks::{Place, is_write};
 
@@ -85,6 +87,9 @@ impl<'c> World<'_, '_, 'c> {
                     if is_write(&request) && !self.own_answers.contains_key(&ticket) {
                         self.aim_at_write(Place::Node(node), budget);
                     }
+                    if client != 0 && ticket.0 % 2 == 0 && self.read_between_turns(node, ticket, &request) {
+                        continue;
+                    }
                     let now = self.now;
                     self.nodes[node].waiting += 1;
                     self.asked_for_batches |= matches!(request, Request::Batch(_) | Request::Lease { .. });
@@ -96,6 +101,33 @@ impl<'c> World<'_, '_, 'c> {
                 }
             }
         }
+    }
+
+    /// Answers a read without a turn, as the threads of a program do, if the node allows that. They also read while the node is paused:
+    /// its own thread may be the only one that does not run.
+    fn read_between_turns(&mut self, node: usize, ticket: Ticket, request: &Request) -> bool {
+        let (Request::Get { key, read }, now, this) = (request, self.now, &self.nodes[node]) else {
+            return false;
+        };
+        let reader = this.engine.as_ref().and_then(EngineExt::reader);
+        let Some(found) = reader.and_then(|reader| reader.get(key, *read, || this.clock.reckon(now))) else {
+            return false;
+        };
+        self.coverage.count("read: between two turns");
+        self.check(|checker| checker.read_between_turns(now, node, key, *read, found.as_ref()));
+        let answer = Answer::Read(Ok(found));
+        if self.watchers.notes.is_some() {
+            self.note(What::Answer { ticket: ticket.0, node, text: crate::clients::tell(&answer) });
+        }
+        self.with_program(|program, hands| program.answered(hands, node, ticket, &answer));
+        // The next step carries out what the program has asked for now.
+        self.schedule(now, Due::Wake(node));
+        true
+    }
+
+    /// Returns whether a node answers reads by a lease while it leads.
+    pub(crate) fn uses_leases(&self, node: usize) -> bool {
+        self.setting.lease && ExtraSetting::allows_leases(&self.deeds, node)
     }
 
     /// Fires a timer of the program. It is dropped if the process has ended since, and delayed if the process

@@ -40,7 +40,7 @@ use std::time::Duration;
 
 use diskeyval_proto::internal::RequestExt;
 
-pub use block_on::{Blocking, wait};
+pub use block_on::{Blocking, wait, without_waiting};
 pub use holders::{Holder, HolderWatcher};
 use key_watches::KeyWatches;
 pub use leases::{Lease, Lock};
@@ -284,6 +284,11 @@ impl Handle {
 
     /// Sends a request. `read` extracts the result from the answer.
     pub fn ask<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
+        if let Request::Get { key, read: freshness } = &request
+            && let Some(found) = self.link.inbox.local_reads.get(key, *freshness, || self.now())
+        {
+            return Pending::ready(Answer::Read(Ok(found)), read);
+        }
         let (promise, pending) = Promise::new(read);
         self.link.inbox.ask(request, self.budget, promise);
         pending

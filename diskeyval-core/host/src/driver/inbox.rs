@@ -8,6 +8,7 @@ use std::time::Duration;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request, Ticket};
 
+use crate::driver::local_reads::LocalReads;
 use crate::ports::redis::RedisFiles;
 use crate::sync::lock;
 use crate::{Clock, DroppedWrites, RenewalError, StopReason};
@@ -63,6 +64,8 @@ pub struct Inbox<R> {
     wake: Box<dyn Fn() + Send + Sync>,
     /// The files of the port for Redis clients. The handle reloads them, and the driver reports their dates.
     pub(crate) redis_files: OnceLock<Arc<RedisFiles>>,
+    /// The reads that need no message.
+    pub(crate) local_reads: LocalReads,
 }
 
 struct State<R> {
@@ -98,7 +101,12 @@ impl<R: Requester> Inbox<R> {
             clock: None,
             first_at: None,
         };
-        Inbox { redis_files: OnceLock::new(), state: Mutex::new(state), wake: Box::new(wake) }
+        Inbox {
+            redis_files: OnceLock::new(),
+            local_reads: LocalReads::default(),
+            state: Mutex::new(state),
+            wake: Box::new(wake),
+        }
     }
 
     /// Adds a request, or refuses it at once.
@@ -223,6 +231,7 @@ impl<R: Requester> Inbox<R> {
 
     /// Refuses future requests, and returns the present ones. Only the first reason is kept.
     pub(crate) fn close(&self, end: StopReason) -> Vec<InboxMessage<R>> {
+        self.local_reads.withdraw();
         let mut state = self.lock();
         state.end.get_or_insert(end);
         let mut messages = mem::take(&mut state.messages);

@@ -9,7 +9,9 @@ use std::collections::HashMap;
 use std::mem;
 use std::time::Duration;
 
-use diskeyval_proto::internal::{Begun, BuildIdHasher, Latencies, Measured, RequestExt, StatusExt};
+use diskeyval_proto::internal::{
+    Begun, BuildIdHasher, EngineExt, Latencies, Measured, RequestExt, StatusExt,
+};
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
     Address, Answer, Certificates, ClientEngine, CloseReason, ConnId, DialId, DiskOp, Effect, Engine, Error,
@@ -251,6 +253,7 @@ impl<R: Requester> Turns<R> {
         let now = self.clock.now();
         adapter.expire(now);
         let mut recording = self.recorders.begin(now, first_request_at);
+        adapter.inbox().local_reads.withdraw();
         let mut turn = self.engine.turn(now);
         let mut feed = |input: Input| {
             recording.input(&input);
@@ -373,6 +376,7 @@ impl<R: Requester> Turns<R> {
             }
         }
         recording.end(self.engine.as_node());
+        adapter.inbox().local_reads.publish(self.engine.as_node().and_then(EngineExt::reader));
         // Messages first: peers, and so the program, wait for them.
         adapter.flush();
         if self.check_expiry_at <= now {

@@ -47,6 +47,8 @@ struct Known {
     address: Address,
     /// The program has named it. The others are the members.
     is_given: bool,
+    /// The member at this address, if a node has named it.
+    member: Option<NodeId>,
     /// The number of the last dial.
     dialled: u64,
     /// What was wrong with the node, and when.
@@ -64,7 +66,7 @@ struct Attempt {
 
 impl Known {
     fn new(address: Address, is_given: bool) -> Known {
-        Known { address, is_given, dialled: 0, trouble: None }
+        Known { address, is_given, member: None, dialled: 0, trouble: None }
     }
 }
 
@@ -76,13 +78,24 @@ impl Nodes {
 
     /// Remembers the members that a node has named, and forgets former ones.
     pub(super) fn learn(&mut self, members: Vec<Member>) {
-        let members: Vec<Address> = members.into_iter().filter_map(|member| member.address).collect();
-        self.known.retain(|known| known.is_given || members.contains(&known.address));
-        for address in members {
+        let members: Vec<(NodeId, Address)> =
+            members.into_iter().filter_map(|member| Some((member.node, member.address?))).collect();
+        self.known
+            .retain(|known| known.is_given || members.iter().any(|(_, address)| *address == known.address));
+        for (member, address) in members {
             if self.known.len() < MOST_NODES && self.known.iter().all(|known| known.address != address) {
-                self.known.push(Known::new(address, false));
+                self.known.push(Known::new(address.clone(), false));
             }
+            self.known_at(&address).for_each(|known| known.member = Some(member.clone()));
         }
+    }
+
+    /// Dials a node that has stopped serving the client after all others, under each of its addresses. If its machine has
+    /// vanished, the dial gets no answer.
+    pub(super) fn dial_last(&mut self, node: &NodeId, address: &Address) {
+        self.dials += 1;
+        let is_it = |known: &&mut Known| known.address == *address || known.member.as_ref() == Some(node);
+        self.known.iter_mut().filter(is_it).for_each(|known| known.dialled = self.dials);
     }
 
     /// Returns the nodes that are dialled next: those whose last dial is the longest ago, and that are not being dialled.
@@ -252,6 +265,14 @@ mod tests {
             (nodes.known.len(), hosts(&nodes)[..2].to_vec()),
             (MOST_NODES, alloc::vec!["given", "m0"])
         );
+    }
+
+    #[test]
+    fn a_lost_node_is_dialled_last_under_all_of_its_addresses() {
+        let mut nodes = Nodes::new(alloc::vec![address("alias")]);
+        nodes.learn(members(["n1", "n2"].map(String::from)));
+        nodes.dial_last(&NodeId::new("n1").expect("a good name"), &address("alias"));
+        assert!(nodes.next().iter().map(|known| known.address.host()).eq(["n2"]));
     }
 
     #[test]

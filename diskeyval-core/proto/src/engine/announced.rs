@@ -1,9 +1,15 @@
-//! What a node tells the other members about itself: whether its disk is full, and whether programs watch for changes.
+//! What a node tells the other members besides consensus: whether its disk is full, whether programs watch for changes, whether it
+//! uses lease reads, and which entries all members hold.
 
 use core::time::Duration;
 
+use crate::raft::Raft;
 use crate::transport::{Service, Transport};
-use crate::types::{Instant, NodeId};
+use crate::types::{Index, Instant, NodeId, StorageKind};
+
+/// A memory-only leader reports what all members hold each time it has applied so many bytes of log. A log of this size stays in
+/// the caches of a processor.
+const REPLICATED_EVERY: u64 = 256 << 10;
 
 /// What the other members know.
 #[derive(Clone, Debug, Default, Hash)]
@@ -13,6 +19,8 @@ pub(super) struct Announced {
     watching: bool,
     /// When there was a watch last.
     watched_at: Instant,
+    /// The last entry that all members were reported to hold, and the bytes of log that were applied at the last look.
+    replicated: (Index, u64),
 }
 
 impl Announced {
@@ -47,8 +55,29 @@ impl Announced {
         }
     }
 
-    /// Tells a newly linked peer. Without these messages, it assumes that there is room, and that nobody watches.
-    pub(super) fn tell(&self, peer: &NodeId, transport: &mut Transport) {
+    /// As a memory-only leader, tells the members from time to time up to which entry all of them hold the log, and returns that
+    /// entry. No member ever needs these entries again: a process that restarts has lost everything, and gets a snapshot.
+    #[inline]
+    pub(super) fn replicated(&mut self, raft: &Raft, transport: &mut Transport) -> Option<Index> {
+        let (reported, looked_at) = &mut self.replicated;
+        let applied = raft.log().total_taken_bytes();
+        if applied - *looked_at < REPLICATED_EVERY {
+            return None;
+        }
+        *looked_at = applied;
+        let up_to =
+            raft.held_by_all().filter(|held| held > reported && raft.storage() == StorageKind::Memory)?;
+        *reported = up_to;
+        transport.send_to_all(|| Service::Replicated { up_to });
+        Some(up_to)
+    }
+
+    /// Tells a newly linked peer. Without these messages, it assumes that there is room, that nobody watches, and that this node
+    /// uses lease reads.
+    pub(super) fn tell(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
+        if !raft.uses_lease_reads() {
+            transport.send_service(peer, Service::NoLeaseReads, &[]);
+        }
         if self.disk_full {
             transport.send_service(peer, Service::Room { is_full: true }, &[]);
         }

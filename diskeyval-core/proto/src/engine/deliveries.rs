@@ -24,7 +24,7 @@ impl Engine {
                 if self.state.kv.members().is_some_and(|members| !members.names(&peer, incarnation)) {
                     self.introduce_to(&peer);
                 }
-                self.announced.tell(&peer, &mut self.transport);
+                self.announced.tell(&peer, &self.raft, &mut self.transport);
                 self.state.quota.link_up(
                     &peer,
                     self.now,
@@ -39,8 +39,11 @@ impl Engine {
                 self.raft.link_up_damaged(&peer);
                 self.introduce_to_damaged(&peer);
             }
-            Delivery::Down(peer) => {
+            Delivery::Down { peer, is_broken } => {
                 self.raft.link_down(&peer);
+                if is_broken {
+                    self.raft.link_broke(&peer);
+                }
                 self.admin.link_down(&peer);
                 self.autopilot.departures.remove(&peer);
                 self.disk.times.link_down(&peer);

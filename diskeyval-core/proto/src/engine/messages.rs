@@ -134,6 +134,11 @@ impl Engine {
             }
             Service::Ending { leaves } => self.peer_is_ending(from, leaves),
             Service::NoSuccessor => self.no_successor(from),
+            Service::NoLeaseReads => self.raft.note_no_lease_reads(from),
+            Service::Replicated { up_to } if self.raft.leader() == Some(from) => {
+                self.snapshots.shorten_log(up_to)
+            }
+            Service::Replicated { .. } => {}
             Service::Room { is_full } => self.note_peer_room(from, is_full),
             Service::Limits { quota, log_bytes } => {
                 self.state.quota.receive(from, quota, log_bytes);
@@ -347,6 +352,9 @@ impl Engine {
         }
         let has_watches = self.reported.listening || self.state.is_watched();
         self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
+        if let Some(up_to) = self.announced.replicated(&self.raft, &mut self.transport) {
+            self.snapshots.shorten_log(up_to);
+        }
     }
 
     fn note_peer_room(&mut self, from: &NodeId, is_full: bool) {

@@ -117,6 +117,8 @@ fn service(f: &mut Formatter<'_>, service: &Service, payload: &Bytes) -> Result 
         Service::Room { is_full: false } => f.write_str("my disk has room again"),
         Service::Ending { leaves: true } => f.write_str("I am leaving"),
         Service::Ending { leaves: false } => f.write_str("I am ending"),
+        Service::NoLeaseReads => f.write_str("I use no lease reads"),
+        Service::Replicated { up_to } => write!(f, "all members hold {up_to}"),
         Service::NoSuccessor => f.write_str("you have no successor"),
         Service::Limits { quota: Some(quota), .. } => write!(f, "my quota is {quota}"),
         Service::Limits { quota: None, .. } => f.write_str("my quota is as before"),

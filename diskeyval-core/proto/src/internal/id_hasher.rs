@@ -23,6 +23,11 @@ impl Hasher for IdHasher {
     }
 
     #[inline]
+    fn write_usize(&mut self, number: usize) {
+        self.write_u64(number as u64);
+    }
+
+    #[inline]
     fn write_u64(&mut self, number: u64) {
         // The hash table uses the low bits for the position, and the high ones for a tag.
         let mixed = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);

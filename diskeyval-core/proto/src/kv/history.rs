@@ -1,10 +1,14 @@
 //! The latest updates, for watches.
 
+mod packed;
+
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::mutants::{Mutant, is};
-use crate::types::{Index, KeyRange, Update, touch};
+use crate::types::{Index, KeyRange, Update};
+use packed::{Chunks, Packed};
 
 /// The memory of one update besides its key and values, in bytes.
 const OVERHEAD: usize = 128;
@@ -15,13 +19,37 @@ const MAX_ANSWER: usize = 256 << 10;
 /// The latest updates of all keys, in order, without a gap.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct History {
-    updates: VecDeque<Update>,
+    updates: VecDeque<Kept>,
+    chunks: Chunks,
     /// Every update after this revision is here.
     complete_after: u64,
     /// The last entry that it reflects.
     applied: Index,
     bytes: usize,
     max_bytes: usize,
+}
+
+/// An update in the history.
+#[derive(Clone, Debug, Hash)]
+enum Kept {
+    Small(Packed),
+    Large(Box<Update>),
+}
+
+impl Kept {
+    fn revision(&self) -> u64 {
+        match self {
+            Kept::Small(packed) => packed.revision,
+            Kept::Large(update) => update.revision,
+        }
+    }
+
+    fn size(&self) -> usize {
+        match self {
+            Kept::Small(packed) => OVERHEAD + packed.len(),
+            Kept::Large(update) => size(update),
+        }
+    }
 }
 
 impl History {
@@ -39,7 +67,8 @@ impl History {
     /// until [`History::drop_oversized`].
     pub(crate) fn push(&mut self, update: Update) {
         self.bytes += size(&update);
-        self.updates.push_back(update);
+        let kept = self.chunks.pack(&update).map_or_else(|| Kept::Large(Box::new(update)), Kept::Small);
+        self.updates.push_back(kept);
         if self.bytes > self.max_bytes {
             self.trim();
         }
@@ -49,22 +78,22 @@ impl History {
     #[cold]
     fn trim(&mut self) {
         let kept = self.max_bytes - self.max_bytes / 64;
-        let last = self.updates.back().map(|update| update.revision);
-        let mut count = 0;
+        let last = self.updates.back().map(Kept::revision);
+        let (mut count, mut last_small) = (0, None);
         for oldest in &self.updates {
-            if self.bytes <= kept || Some(oldest.revision) == last {
+            if self.bytes <= kept || Some(oldest.revision()) == last {
                 break;
             }
-            touch(
-                [&oldest.key, oldest.previous.as_ref().map_or(&oldest.key, |previous| &previous.value)]
-                    .into_iter(),
-            );
-            self.bytes -= size(oldest);
+            if let Kept::Small(packed) = oldest {
+                last_small = Some(packed);
+            }
+            self.bytes -= oldest.size();
             count += 1;
             if !is(Mutant::HistoryForgetsSilently) {
-                self.complete_after = oldest.revision;
+                self.complete_after = oldest.revision();
             }
         }
+        last_small.into_iter().for_each(|packed| self.chunks.free_before(packed));
         self.updates.drain(..count);
     }
 
@@ -72,8 +101,8 @@ impl History {
     /// thousands of large values.
     pub(crate) fn drop_oversized(&mut self, allowed: usize) {
         if self.bytes > self.max_bytes.max(allowed) {
-            self.complete_after = self.updates.back().map_or(self.complete_after, |last| last.revision);
-            (self.updates, self.bytes) = (VecDeque::new(), 0);
+            self.complete_after = self.updates.back().map_or(self.complete_after, Kept::revision);
+            (self.updates, self.chunks, self.bytes) = Default::default();
         }
     }
 
@@ -85,8 +114,8 @@ impl History {
         }
         self.applied = applied;
         if !is(Mutant::HistoryOutlivesInstall) {
-            self.updates.clear();
-            (self.bytes, self.complete_after) = (0, applied.0);
+            (self.updates, self.chunks, self.bytes) = Default::default();
+            self.complete_after = applied.0;
         }
     }
 
@@ -95,10 +124,21 @@ impl History {
         revision >= self.complete_after
     }
 
-    /// All updates after a revision that are here.
-    pub(crate) fn after(&self, revision: u64) -> impl Iterator<Item = &Update> {
-        let first = self.updates.partition_point(|update| update.revision <= revision);
+    fn after(&self, revision: u64) -> impl Iterator<Item = &Kept> {
+        let first = self.updates.partition_point(|kept| kept.revision() <= revision);
         self.updates.range(first..)
+    }
+
+    fn key<'h>(&'h self, kept: &'h Kept) -> &'h [u8] {
+        match kept {
+            Kept::Small(packed) => self.chunks.key(packed),
+            Kept::Large(update) => &update.key,
+        }
+    }
+
+    /// Returns the key of each update after a revision.
+    pub(crate) fn keys_after(&self, revision: u64) -> impl Iterator<Item = &[u8]> {
+        self.after(revision).map(|kept| self.key(kept))
     }
 
     /// The updates of a range after a revision, as many as fit into one answer, and up to which revision that is all of them.
@@ -106,13 +146,16 @@ impl History {
     pub(crate) fn find(&self, range: &KeyRange, revision: u64, applied: u64) -> (Vec<Update>, u64) {
         let mut found = Vec::new();
         let mut bytes = 0;
-        for update in self.after(revision).filter(|update| range.contains(&update.key)) {
+        for kept in self.after(revision).filter(|kept| range.contains(self.key(kept))) {
             let last = found.last().map_or(revision, |last: &Update| last.revision);
-            if bytes > 0 && bytes + size(update) > MAX_ANSWER && update.revision != last {
+            if bytes > 0 && bytes + kept.size() > MAX_ANSWER && kept.revision() != last {
                 return (found, last);
             }
-            bytes += size(update);
-            found.push(update.clone());
+            bytes += kept.size();
+            found.push(match kept {
+                Kept::Small(packed) => self.chunks.unpack(packed),
+                Kept::Large(update) => Update::clone(update),
+            });
         }
         (found, applied.max(revision))
     }
@@ -148,7 +191,7 @@ mod tests {
             push(&mut history, "k", revision, 100);
         }
         assert!(history.reaches_back_to(2) && !history.reaches_back_to(1));
-        assert!(history.after(3).map(|update| update.revision).eq([4, 5]));
+        assert!(history.after(3).map(Kept::revision).eq([4, 5]));
         push(&mut history, "k", 6, 10_000);
         assert!(
             history.reaches_back_to(5) && !history.reaches_back_to(4),
@@ -168,7 +211,7 @@ mod tests {
         push(&mut history, "k", 1, 10_000);
         history.drop_oversized(20_000);
         assert!(history.reaches_back_to(0));
-        let update = Update { revision: 2, ..history.after(0).next().expect("it was kept").clone() };
+        let update = Update { revision: 2, ..history.find(&KeyRange::one("k"), 0, 1).0.remove(0) };
         history.go_on_to(Index(2));
         (0..3).for_each(|_| history.push(update.clone()));
         assert_eq!(history.after(1).count(), 3, "watches that wait get all of them");

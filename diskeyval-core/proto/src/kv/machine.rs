@@ -256,6 +256,11 @@ impl Machine {
         self.map.get(key)
     }
 
+    /// Returns the keys, without a copy.
+    pub(crate) fn shared_keys(&self) -> Map {
+        self.map.clone()
+    }
+
     /// Returns the highest level of an applied entry.
     pub(crate) fn level(&self) -> Level {
         self.level

@@ -24,6 +24,7 @@ pub(crate) use history::{History, size as update_bytes};
 pub(crate) use journal::Journal;
 pub use journal::{JournalPage, JournalScope, Step, StepKind};
 pub(crate) use machine::{Applied, Checkpoint, Decision, Machine};
+pub(crate) use map::Map as Keys;
 pub(crate) use scan::{Connection, NextPage, scan_is_over};
 pub use scan::{Page, Scan};
 pub(crate) use sessions::WINDOW;

@@ -20,17 +20,25 @@ pub(super) struct Candidate {
 impl Candidate {
     /// Starts a pre-vote. It changes no state, so nothing has to be durable first.
     pub(super) fn pre_campaign(common: &mut Common) -> (Candidate, Option<Transition>) {
-        common.metrics.pre_votes_started += 1;
         common.enter(common.term, None);
-        let mut candidate =
-            Candidate { term: common.term.next(), pre: true, handed_over: false, granted: BTreeSet::new() };
-        candidate.ask_all(common);
-        let (id, own) = (common.id.clone(), common.own);
-        let next = candidate.granted(common, &id, own, candidate.term, true);
+        let mut candidate = Candidate::for_pre_vote(common);
+        let next = candidate.ask_for_pre_votes(common);
         // A single-node cluster would otherwise ask itself again at once if something keeps it from
         // leading.
         common.election.election_at = common.election.election_at.max(common.now + common.settings.heartbeat);
         (candidate, next)
+    }
+
+    /// Creates a pre-vote for which no node was asked yet.
+    pub(super) fn for_pre_vote(common: &mut Common) -> Candidate {
+        common.metrics.pre_votes_started += 1;
+        Candidate { term: common.term.next(), pre: true, handed_over: false, granted: BTreeSet::new() }
+    }
+
+    /// Asks the other members, and counts this node's own pre-vote.
+    pub(super) fn ask_for_pre_votes(&mut self, common: &mut Common) -> Option<Transition> {
+        self.ask_all(common);
+        self.granted(common, &common.id, common.own, self.term, true)
     }
 
     /// Starts an election: enters the next term and votes for itself. That vote counts once it is durable.

@@ -9,6 +9,7 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::raft::Raft;
 use crate::raft::change::ReconfigureError;
+use crate::raft::failover::Failover;
 use crate::raft::log::Log;
 use crate::raft::message::{Directive, Outgoing, Pledge};
 use crate::raft::read_index::Requester;
@@ -110,6 +111,7 @@ pub(super) struct ElectionTimer {
     /// The incarnation of the leader that this node follows.
     leader_incarnation: Option<Incarnation>,
     pub(super) leader_contact: Option<Instant>,
+    pub(super) failover: Failover,
     /// The time at which an election starts.
     pub(super) election_at: Instant,
     /// This node was leader and could not replicate its log. Other nodes get the chance to be elected
@@ -130,6 +132,8 @@ pub(super) struct LinkedPeers {
     pub(super) full: BTreeSet<NodeId>,
     /// Linked members whose programs watch for changes.
     pub(super) watching: BTreeSet<NodeId>,
+    /// Linked members that have declared that they use no lease reads.
+    pub(super) without_lease_reads: BTreeSet<NodeId>,
     /// The protocol version at the last link to each peer.
     pub(super) versions: BTreeMap<NodeId, u16>,
 }
@@ -213,6 +217,7 @@ impl Common {
             election: ElectionTimer {
                 leader_incarnation: None,
                 leader_contact: None,
+                failover: Failover::default(),
                 election_at: Instant::ZERO,
                 steps_aside: false,
                 found_no_leader: false,
@@ -222,6 +227,7 @@ impl Common {
                 damaged: BTreeSet::new(),
                 full: BTreeSet::new(),
                 watching: BTreeSet::new(),
+                without_lease_reads: BTreeSet::new(),
                 versions: BTreeMap::new(),
             },
             outbox: Outbox { acknowledge: None, outgoing: VecDeque::new(), snapshots: Vec::new() },

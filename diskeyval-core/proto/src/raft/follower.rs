@@ -87,7 +87,7 @@ pub(super) fn handle_directive(
     directive: Directive,
     entries: Vec<Entry>,
 ) -> Option<Transition> {
-    common.election.leader_contact = Some(common.now);
+    common.hears_leader(from);
     common.rearm_election();
     match directive {
         Directive::Append(append) => append_entries(common, from, &append, entries),
@@ -213,34 +213,46 @@ fn confirm(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) {
     common.pledge_with_ballot(from, confirmed);
 }
 
-/// Answers a pre-vote, and refuses a candidate that must not change the term. Returns `true` if [`vote`] has to answer.
-pub(super) fn hears_candidate(
+/// What a node has done with the request of a candidate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Hearing {
+    Refused,
+    PreVoteGranted,
+    /// [`vote`] has to answer.
+    Open,
+}
+
+/// Answers a pre-vote, and refuses a candidate that must not change the term.
+pub(super) fn hear_candidate(
     common: &mut Common,
     role: &Role,
     from: &NodeId,
     incarnation: Incarnation,
     request: &VoteRequest,
-) -> bool {
+) -> Hearing {
     if !common.accepts_from(from, incarnation, request.configuration) {
-        return false;
+        return Hearing::Refused;
     }
     let is_past = request.term < common.term;
     mutate!(is_past, VotesInPastTerm => false);
-    let (leads, follows) = (matches!(role, Role::Leader(_)), common.had_recent_leader_contact());
+    let leads = matches!(role, Role::Leader(_));
+    let follows = common.had_recent_leader_contact() && !common.election.failover.is_released;
     let has_living_leader = leads || follows;
     mutate!(has_living_leader, LeaderIsNotSticky => follows, FollowersAreNotSticky => leads);
     let is_loyal = has_living_leader && !request.handed_over;
     if is_past || is_loyal || (request.pre && !may_pre_vote(common, from, incarnation, request)) {
         reply(common, from, request, false);
-        return false;
+        return Hearing::Refused;
     }
     let only_asks = request.pre;
     mutate!(only_asks, PreVoteIsVote => false);
-    if only_asks {
-        // A pre-vote promises nothing and changes no state.
-        reply(common, from, request, is_eligible(common, request));
+    if !only_asks {
+        return Hearing::Open;
     }
-    !only_asks
+    // A pre-vote promises nothing.
+    let is_granted = is_eligible(common, request);
+    reply(common, from, request, is_granted);
+    if is_granted { Hearing::PreVoteGranted } else { Hearing::Refused }
 }
 
 /// Answers a request for a vote, after this node has entered its term.

@@ -532,6 +532,13 @@ impl Leader {
         confirmed
     }
 
+    /// Returns the time before which no other node can lead.
+    pub(super) fn lease_until(&self, common: &Common) -> Option<Instant> {
+        // An outgoing leader is no voter of the new configuration, whose members may elect another leader
+        // in spite of the lease.
+        self.lease.until().filter(|_| common.is_voter() && self.is_established(common))
+    }
+
     /// Requests a read index. With a valid lease, the answer is immediate.
     pub(super) fn ask_read(
         &mut self,
@@ -539,10 +546,7 @@ impl Leader {
         requester: Requester,
         by_lease: bool,
     ) -> Result<(), NotNow> {
-        // An outgoing leader is no voter of the new configuration, whose members may elect another leader
-        // in spite of the lease.
-        let is_voter = common.is_voter();
-        if by_lease && is_voter && self.is_established(common) && self.lease.holds(common.now) {
+        if by_lease && self.lease_until(common).is_some_and(|until| common.now < until) {
             common.metrics.lease_reads += 1;
             common.asked.reads.push((requester, Some(common.commit)));
             return Ok(());

@@ -73,16 +73,22 @@ impl Lease {
         }
     }
 
-    /// Returns `true` if no other node can lead now.
-    pub(super) fn holds(&self, now: Instant) -> bool {
-        let (Some(length), Some(since)) = (self.length, self.since) else { return false };
-        now.since(since) < length || is(Mutant::LeaseWithoutEnd)
+    /// Returns the time before which no other node can lead.
+    pub(super) fn until(&self) -> Option<Instant> {
+        let until = self.since? + self.length?;
+        Some(if is(Mutant::LeaseWithoutEnd) { until + Duration::from_secs(3600) } else { until })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Lease {
+        fn holds(&self, now: Instant) -> bool {
+            self.until().is_some_and(|until| now < until)
+        }
+    }
 
     fn at(millis: u64) -> Instant {
         Instant::ZERO + Duration::from_millis(millis)

@@ -245,7 +245,9 @@ impl Log {
     /// Returns the index up to which the log can be compacted, so that at most `keep` bytes of entries
     /// remain before `last`.
     pub(crate) fn tail_of(&self, last: Index, keep: u64) -> Index {
-        let Some(place) = self.place(last) else { return self.base.index };
+        let Some(place) = self.place(last).filter(|_| self.bytes as u64 > keep) else {
+            return self.base.index;
+        };
         let mut kept = 0;
         let held = (0..=place).rev().take_while(|at| {
             kept += self.entries.get(*at).map_or(0, Stored::size) as u64;

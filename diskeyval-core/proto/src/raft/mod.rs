@@ -12,6 +12,7 @@ mod commit_message;
 mod common;
 mod discovery;
 mod eligibility;
+mod failover;
 mod follower;
 mod lag;
 mod leader;
@@ -65,6 +66,8 @@ pub(crate) use transfer::TransferError;
 pub(crate) struct Raft {
     common: Common,
     role: Role,
+    /// Set while this node, as a follower, tries to replace a leader whose link has broken.
+    turns: Option<failover::Turns>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -99,7 +102,7 @@ pub(crate) struct NotNow;
 
 impl Raft {
     pub(crate) fn new(settings: &Settings, own: Incarnation, prng: Prng) -> Raft {
-        Raft { common: Common::new(settings, own, prng), role: Role::Follower }
+        Raft { common: Common::new(settings, own, prng), role: Role::Follower, turns: None }
     }
 
     /// Starts the timers.
@@ -114,6 +117,7 @@ impl Raft {
             // The node may have had contact with that leader just before the restart, and a lease of the leader
             // may rely on it.
             self.common.election.leader_contact = Some(now);
+            self.common.election.failover.promised_at = Some(now);
         }
     }
 
@@ -138,12 +142,15 @@ impl Raft {
     /// Runs the timers that are due.
     pub(crate) fn tick(&mut self) {
         let next = match &mut self.role {
-            Role::Follower | Role::Candidate(_) if self.common.now < self.common.election.election_at => None,
+            Role::Follower | Role::Candidate(_) if self.common.now < self.common.election.election_at => {
+                self.take_turn()
+            }
             Role::Follower | Role::Candidate(_)
                 if !self.common.ballot_is_durable() || self.common.disk_is_stalled() =>
             {
                 // If the term increased again, no vote might ever become durable before its term is over.
                 self.common.election.election_at = self.common.now + self.common.settings.heartbeat;
+                self.turns = None;
                 None
             }
             Role::Follower | Role::Candidate(_) if is(Mutant::NoPreVote) => Some(Transition::Campaign(false)),
@@ -176,6 +183,7 @@ impl Raft {
         let own = match &self.role {
             Role::Follower | Role::Candidate(_) => {
                 Deadline { at: self.common.election.election_at, why: Timer::Election }
+                    .or(self.turns.as_ref().map(|turns| turns.next_at), Timer::Election)
             }
             Role::Leader(leader) => leader.deadline(&self.common),
         };
@@ -199,6 +207,7 @@ impl Raft {
     /// A link to a member is up.
     pub(crate) fn link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.common.is_linked_to(peer, incarnation);
+        self.common.peers.without_lease_reads.remove(peer);
         match &mut self.role {
             Role::Follower => {}
             Role::Candidate(candidate) => candidate.ask(&mut self.common, peer),
@@ -212,6 +221,7 @@ impl Raft {
         self.common.peers.damaged.remove(peer);
         self.common.peers.full.remove(peer);
         self.common.peers.watching.remove(peer);
+        self.common.peers.without_lease_reads.remove(peer);
         if let Role::Leader(leader) = &mut self.role {
             leader.link_down(&mut self.common, peer);
         }
@@ -231,17 +241,20 @@ impl Raft {
             Received::Directive(directive, entries) => {
                 match follower::check(&mut self.common, from, incarnation, &directive, &entries)? {
                     follower::Acceptance::Ignore => return Ok(()),
-                    follower::Acceptance::OurLeader => {}
+                    follower::Acceptance::OurLeader => self.turns = None,
                     follower::Acceptance::Follow(transition) => self.follow_up(Some(transition)),
                 }
                 follower::handle_directive(&mut self.common, from, directive, entries)
             }
             Received::Pledge(Pledge::VoteRequest(request)) => {
-                if follower::hears_candidate(&mut self.common, &self.role, from, incarnation, &request) {
-                    self.follow_up(
-                        (request.term > self.common.term).then_some(Transition::Follow(request.term, None)),
-                    );
-                    follower::vote(&mut self.common, from, incarnation, &request);
+                match follower::hear_candidate(&mut self.common, &self.role, from, incarnation, &request) {
+                    follower::Hearing::Refused => {}
+                    follower::Hearing::PreVoteGranted => self.give_way(from, &request),
+                    follower::Hearing::Open => {
+                        let is_later = request.term > self.common.term;
+                        self.follow_up(is_later.then_some(Transition::Follow(request.term, None)));
+                        follower::vote(&mut self.common, from, incarnation, &request);
+                    }
                 }
                 None
             }
@@ -268,6 +281,9 @@ impl Raft {
         match (&mut self.role, pledge) {
             (Role::Candidate(candidate), Pledge::VoteReply { term, pre, granted: true }) => {
                 Ok(candidate.granted(&self.common, from, incarnation, term, pre))
+            }
+            (Role::Follower, Pledge::VoteReply { term, pre: true, granted: true }) => {
+                Ok(self.count_pre_vote(from, incarnation, term))
             }
             (Role::Leader(leader), pledge) if term == self.common.term => {
                 leader.receive_reply(&mut self.common, from, incarnation, &pledge)?;
@@ -456,7 +472,7 @@ impl Raft {
                 (Role::Leader(alloc::boxed::Box::new(Leader::new(common))), None)
             }
         };
-        self.role = role;
+        (self.role, self.turns) = (role, None);
         next
     }
 
@@ -511,6 +527,21 @@ impl Raft {
         }
     }
 
+    /// Returns the last committed entry that every member holds, if this node leads.
+    pub(crate) fn held_by_all(&self) -> Option<Index> {
+        let Role::Leader(leader) = &self.role else { return None };
+        let Configuration::Seats(_, members) = self.configuration() else { return None };
+        let others = members.members().filter(|seat| seat.id != self.common.id && seat.bound.is_some());
+        let held = others.map(|seat| leader.progress(&seat.id).map_or(Index(0), |progress| progress.matched));
+        Some(held.fold(self.common.commit, Index::min))
+    }
+
+    /// Returns until when this node can answer reads by its lease, from the state at its commit index.
+    pub(crate) fn lease_until(&self) -> Option<Instant> {
+        let Role::Leader(leader) = &self.role else { return None };
+        leader.lease_until(&self.common)
+    }
+
     /// Returns `true` if this node leads and the member has lost entries that it had acknowledged.
     pub(crate) fn has_lost_entries(&self, peer: &NodeId) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.has_lost_entries(&self.common, peer))
@@ -537,11 +568,11 @@ impl Raft {
         self.common.peers.links.get(peer).copied()
     }
 
-    /// Returns the next committed entry that is not applied yet.
-    pub(crate) fn take_committed(&mut self) -> Option<(Index, Payload)> {
+    /// Returns the next committed entry that is not applied yet, unless it lies after `limit`.
+    pub(crate) fn take_committed(&mut self, limit: Index) -> Option<(Index, Payload)> {
         let last = self.common.log.last().index;
         let ahead = self.is_leader() && last > self.common.commit && is(Mutant::AppliesBeforeCommit);
-        self.common.log.take_next(if ahead { last } else { self.common.commit })
+        self.common.log.take_next(if ahead { last } else { self.common.commit.min(limit) })
     }
 
     /// Returns the committed entries after the one that was taken last.

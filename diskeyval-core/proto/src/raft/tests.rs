@@ -48,7 +48,7 @@ impl Raft {
 
 fn settle(raft: &mut Raft) {
     while raft.settle() {}
-    while raft.take_committed().is_some() {}
+    while raft.take_committed(raft.commit()).is_some() {}
     raft.take_outgoing().for_each(drop);
 }
 

@@ -33,6 +33,11 @@ impl SendQueue {
         self.pause_until = None;
     }
 
+    /// Lets the pause end now, if there is one.
+    pub(super) fn shorten_pause(&mut self, now: Instant) {
+        self.pause_until = self.pause_until.map(|_| now);
+    }
+
     /// Sends a write again after a pause.
     pub(super) fn reject(&mut self, seq: u64, now: Instant) {
         self.rejected.push(seq);

@@ -109,11 +109,12 @@ impl Watches {
         if !self.history.reaches_back_to(compared) {
             candidates.extend(self.waiting.keys().map(|ticket| (*ticket, compared)));
         } else if applied != compared {
-            for update in self.history.after(compared) {
-                let of_key = self.by_key.get(&update.key).into_iter().flatten();
-                let of_range = self.of_ranges.iter().filter(|ticket| {
-                    self.waiting.get(ticket).is_some_and(|watch| watch.range.contains(&update.key))
-                });
+            for key in self.history.keys_after(compared) {
+                let of_key = self.by_key.get(key).into_iter().flatten();
+                let of_range = self
+                    .of_ranges
+                    .iter()
+                    .filter(|ticket| self.waiting.get(ticket).is_some_and(|watch| watch.range.contains(key)));
                 candidates.extend(of_key.chain(of_range).map(|ticket| (*ticket, compared)));
             }
         }

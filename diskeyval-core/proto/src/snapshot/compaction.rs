@@ -41,6 +41,8 @@ pub(super) struct Compaction {
     durable: EntryId,
     /// The log can be compacted up to this index.
     release_to: Index,
+    /// Every member holds the log up to this index, and no snapshot has made use of that yet.
+    replicated: Option<Index>,
     /// The next turn continues to compact.
     is_releasing: bool,
     /// Entries that could be compacted stay for a follower.
@@ -76,6 +78,7 @@ impl Compaction {
             ended: None,
             durable: EntryId::default(),
             release_to: Index(0),
+            replicated: None,
             is_releasing: false,
             is_held: false,
             asked: Vec::new(),
@@ -91,6 +94,10 @@ impl Compaction {
 
     pub(super) fn ask(&mut self, ticket: Asker, wanted: Index, deadline: Instant) {
         self.asked.push(Asked { ticket, wanted, deadline });
+    }
+
+    pub(super) fn shorten(&mut self, up_to: Index) {
+        self.replicated = Some(up_to);
     }
 
     /// Removes and returns all open requests.
@@ -123,7 +130,8 @@ impl Compaction {
         // A log that stays for a follower is not shortened by one snapshot after the other.
         let is_of_use = is_new && (!self.is_held || grown > self.log_bytes as u64 / 4);
         let is_long = self.is_log_long(raft) && is_of_use && !is(Mutant::LongLogIsLeft);
-        is_idle && has_room && (is_wanted || is_crowded || grown > worth || is_long)
+        let is_free = self.replicated.is_some() && is_new && raft.storage() == StorageKind::Memory;
+        is_idle && has_room && (is_wanted || is_crowded || grown > worth || is_long || is_free)
     }
 
     /// A long log makes a snapshot necessary, however large the state is. Otherwise the log would become
@@ -214,8 +222,9 @@ impl Compaction {
         raft.note_snapshot();
         // A part of the log stays, so that slightly lagging followers need no snapshot.
         let keep = (self.every / 4).min(self.log_bytes as u64 / 4);
-        self.release_to =
-            raft.log().tail_of(durable.index.min(kv.applied()), keep).min(raft.sent_to_spares());
+        let last = durable.index.min(kv.applied());
+        let replicated = self.replicated.take().unwrap_or_default().min(last);
+        self.release_to = raft.log().tail_of(last, keep).min(raft.sent_to_spares()).max(replicated);
         self.answer_durable(requests);
     }
 

@@ -46,6 +46,8 @@ impl Frame {
         "probe",
         "ending",
         "no-successor",
+        "no-lease-reads",
+        "replicated",
     ];
 
     /// Returns the position of its kind in [`Frame::KINDS`].
@@ -97,6 +99,8 @@ impl Frame {
                 Service::OutOfMemory { .. } => 37,
                 Service::Ending { .. } => 39,
                 Service::NoSuccessor => 40,
+                Service::NoLeaseReads => 41,
+                Service::Replicated { .. } => 42,
             },
         }
     }

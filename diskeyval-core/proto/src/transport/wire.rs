@@ -21,7 +21,8 @@ use crate::types::{
 
 /// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
 /// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`],
-/// [`Service::Ending`], [`Service::NoSuccessor`], probes, and the log entries of level 3.
+/// [`Service::Ending`], [`Service::NoSuccessor`], [`Service::NoLeaseReads`], [`Service::Replicated`], probes,
+/// and the log entries of level 3.
 pub(crate) const VERSIONS: (u16, u16) = (1, 4);
 
 /// The longest reason in a goodbye, in bytes.
@@ -134,6 +135,10 @@ pub(crate) enum Service {
     Ending { leaves: bool },
     /// Nobody can take your place, so do not wait for your removal. Requires version 4.
     NoSuccessor,
+    /// I answer no reads by a lease while this link lasts: if it breaks, replace me at once. Requires version 4.
+    NoLeaseReads,
+    /// Every member holds the entries up to this one, so a memory-only node need not keep them. Requires version 4.
+    Replicated { up_to: Index },
 }
 
 impl Service {
@@ -143,7 +148,9 @@ impl Service {
             Service::Limits { .. }
             | Service::OutOfMemory { .. }
             | Service::Ending { .. }
-            | Service::NoSuccessor => 4,
+            | Service::NoSuccessor
+            | Service::NoLeaseReads
+            | Service::Replicated { .. } => 4,
             Service::TooNew { .. } | Service::Watching { .. } => 3,
             Service::Room { .. } => 2,
             _ => 1,
@@ -171,6 +178,8 @@ impl Service {
             | Service::OutOfMemory { .. }
             | Service::Ending { .. }
             | Service::NoSuccessor
+            | Service::NoLeaseReads
+            | Service::Replicated { .. }
             | Service::TooNew { .. } => false,
         }
     }
@@ -439,6 +448,8 @@ mod tests {
     fn the_messages_of_version_4_are_encoded_as_in_the_manual() {
         let service = |service| body(|b| write_service(b, service, &[]));
         assert_eq!(service(Service::Limits { quota: Some(5), log_bytes: 6 })[..], [7, 15, 1, 5, 6]);
+        assert_eq!(service(Service::NoLeaseReads)[..], [7, 19]);
+        assert_eq!(service(Service::Replicated { up_to: Index(5) })[..], [7, 20, 5]);
         let (seq, attempt, used, quota, member) = (1, 2, 3, 4, NodeId::new("n").expect("a good name"));
         let of_node = service(Service::OutOfMemory { seq, attempt, used, quota, member: member.clone() });
         assert_eq!(of_node[..], [7, 16, 1, 2, 3, 4, 1, b'n']);

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::future::Future;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,6 +17,20 @@ thread_local! {
     static DEADLINE: Cell<Option<Instant>> = const { Cell::new(None) };
     /// The waker of this thread. It is reused, since most waits are short.
     static PARKED: Cell<Option<(Arc<Parked>, Waker)>> = const { Cell::new(None) };
+    /// This thread is a driver that runs a callback of the program.
+    static MUST_NOT_WAIT: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs a callback of the program on the thread of a driver. If the callback would [`wait`], it panics instead: only this thread
+/// could end the wait.
+///
+/// # Errors
+/// The callback has panicked.
+pub fn without_waiting(callback: impl FnOnce()) -> thread::Result<()> {
+    let outer = MUST_NOT_WAIT.replace(true);
+    let result = catch_unwind(AssertUnwindSafe(callback));
+    MUST_NOT_WAIT.set(outer);
+    result
 }
 
 /// A thread that waits.
@@ -57,6 +72,10 @@ fn wait_with<T>(parked: &Parked, waker: &Waker, mut future: Pin<&mut impl Future
         }
         let deadline = DEADLINE.take();
         while !parked.is_woken.swap(false, Ordering::Acquire) {
+            assert!(
+                !MUST_NOT_WAIT.get(),
+                "a callback of `on_complete_inline` waits on the thread of a node: use `on_complete`, or a call that returns a `Pending`"
+            );
             match deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())) {
                 None => thread::park(),
                 Some(Duration::ZERO) => break,

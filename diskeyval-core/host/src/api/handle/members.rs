@@ -26,7 +26,9 @@ impl Handle {
 
     /// Returns the counters since the start. Does not wait.
     pub fn metrics(&self) -> Metrics {
-        self.link.published.read(|state| state.metrics)
+        let mut metrics = self.link.published.read(|state| state.metrics);
+        self.link.inbox.local_reads.add_to(&mut metrics);
+        metrics
     }
 
     /// Returns the leader, if one is known. Does not wait.

@@ -1,5 +1,6 @@
 //! The answer to a request that was sent.
 
+use std::cell::Cell;
 use std::fmt;
 use std::future::Future;
 use std::mem;
@@ -15,6 +16,15 @@ use crate::{DroppedWrites, Requester, log, wake_task};
 /// Extracts the result of a request from an answer; `None` if the two do not match, which only a bug can cause.
 pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;
 
+/// A task that awaits one immediate answer after the other yields after so many. Otherwise a loop that waits for a change by local
+/// reads would starve the driver, if both have the same thread.
+const YIELD_EVERY: u8 = 64;
+
+thread_local! {
+    /// The immediate answers that this thread has awaited since the last yield.
+    static IMMEDIATE: Cell<u8> = const { Cell::new(0) };
+}
+
 /// The pending answer to a request that was sent. It always arrives, and is returned once.
 ///
 /// Dropping this does not withdraw the request. A write then counts as unknown: the next acknowledged one settles it.
@@ -22,9 +32,17 @@ pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;
 pub struct Pending<T> {
     slot: Receiver,
     read: ReadAnswer<T>,
+    /// The answer was there at once, and has not been awaited yet.
+    is_immediate: bool,
 }
 
 impl<T> Pending<T> {
+    /// Wraps an answer that is known already.
+    pub(super) fn ready(answer: Answer, read: ReadAnswer<T>) -> Pending<T> {
+        let slot = Arc::new(Slot(Mutex::new(State::Settled(Ok(answer)))));
+        Pending { slot: Receiver(Some(slot)), read, is_immediate: true }
+    }
+
     /// Returns the answer if it has arrived and was not returned before. Does not wait.
     pub fn try_take(&mut self) -> Option<Result<T, Error>> {
         let answer = self.slot.take()?;
@@ -60,6 +78,12 @@ impl<T> Future for Pending<T> {
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         self.check_not_taken();
+        if mem::take(&mut self.is_immediate)
+            && IMMEDIATE.replace((IMMEDIATE.get() + 1) % YIELD_EVERY) == YIELD_EVERY - 1
+        {
+            context.waker().wake_by_ref();
+            return Poll::Pending;
+        }
         self.poll_answer(context)
     }
 }
@@ -82,7 +106,7 @@ impl Promise {
     /// Creates both ends.
     pub fn new<T>(read: ReadAnswer<T>) -> (Promise, Pending<T>) {
         let slot = Arc::new(Slot(Mutex::new(State::Open(None, None))));
-        let pending = Pending { slot: Receiver(Some(slot.clone())), read };
+        let pending = Pending { slot: Receiver(Some(slot.clone())), read, is_immediate: false };
         (Promise { slot: Some(slot), may_have_effect: false }, pending)
     }
 
@@ -232,6 +256,13 @@ mod tests {
         assert_eq!(pending.try_take(), None);
         let mut context = Context::from_waker(Waker::noop());
         assert!(pending.poll_answer(&mut context).is_pending());
+    }
+
+    #[test]
+    fn a_task_that_gets_only_immediate_answers_yields_from_time_to_time() {
+        let ready = || Pending::ready(Answer::Stopped, |_| Some(Ok(())));
+        let yields = (0..2 * YIELD_EVERY).filter(|_| polled(ready()).is_pending()).count();
+        assert_eq!(yields, 2);
     }
 
     /// Otherwise the caller would wait forever.

@@ -43,7 +43,7 @@ fn released() -> Raft {
 
 fn settle(raft: &mut Raft) -> Vec<Outgoing> {
     while raft.settle() {}
-    while raft.take_committed().is_some() {}
+    while raft.take_committed(raft.commit()).is_some() {}
     raft.take_outgoing().map(|(_, message)| message).collect()
 }
 

@@ -193,7 +193,7 @@ impl Load {
     /// Keeps this number of operations in flight until the end, from other threads than those of the nodes.
     pub(super) fn run(&self, by: By, in_flight: usize) -> Result<Counted, Error> {
         let ended = match by {
-            By::Calls | By::Loop => by_calls(self.clone(), in_flight),
+            By::Calls | By::Inline | By::Loop => by_calls(self.clone(), by, in_flight),
             By::Waits => by_waits(self, in_flight),
             By::Threads => by_threads(self, in_flight),
         };
@@ -229,11 +229,21 @@ impl Flight {
         }
     }
 
-    fn on_complete(self, f: impl FnOnce(Result<(), Error>) + Send + 'static) {
+    fn on_complete(self, by: By, f: impl FnOnce(Result<(), Error>) + Send + 'static) {
+        fn call<T: Send + 'static>(
+            pending: Pending<T>,
+            by: By,
+            f: impl FnOnce(Result<(), Error>) + Send + 'static,
+        ) {
+            match by {
+                By::Inline => pending.on_complete_inline(|ended| f(ended.map(drop))),
+                _ => pending.on_complete(|ended| f(ended.map(drop))),
+            }
+        }
         match self {
-            Flight::Put(pending) => pending.on_complete(|ended| f(ended.map(drop))),
-            Flight::Get(pending) => pending.on_complete(|ended| f(ended.map(drop))),
-            Flight::Batch(pending) => pending.on_complete(|ended| f(ended.map(drop))),
+            Flight::Put(pending) => call(pending, by, f),
+            Flight::Get(pending) => call(pending, by, f),
+            Flight::Batch(pending) => call(pending, by, f),
         }
     }
 }
@@ -245,12 +255,12 @@ struct Tally {
 }
 
 /// Starts the next operation in the callback of the last one.
-fn by_calls(load: Load, in_flight: usize) -> Result<Vec<Ended>, Error> {
+fn by_calls(load: Load, by: By, in_flight: usize) -> Result<Vec<Ended>, Error> {
     let tally = Arc::new(Mutex::new(Tally { draws: Draws::new(1), ended: Vec::new() }));
     let (ended, ends) = mpsc::channel();
     let load = Arc::new(load);
     for _ in 0..in_flight {
-        go_on(&load, &tally, ended.clone());
+        go_on(&load, by, &tally, ended.clone());
     }
     drop(ended);
     // Each loop reports its end. After that, nothing else uses the tally.
@@ -261,14 +271,14 @@ fn by_calls(load: Load, in_flight: usize) -> Result<Vec<Ended>, Error> {
     Ok(std::mem::take(&mut tally.ended))
 }
 
-fn go_on(load: &Arc<Load>, tally: &Arc<Mutex<Tally>>, ended: Sender<Result<(), Error>>) {
+fn go_on(load: &Arc<Load>, by: By, tally: &Arc<Mutex<Tally>>, ended: Sender<Result<(), Error>>) {
     let began = Instant::now();
     let flight = load.start(&mut tally.lock().unwrap_or_else(PoisonError::into_inner).draws);
     let (load, tally) = (load.clone(), tally.clone());
-    flight.on_complete(move |end| {
+    flight.on_complete(by, move |end| {
         let next = load.span.note(began, &mut tally.lock().unwrap_or_else(PoisonError::into_inner).ended);
         if end.is_ok() && next {
-            go_on(&load, &tally, ended);
+            go_on(&load, by, &tally, ended);
         } else {
             // The receiver may have stopped after another error.
             let _ = ended.send(end);

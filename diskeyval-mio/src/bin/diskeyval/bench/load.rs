@@ -243,7 +243,7 @@ mod tests {
 
     #[test]
     fn each_way_to_make_the_load_measures_something() {
-        for by in [By::Calls, By::Waits, By::Threads, By::Loop] {
+        for by in [By::Calls, By::Inline, By::Waits, By::Threads, By::Loop] {
             for op in [Op::Put, Op::Get, Op::Batch] {
                 let case = small(op, by);
                 let measured = measure(&case).expect("it runs");

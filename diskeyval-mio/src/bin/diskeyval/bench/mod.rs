@@ -160,6 +160,8 @@ enum Op {
 enum By {
     /// A callback starts the next one (`Pending::on_complete`)
     Calls,
+    /// A callback on the thread of the node starts the next one (`Pending::on_complete_inline`)
+    Inline,
     /// One thread waits for the oldest and starts the next one (`Pending::wait`)
     Waits,
     /// One thread per operation in flight, with blocking calls (`Node::set`)

@@ -1,0 +1,106 @@
+//! The keys that a driver publishes between its turns, so that the threads of a program can read them without waking it.
+//!
+//! Neither side ever waits for the other. A thread that finds no keys asks the driver, which is awake then. A driver that finds a
+//! thread still reading goes on, and leaves the keys marked as outdated.
+
+use std::sync::RwLock;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use diskeyval_proto::internal::Reader;
+use diskeyval_proto::{Instant, Metrics, Read, Versioned};
+
+#[derive(Debug, Default)]
+pub(crate) struct LocalReads {
+    reader: RwLock<Option<Reader>>,
+    /// The engine has taken no turn since `reader` was stored.
+    is_current: AtomicBool,
+    lease_reads: AtomicU64,
+}
+
+impl LocalReads {
+    /// Returns the value of a key, or `None` if the driver has to answer. `now` reads the clock of the engine.
+    #[inline]
+    pub(crate) fn get(
+        &self,
+        key: &[u8],
+        read: Read,
+        now: impl FnOnce() -> Instant,
+    ) -> Option<Option<Versioned>> {
+        // While the keys are outdated, threads stay away from the lock, so that the driver gets it.
+        if !self.is_current.load(Ordering::Relaxed) {
+            return None;
+        }
+        let reader = self.reader.try_read().ok()?;
+        // The read takes effect here. The clock is read later, so a lease that holds then has held here, too.
+        let found =
+            reader.as_ref().filter(|_| self.is_current.load(Ordering::SeqCst))?.get(key, read, now)?;
+        if read == Read::Lease {
+            self.lease_reads.fetch_add(1, Ordering::Relaxed);
+        }
+        Some(found)
+    }
+
+    /// Withdraws the keys before a turn, or at the end of the node.
+    pub(crate) fn withdraw(&self) {
+        if self.is_current.swap(false, Ordering::SeqCst)
+            && let Ok(mut reader) = self.reader.try_write()
+        {
+            *reader = None;
+        }
+    }
+
+    /// Publishes the keys after a turn.
+    pub(crate) fn publish(&self, next: Option<Reader>) {
+        if let Ok(mut reader) = self.reader.try_write() {
+            let is_current = next.is_some();
+            *reader = next;
+            drop(reader);
+            self.is_current.store(is_current, Ordering::Release);
+        }
+    }
+
+    /// Adds the reads by lease to the counters.
+    pub(crate) fn add_to(&self, metrics: &mut Metrics) {
+        let reads = self.lease_reads.load(Ordering::Relaxed);
+        metrics.lease_reads += reads;
+        metrics.read_barriers_requested += reads;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use diskeyval_proto::internal::EngineExt;
+    use diskeyval_proto::{Command, Config, Engine, Input, Request, Seed, Ticket};
+
+    use super::*;
+
+    fn set(engine: &mut Engine, value: &'static str) {
+        let (request, budget) = (Request::Write(Command::set("k", value)), Duration::from_secs(1));
+        let mut turn = engine.turn(Instant::ZERO);
+        turn.input(Input::Ask { ticket: Ticket(1), request, budget });
+        turn.end().for_each(drop);
+    }
+
+    #[test]
+    fn a_thread_that_is_still_reading_delays_no_turn_and_causes_no_stale_read() {
+        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+        let (mut engine, reads) = (Engine::open(settings, Seed::from_u64(1)), LocalReads::default());
+        let value = || Some(reads.get(b"k", Read::Local, || Instant::ZERO)??.value);
+        set(&mut engine, "old");
+        reads.publish(engine.reader());
+        assert_eq!(value(), Some("old".into()));
+
+        let slow_thread = reads.reader.read();
+        reads.withdraw();
+        set(&mut engine, "new");
+        reads.publish(engine.reader());
+        assert_eq!(value(), None, "the driver answers");
+
+        drop(slow_thread);
+        reads.withdraw();
+        reads.publish(engine.reader());
+        assert_eq!(value(), Some("new".into()));
+    }
+}

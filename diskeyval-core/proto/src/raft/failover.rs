@@ -1,0 +1,136 @@
+//! Fast failover: a crashed leader is replaced when its connections close, without an election timeout.
+//!
+//! Only lease reads rely on a follower's loyalty for safety (`lease.rs`). For all else, loyalty only prevents needless elections.
+//!
+//! 1. A node that uses no lease reads declares that on each new link. A leader's message over a link without that declaration
+//!    *binds* the follower for an election timeout, and so does a restart. Nothing shortens that promise.
+//! 2. A follower is *released* when the link to its leader breaks and no promise binds it, until it hears a leader again.
+//! 3. A released node grants pre-votes and votes although its last contact with a leader is recent.
+//! 4. Released voters ask for pre-votes in turn, again and again: others may see the close later, or have longer logs. A new term
+//!    or the election timer ends the turns. Granting a pre-vote pauses them.
+//!
+//! A released node stays a follower of its leader until a majority is released, too. So a single broken link changes nothing else.
+
+use core::cmp::Reverse;
+use core::time::Duration;
+
+use super::candidate::Candidate;
+use super::common::Common;
+use super::message::VoteRequest;
+use super::{Raft, Role, Transition};
+use crate::mutants::{Mutant, is, mutate};
+use crate::types::{Incarnation, Instant, NodeId, Term};
+
+/// The time between the turns of two voters is a heartbeat divided by this.
+const TURNS_PER_HEARTBEAT: u32 = 10;
+
+/// Whether a follower has to stay loyal to a leader that it has lost.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Failover {
+    /// The last contact on which a lease may rely.
+    pub(super) promised_at: Option<Instant>,
+    pub(super) is_released: bool,
+}
+
+/// The turns of a released voter.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Turns {
+    pub(super) next_at: Instant,
+    /// The time in which all voters have had a turn.
+    period: Duration,
+    /// The pre-vote of the last turn.
+    pre_vote: Option<Candidate>,
+}
+
+impl Common {
+    /// Notes a message of the leader.
+    #[inline]
+    pub(super) fn hears_leader(&mut self, leader: &NodeId) {
+        self.election.leader_contact = Some(self.now);
+        self.election.failover.is_released = false;
+        let has_declared = self.peers.without_lease_reads.contains(leader);
+        let is_old = || self.peers.versions.get(leader).is_some_and(|version| *version < 4);
+        mutate!(has_declared, OldLeaderIsDeclared => has_declared || is_old());
+        if !has_declared {
+            self.election.failover.promised_at = Some(self.now);
+        }
+    }
+
+    /// Returns the place of a voter in the order of turns: preferred leaders come first.
+    fn rank<'i>(&self, id: &'i NodeId) -> (Reverse<u8>, &'i NodeId) {
+        let other = || self.preference.others.get(id).copied().unwrap_or_default();
+        (Reverse(if *id == self.id { self.preference.own } else { other() }), id)
+    }
+}
+
+impl Raft {
+    /// Returns `true` if this node answers reads by a lease while it leads.
+    pub(crate) fn uses_lease_reads(&self) -> bool {
+        self.common.settings.lease.is_some()
+    }
+
+    /// Notes that a peer uses no lease reads for as long as its link lasts.
+    pub(crate) fn note_no_lease_reads(&mut self, peer: &NodeId) {
+        if self.common.peers.links.contains_key(peer) {
+            self.common.peers.without_lease_reads.insert(peer.clone());
+        }
+    }
+
+    /// Handles a link that the peer has closed without a goodbye, after [`Raft::link_down`].
+    pub(crate) fn link_broke(&mut self, peer: &NodeId) {
+        let common = &mut self.common;
+        if common.leader.as_ref() != Some(peer) || is(Mutant::NeverReleased) {
+            return;
+        }
+        let promised_at = common.election.failover.promised_at;
+        let is_bound = promised_at.is_some_and(|at| common.now.since(at) < common.settings.election_timeout);
+        mutate!(is_bound, ReleasedDespitePromise => false);
+        if is_bound {
+            return;
+        }
+        common.election.failover.is_released = true;
+        if common.is_voter() && common.election_delay() == 0 {
+            let own = common.rank(&common.id);
+            let others = common.configuration().names().filter(|id| *id != peer && **id != common.id);
+            let (before, all) =
+                others.fold((0, 1), |(before, all), id| (before + u32::from(common.rank(id) < own), all + 1));
+            let turn = common.settings.heartbeat / TURNS_PER_HEARTBEAT;
+            self.turns =
+                Some(Turns { next_at: common.now + turn * before, period: turn * all, pre_vote: None });
+        }
+    }
+
+    /// Asks for pre-votes if it is the turn of this node.
+    pub(super) fn take_turn(&mut self) -> Option<Transition> {
+        let common = &mut self.common;
+        let turns = self.turns.as_mut().filter(|turns| common.now >= turns.next_at)?;
+        debug_assert!(matches!(self.role, Role::Follower), "each change of role ends the turns");
+        turns.next_at = common.now + turns.period;
+        if !common.ballot_is_durable() || common.disk_is_stalled() {
+            return None;
+        }
+        // Turns are shorter than some round trips, so the grants of earlier turns still count.
+        let pre_vote = turns.pre_vote.get_or_insert_with(|| Candidate::for_pre_vote(common));
+        pre_vote.ask_for_pre_votes(common)
+    }
+
+    /// Counts a pre-vote for a turn.
+    pub(super) fn count_pre_vote(
+        &mut self,
+        from: &NodeId,
+        incarnation: Incarnation,
+        term: Term,
+    ) -> Option<Transition> {
+        self.turns.as_mut()?.pre_vote.as_mut()?.granted(&self.common, from, incarnation, term, true)
+    }
+
+    /// Leaves time for the election of a node that has got this node's pre-vote. If two nodes grant each other's pre-votes, only
+    /// the first in the order of turns goes on, since both would split the vote.
+    pub(super) fn give_way(&mut self, to: &NodeId, request: &VoteRequest) {
+        let (Some(turns), common) = (&mut self.turns, &self.common) else { return };
+        turns.next_at = common.now + common.settings.heartbeat;
+        if request.last != common.log.last() || common.rank(to) < common.rank(&common.id) {
+            turns.pre_vote = None;
+        }
+    }
+}
