@@ -18,7 +18,10 @@ use crate::lock;
 pub struct SubscriptionId(pub(crate) u64);
 
 /// A callback for the answer to one request.
-pub(crate) type Job = Box<dyn FnOnce() + Send>;
+pub(crate) trait Job: Send + Sync {
+    /// Runs the callback. It is called once.
+    fn run(&self);
+}
 
 /// The callbacks of a node, and the queue of the thread that runs them.
 #[derive(Default)]
@@ -32,7 +35,7 @@ pub(crate) struct Hub {
 #[derive(Default)]
 struct Queue {
     notices: Backlog,
-    jobs: Vec<Job>,
+    jobs: Vec<Arc<dyn Job>>,
     /// How many events were ever put here: a subscription receives only later ones.
     put: u64,
     asleep: bool,
@@ -100,11 +103,11 @@ impl Hub {
     }
 
     /// Runs one callback on the notifier's thread, or at once on this one if that has ended.
-    pub(crate) fn run(&self, job: Job) {
+    pub(crate) fn run(&self, job: Arc<dyn Job>) {
         let mut queue = lock(&self.queue);
         if queue.closed {
             drop(queue);
-            job();
+            job.run();
         } else {
             queue.jobs.push(job);
             if !queue.is_held {
@@ -137,7 +140,7 @@ impl Hub {
                 self.tell(&notice, told);
             }
             for job in jobs {
-                if let Err(panic) = catch_unwind(AssertUnwindSafe(job)) {
+                if let Err(panic) = catch_unwind(AssertUnwindSafe(|| job.run())) {
                     log_panic(&*panic);
                 }
             }
@@ -147,7 +150,7 @@ impl Hub {
         functions.into_iter().for_each(drop_function);
     }
 
-    fn next_batch(&self) -> Option<(Backlog, Vec<Job>)> {
+    fn next_batch(&self) -> Option<(Backlog, Vec<Arc<dyn Job>>)> {
         let mut queue = lock(&self.queue);
         while queue.notices.is_empty() && queue.jobs.is_empty() {
             if queue.closed {
@@ -214,6 +217,16 @@ mod tests {
 
     use super::*;
 
+    impl<F: FnOnce() + Send> Job for Mutex<Option<F>> {
+        fn run(&self) {
+            lock(self).take().expect("it runs once")();
+        }
+    }
+
+    fn once(function: impl FnOnce() + Send + 'static) -> Arc<dyn Job> {
+        Arc::new(Mutex::new(Some(function)))
+    }
+
     fn new_leader(term: u64) -> Event {
         Event::Leader { leader: None, term: Term(term) }
     }
@@ -260,7 +273,7 @@ mod tests {
         hub.add_function(Box::new(|_| panic!("on purpose")), None);
         let (function, healthy) = recorder();
         hub.add_function(function, None);
-        hub.publish(&[new_leader(1), new_leader(2)], || hub.run(Box::new(|| panic!("on purpose"))));
+        hub.publish(&[new_leader(1), new_leader(2)], || hub.run(once(|| panic!("on purpose"))));
         assert_eq!(next(&healthy), Notice::Event(new_leader(1)));
         assert_eq!(next(&healthy), Notice::Event(new_leader(2)));
         assert!(!hub.remove_function(SubscriptionId(1)));
@@ -293,7 +306,7 @@ mod tests {
         hub.add_function(Box::new(function), None);
         hub.publish(&[new_leader(1)], || ());
         let (sender, receiver) = mpsc::channel();
-        hub.run(Box::new(move || sender.send(()).expect("the test still listens")));
+        hub.run(once(move || sender.send(()).expect("the test still listens")));
         next(&receiver);
         hub.close();
         thread.join().expect("no panic");
@@ -327,12 +340,12 @@ mod tests {
         hub.add_function(function, None);
         let (sender, ends) = mpsc::channel();
         let job = move || sender.send(notices.try_recv()).expect("still heard");
-        hub.publish(&[new_leader(1)], || hub.run(Box::new(job)));
+        hub.publish(&[new_leader(1)], || hub.run(once(job)));
         hub.close();
         thread.join().expect("no panic");
         assert_eq!(next(&ends), Ok(Notice::Event(new_leader(1))));
         let (sender, here) = mpsc::channel();
-        hub.run(Box::new(move || sender.send(thread::current().id()).expect("still heard")));
+        hub.run(once(move || sender.send(thread::current().id()).expect("still heard")));
         assert_eq!(next(&here), thread::current().id());
     }
 }

@@ -11,7 +11,7 @@ use diskeyval_core::{Error, host};
 use diskeyval_host::{Blocking, wait, within, without_waiting};
 
 use crate::lock;
-use crate::notifier::{Hub, log_panic};
+use crate::notifier::{Hub, Job, log_panic};
 
 /// The pending answer to a request that was sent, for example by [`Node::submit`](crate::Node::submit).
 ///
@@ -62,7 +62,7 @@ impl<T> Pending<T> {
     where
         T: Send + 'static,
     {
-        self.call_back(Box::new(f), false);
+        self.call_back(f, false);
     }
 
     /// Passes the answer to `f` on the thread that runs the node. That saves two switches between threads for each request.
@@ -82,47 +82,58 @@ impl<T> Pending<T> {
     where
         T: Send + 'static,
     {
-        self.call_back(Box::new(f), true);
+        self.call_back(f, true);
     }
 
-    fn call_back(self, f: Callback<T>, is_inline: bool)
+    fn call_back(self, f: impl FnOnce(Result<T, Error>) + Send + 'static, is_inline: bool)
     where
         T: Send + 'static,
     {
         self.answer.check_not_taken();
         let Pending { mut answer, hub } = self;
-        if let Some(answer) = answer.try_take() {
-            return hub.run(Box::new(move || f(answer)));
-        }
-        let call = Arc::new(Call { waits: Mutex::new(None), hub, is_inline });
+        let call = Arc::new(Call { state: Mutex::new(None), hub, is_inline });
         // Locked until the waker is registered, so that a call at this moment finds the function.
-        let mut waits = lock(&call.waits);
-        let waker = Waker::from(call.clone());
-        match answer.poll_answer(&mut Context::from_waker(&waker)) {
-            Poll::Ready(answer) => call.hub.run(Box::new(move || f(answer))),
-            Poll::Pending => *waits = Some((answer, f)),
+        let mut state = lock(&call.state);
+        match answer.poll_answer(&mut Context::from_waker(&Waker::from(call.clone()))) {
+            Poll::Pending => *state = Some((Answer::Pending(answer), f)),
+            Poll::Ready(answer) => {
+                *state = Some((Answer::Taken(answer), f));
+                drop(state);
+                call.hub.run(call.clone());
+            }
         }
     }
 }
 
-/// A function that waits for an answer. It is called when its waker is.
-struct Call<T> {
-    waits: Mutex<Option<(host::Pending<T>, Callback<T>)>>,
+/// A function that waits for an answer. The node only wakes it: the thread that runs the function also takes the answer, which
+/// leaves less to do for the node's thread.
+struct Call<T, F> {
+    state: Mutex<Option<(Answer<T>, F)>>,
     hub: Arc<Hub>,
     is_inline: bool,
 }
 
-type Callback<T> = Box<dyn FnOnce(Result<T, Error>) + Send>;
+enum Answer<T> {
+    Pending(host::Pending<T>),
+    Taken(Result<T, Error>),
+}
 
-impl<T: Send + 'static> Wake for Call<T> {
+impl<T: Send, F: FnOnce(Result<T, Error>) + Send> Job for Call<T, F> {
+    fn run(&self) {
+        let state = lock(&self.state).take();
+        match state {
+            Some((Answer::Pending(mut answer), f)) => answer.try_take().map_or((), f),
+            Some((Answer::Taken(answer), f)) => f(answer),
+            None => {}
+        }
+    }
+}
+
+impl<T: Send + 'static, F: FnOnce(Result<T, Error>) + Send + 'static> Wake for Call<T, F> {
     fn wake(self: Arc<Self>) {
-        let waits = lock(&self.waits).take();
-        let Some((answer, f)) = waits.and_then(|(mut answer, f)| Some((answer.try_take()?, f))) else {
-            return;
-        };
         if !self.is_inline {
-            self.hub.run(Box::new(move || f(answer)));
-        } else if let Err(panic) = without_waiting(move || f(answer)) {
+            self.hub.run(self.clone());
+        } else if let Err(panic) = without_waiting(|| self.run()) {
             log_panic(&*panic);
         }
     }

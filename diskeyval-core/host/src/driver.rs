@@ -3,6 +3,7 @@
 pub(crate) mod clock;
 pub(crate) mod dropped_writes;
 pub(crate) mod event_log;
+mod flight;
 pub(crate) mod inbox;
 pub(crate) mod local_reads;
 pub(crate) mod memory;

@@ -37,7 +37,7 @@ pub use disk::recover::{RecoverError, Recoverable, Recovered};
 pub use disk::restore::restore;
 pub use disk::text_files::{describe_lookalike, read_pem, read_text};
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
-pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt};
+pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt, SettingsExt};
 pub use driver::clock::{Clock, TimeSource};
 pub use driver::dropped_writes::DroppedWrites;
 pub use driver::event_log::EventLog;

@@ -84,7 +84,13 @@ extend!(BatchResultExt for BatchResult {
 });
 
 extend!(EngineExt for Engine {
+    fn prepare_apply(&self) { self.prepare_apply() }
     fn reader(&self) -> Option<Reader> { self.reader() }
+});
+
+#[cfg(feature = "record")]
+extend!(FlightRecorderExt for crate::record::FlightRecorder {
+    fn note_answers(&mut self) { self.note_answers() }
 });
 
 extend!(KeyRangeExt for KeyRange {
@@ -121,6 +127,7 @@ extend!(RequestExt for Request {
 });
 
 extend!(SettingsExt for Settings {
+    fn apply_later(&mut self) { self.applies_later = true }
     fn set_joins(&mut self) { self.joins = true }
 });
 

@@ -1,6 +1,7 @@
 //! The options of simulated nodes.
 
 use diskeyval_core::{Config, Limits, Persistence, Settings};
+use diskeyval_host::SettingsExt;
 
 use super::clients;
 use super::net::node_id;
@@ -64,5 +65,10 @@ pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: 
     let mut persistence = Persistence::in_dir("disk");
     persistence.compact_every = setting.compact_every;
     config.persistence = Some(persistence).filter(|_| !setting.memory);
-    config.validate().expect("a setting that was checked")
+    let mut settings = config.validate().expect("a setting that was checked");
+    // As adapters do. A program that drives an engine by hand does not.
+    if !setting.variant().is_multiple_of(7) {
+        settings.apply_later();
+    }
+    settings
 }

@@ -56,7 +56,7 @@ pub use watcher::Watcher;
 use crate::sync::lock;
 use crate::{FlightHandle, Inbox, InboxMessage, NodeState, Renewal, StopReason, TimeSource};
 use diskeyval_proto::record::FlightRecording;
-use diskeyval_proto::{Answer, Config, Instant, Limits, NodeId, Peer, Request, explain};
+use diskeyval_proto::{Answer, Config, Instant, Limits, NodeId, Peer, Read, Request, explain};
 
 /// Returns a function that extracts the result of a request from its answer, and may convert the result.
 macro_rules! answered {
@@ -284,7 +284,7 @@ impl Handle {
 
     /// Sends a request. `read` extracts the result from the answer.
     pub fn ask<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
-        if let Request::Get { key, read: freshness } = &request
+        if let Request::Get { key, read: freshness @ (Read::Local | Read::Lease) } = &request
             && let Some(found) = self.link.inbox.local_reads.get(key, *freshness, || self.now())
         {
             return Pending::ready(Answer::Read(Ok(found)), read);

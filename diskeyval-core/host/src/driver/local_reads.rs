@@ -14,6 +14,8 @@ pub(crate) struct LocalReads {
     reader: RwLock<Option<Reader>>,
     /// The engine has taken no turn since `reader` was stored.
     is_current: AtomicBool,
+    /// The program has made such a read. Until then, turns publish nothing.
+    is_used: AtomicBool,
     lease_reads: AtomicU64,
 }
 
@@ -28,6 +30,7 @@ impl LocalReads {
     ) -> Option<Option<Versioned>> {
         // While the keys are outdated, threads stay away from the lock, so that the driver gets it.
         if !self.is_current.load(Ordering::Relaxed) {
+            self.is_used.store(true, Ordering::Relaxed);
             return None;
         }
         let reader = self.reader.try_read().ok()?;
@@ -42,7 +45,8 @@ impl LocalReads {
 
     /// Withdraws the keys before a turn, or at the end of the node.
     pub(crate) fn withdraw(&self) {
-        if self.is_current.swap(false, Ordering::SeqCst)
+        if self.is_current.load(Ordering::Relaxed)
+            && self.is_current.swap(false, Ordering::SeqCst)
             && let Ok(mut reader) = self.reader.try_write()
         {
             *reader = None;
@@ -50,8 +54,11 @@ impl LocalReads {
     }
 
     /// Publishes the keys after a turn.
-    pub(crate) fn publish(&self, next: Option<Reader>) {
-        if let Ok(mut reader) = self.reader.try_write() {
+    pub(crate) fn publish(&self, next: impl FnOnce() -> Option<Reader>) {
+        if self.is_used.load(Ordering::Relaxed)
+            && let Ok(mut reader) = self.reader.try_write()
+        {
+            let next = next();
             let is_current = next.is_some();
             *reader = next;
             drop(reader);
@@ -88,19 +95,20 @@ mod tests {
         let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
         let (mut engine, reads) = (Engine::open(settings, Seed::from_u64(1)), LocalReads::default());
         let value = || Some(reads.get(b"k", Read::Local, || Instant::ZERO)??.value);
+        assert_eq!(value(), None, "the driver answers the first read");
         set(&mut engine, "old");
-        reads.publish(engine.reader());
+        reads.publish(|| engine.reader());
         assert_eq!(value(), Some("old".into()));
 
         let slow_thread = reads.reader.read();
         reads.withdraw();
         set(&mut engine, "new");
-        reads.publish(engine.reader());
+        reads.publish(|| engine.reader());
         assert_eq!(value(), None, "the driver answers");
 
         drop(slow_thread);
         reads.withdraw();
-        reads.publish(engine.reader());
+        reads.publish(|| engine.reader());
         assert_eq!(value(), Some("new".into()));
     }
 }

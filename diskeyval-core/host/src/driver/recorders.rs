@@ -15,6 +15,7 @@ use tracing::{info, warn};
 
 use crate::disk::permissions;
 use crate::driver::clock::since_1970;
+use crate::driver::flight::Flight;
 use crate::sync::lock;
 use crate::{Clock, StartError, StopReason, io_error_text, log};
 
@@ -36,7 +37,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The flight recorder of a node, as its handles see it.
 #[derive(Clone, Debug)]
 pub struct FlightHandle {
-    recorder: Arc<Mutex<Option<FlightRecorder>>>,
+    recorder: Arc<Mutex<Option<Flight>>>,
     clock: Clock,
 }
 
@@ -47,7 +48,9 @@ impl FlightHandle {
 
     /// Returns the flight recording; `None` if the node has no recorder. Blocks until the current turn has ended.
     pub(crate) fn recording(&self, why: &str) -> Option<FlightRecording> {
-        lock(&self.recorder).as_ref().map(|recorder| recorder.recording(why, self.clock.now(), since_1970()))
+        lock(&self.recorder)
+            .as_mut()
+            .map(|flight| flight.up_to_date().recording(why, self.clock.now(), since_1970()))
     }
 }
 
@@ -64,7 +67,6 @@ pub struct Recorders {
     /// The data directory, and the time of the last attempt to save a flight recording there.
     directory: Option<PathBuf>,
     saved_at: Option<Instant>,
-    alarm: Option<Alarm>,
     full: Option<FullRecorder>,
     writer: Option<Writer>,
     threads: WriterThreads,
@@ -97,10 +99,8 @@ struct Writer {
 
 /// The recorders during a turn.
 pub(crate) struct TurnRecorder<'r> {
-    flight: MutexGuard<'r, Option<FlightRecorder>>,
+    flight: MutexGuard<'r, Option<Flight>>,
     full: &'r mut Option<FullRecorder>,
-    deadline: &'r mut Option<Instant>,
-    alarm: &'r mut Option<Alarm>,
 }
 
 /// The recordings that are still being written after a node has ended.
@@ -129,7 +129,7 @@ impl Recorders {
     pub fn open(config: &Config, settings: &Settings, seed: &Seed) -> Result<Recorders, StartError> {
         let mut recorders = Recorders::none(config.node_id.clone());
         let now = recorders.flight.clock.now();
-        *lock(&recorders.flight.recorder) = FlightRecorder::new(settings, seed, now);
+        *lock(&recorders.flight.recorder) = FlightRecorder::new(settings, seed, now).map(Flight::new);
         recorders.directory =
             config.persistence.as_ref().and_then(|kept| std::path::absolute(&kept.dir).ok());
         if let Some(dir) = &config.record {
@@ -156,7 +156,6 @@ impl Recorders {
             worked: Duration::ZERO,
             directory: None,
             saved_at: None,
-            alarm: None,
             full: None,
             writer: None,
             threads: WriterThreads::new(),
@@ -210,7 +209,7 @@ impl Recorders {
     /// Begins a turn. `first_request_at` is the arrival time of its oldest request.
     pub(crate) fn begin(&mut self, now: Instant, first_request_at: Option<Instant>) -> TurnRecorder<'_> {
         let mut flight = lock(&self.flight.recorder);
-        if let Some(flight) = &mut *flight {
+        if let Some(flight) = flight.as_mut().map(Flight::recorder) {
             flight.worked(self.worked);
             flight.begin(now);
             first_request_at
@@ -219,15 +218,20 @@ impl Recorders {
         }
         self.full.begin(now);
         self.turn_began = now;
-        TurnRecorder { flight, full: &mut self.full, deadline: &mut self.deadline, alarm: &mut self.alarm }
+        TurnRecorder { flight, full: &mut self.full }
     }
 
-    /// Passes recorded data to the writer threads, after the effects of a turn. A node that is not open writes nothing to its directory.
-    pub(crate) fn after_turn(&mut self, is_open: bool) {
-        if self.deadline.is_some() {
-            self.worked = self.flight.clock.now().since(self.turn_began);
-        }
-        if let Some(alarm) = self.alarm.take().filter(|_| is_open) {
+    /// Ends a turn after its effects, and passes recorded data to the writer threads. A node that is not open writes nothing to its
+    /// directory.
+    pub(crate) fn after_turn(&mut self, engine: &Engine, is_open: bool) {
+        self.full.end(engine);
+        let alarm = lock(&self.flight.recorder).as_mut().map(Flight::recorder).and_then(|flight| {
+            flight.end(engine);
+            (self.deadline, self.worked) =
+                (Some(flight.deadline()), self.flight.clock.now().since(self.turn_began));
+            flight.take_alarm()
+        });
+        if let Some(alarm) = alarm.filter(|_| is_open) {
             self.save(alarm);
         }
         let (Some(full), Some(writer)) = (&mut self.full, &mut self.writer) else { return };
@@ -259,7 +263,7 @@ impl Recorders {
 
     /// Ends the recordings.
     pub(crate) fn finish(&mut self, end: &StopReason, is_open: bool) -> PendingRecordings {
-        let alarm = lock(&self.flight.recorder).as_mut().and_then(|flight| {
+        let alarm = lock(&self.flight.recorder).as_mut().map(Flight::recorder).and_then(|flight| {
             flight.ended(match end {
                 StopReason::Stopped => None,
                 StopReason::Halted(fault) => Some(fault.to_string()),
@@ -289,24 +293,19 @@ impl Writer {
 impl TurnRecorder<'_> {
     #[inline]
     pub(crate) fn input(&mut self, input: &Input) {
-        self.flight.input(input);
+        self.flight.iter_mut().for_each(|flight| flight.input(input));
         self.full.input(input);
     }
 
     #[inline]
     pub(crate) fn effect(&mut self, effect: &Effect) {
-        self.flight.effect(effect);
+        self.flight.iter_mut().for_each(|flight| flight.effect(effect));
         self.full.effect(effect);
     }
 
-    /// Ends the turn. `engine` is `None` for a client, which has no recorders.
-    pub(crate) fn end(mut self, engine: Option<&Engine>) {
-        let Some(engine) = engine else { return };
-        self.full.end(engine);
-        if let Some(flight) = &mut *self.flight {
-            flight.end(engine);
-            (*self.deadline, *self.alarm) = (Some(flight.deadline()), flight.take_alarm());
-        }
+    /// Notes the role of the node now, before the program learns of a change and asks for the recording.
+    pub(crate) fn note_state(&mut self, engine: &Engine) {
+        self.flight.iter_mut().for_each(|flight| flight.recorder().end(engine));
     }
 }
 

@@ -4,7 +4,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 
-use diskeyval_proto::internal::{AddressExt, pem};
+use diskeyval_proto::internal::{AddressExt, SettingsExt, pem};
 #[cfg(unix)]
 use std::time::Duration;
 
@@ -127,7 +127,8 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     }
     crate::choose_id(config)?;
     config.limits = with_memory(&config.limits);
-    let settings = config.validate()?;
+    let mut settings = config.validate()?;
+    settings.apply_later();
     let (renewal, policy) = Renewal::begin(config)?;
     let seed = seed()?;
     // This is last, since it creates a directory, and everything before can fail without a trace.

@@ -375,10 +375,13 @@ impl<R: Requester> Turns<R> {
                 _ => unreachable!("the engine has exactly the version of this crate"),
             }
         }
-        recording.end(self.engine.as_node());
-        adapter.inbox().local_reads.publish(self.engine.as_node().and_then(EngineExt::reader));
         // Messages first: peers, and so the program, wait for them.
         adapter.flush();
+        if let Some(engine) = self.engine.as_node().filter(|_| !self.events.is_empty()) {
+            recording.note_state(engine);
+        }
+        drop(recording);
+        adapter.inbox().local_reads.publish(|| self.engine.as_node()?.reader());
         if self.check_expiry_at <= now {
             self.check_expiry_at = now + EXPIRY_INTERVAL;
             self.events.append(&mut self.expiry_warnings.due(&adapter.certificates()));
@@ -395,7 +398,10 @@ impl<R: Requester> Turns<R> {
         } else if self.resume_at.is_none() && adapter.inbox().has_postponed() {
             self.resume_at = Some(now + POSTPONE_PAUSE);
         }
-        self.recorders.after_turn(self.opening == Opening::Done);
+        if let Some(engine) = self.engine.as_node() {
+            engine.prepare_apply();
+            self.recorders.after_turn(engine, self.opening == Opening::Done);
+        }
         if end.is_none() && self.stop_by.is_some_and(|at| at <= now) {
             warn!(target: log::TURNS, node = %self.node, "the engine did not stop in time: closing all the same");
             end = Some(StopReason::Stopped);

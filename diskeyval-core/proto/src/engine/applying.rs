@@ -5,8 +5,10 @@
 //! 2. A leader applies a long run of writes in parts, so that the program can react to the first answers, and its next writes can
 //!    travel while the rest is applied.
 //!
-//! This only delays applying, as a slow processor may. No rule of safety depends on it.
+//! This only delays applying, as a slow processor may. No rule of safety depends on it. It needs a driver that keeps every deadline.
+//! A program that drives an engine by hand may stop when no message is left, so adapters have to ask for it.
 
+use super::Engine;
 use crate::raft::Raft;
 use crate::types::{Index, Instant};
 
@@ -14,8 +16,9 @@ use crate::types::{Index, Instant};
 /// save in waiting.
 const SMALLEST_PART: u64 = 32;
 
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Applying {
+    may_wait: bool,
     /// The last entry of the log, and the last applied one, when the turn began.
     began_with: (Index, Index),
     /// The turn before has left entries for this one.
@@ -25,12 +28,13 @@ pub(super) struct Applying {
 }
 
 impl Applying {
+    pub(super) fn new(may_wait: bool) -> Applying {
+        Applying { may_wait, began_with: Default::default(), is_continued: false, is_due: false }
+    }
+
     pub(super) fn begin_turn(&mut self, raft: &Raft, applied: Index) {
-        *self = Applying {
-            began_with: (raft.log().last().index, applied),
-            is_continued: self.is_due,
-            is_due: false,
-        };
+        self.began_with = (raft.log().last().index, applied);
+        self.is_continued = core::mem::take(&mut self.is_due);
     }
 
     /// Returns up to which entry this turn applies.
@@ -39,7 +43,7 @@ impl Applying {
         let (commit, (last, first)) = (raft.commit(), self.began_with);
         let has_news = raft.log().last().index > last;
         // If entries of this turn are committed already, no other node waits for them.
-        let limit = if commit <= applied || commit > last {
+        let limit = if !self.may_wait || commit <= applied || commit > last {
             commit
         } else if has_news && !self.is_continued {
             applied
@@ -55,5 +59,20 @@ impl Applying {
     /// Returns when the next turn is due.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
         self.is_due.then_some(now)
+    }
+}
+
+impl Engine {
+    /// Loads the memory that a leader needs for a write that it has just sent. A driver calls this while it waits for the followers.
+    #[inline]
+    pub(crate) fn prepare_apply(&self) {
+        let last = self.raft.log().last().index;
+        // Several writes are loaded together when they are applied.
+        if self.raft.is_leader()
+            && last > self.applying.began_with.0
+            && last == self.state.kv.applied().next()
+        {
+            self.raft.log().next_up_to(last).for_each(|payload| self.state.kv.touch_one(payload));
+        }
     }
 }

@@ -92,7 +92,7 @@ impl Engine {
             disk: Disk::default(),
             phase: Phase::Running,
             effects: VecDeque::new(),
-            applying: super::Applying::default(),
+            applying: super::Applying::new(settings.applies_later),
         }
     }
 

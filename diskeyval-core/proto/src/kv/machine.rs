@@ -4,6 +4,7 @@ mod batch;
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::hint::black_box;
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128, xxh3_128_with_seed};
@@ -12,7 +13,7 @@ use crate::kv::answers::Verdict;
 use crate::kv::clients::Clients;
 use crate::kv::deletions::Deletions;
 use crate::kv::expiries::KeyExpiry;
-use crate::kv::map::Map;
+use crate::kv::map::{Map, Touch};
 use crate::kv::sessions::Sessions;
 use crate::kv::{Expiries, Growth, Usage, View};
 use crate::mutants::{Mutant, is};
@@ -151,12 +152,13 @@ impl Machine {
 
     /// Loads the memory that the next writes need ([`Map::touch`]). Returns for how many entries that is done.
     pub(crate) fn touch<'p>(&self, payloads: impl Iterator<Item = &'p Payload>) -> usize {
-        self.map.touch(payloads.take(TOUCHED).filter_map(|payload| match payload {
-            Payload::Write(Write { content: Content::Command(command), .. }) => Some(&command.key()[..]),
-            Payload::Write(Write { content: Content::Batch(operations), .. }) => operations.only_key(),
-            _ => None,
-        }));
+        self.map.touch(payloads.take(TOUCHED).filter_map(only_key));
         TOUCHED
+    }
+
+    /// Loads the memory that one write needs.
+    pub(crate) fn touch_one(&self, payload: &Payload) {
+        black_box(only_key(payload).and_then(|key| self.map.get(key)).map(Touch::touch));
     }
 
     fn write(&mut self, at: Index, write: Write) -> Applied {
@@ -427,6 +429,16 @@ impl Machine {
             self.clients.sum_up();
             Checkpoint { at: self.applied, hash: self.hash() }
         })
+    }
+}
+
+/// Returns the key of a write that has exactly one.
+#[inline]
+fn only_key(payload: &Payload) -> Option<&[u8]> {
+    match payload {
+        Payload::Write(Write { content: Content::Command(command), .. }) => Some(command.key()),
+        Payload::Write(Write { content: Content::Batch(operations), .. }) => operations.only_key(),
+        _ => None,
     }
 }
 

@@ -8,6 +8,8 @@
 //! 3. One of the entries is no write, but changes members or sessions, or begins a term.
 //! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot tell whether
 //!    they do.
+//!
+//! A follower for which entries are held (`pacing.rs`) needs no commit message, since those entries follow soon.
 
 use core::time::Duration;
 
@@ -60,10 +62,12 @@ impl Leader {
             if commit <= progress.told_commit {
                 continue;
             }
-            if is_due || is_awaited(common, peer, progress, self.commit_messages.awaited) {
+            if is_due && !progress.is_held(common.now)
+                || is_awaited(common, peer, progress, self.commit_messages.awaited)
+            {
                 progress.told_commit = commit;
                 common.send_directive(peer, Directive::Commit { term: common.term, commit });
-            } else {
+            } else if !progress.is_held(common.now) {
                 is_postponed = true;
             }
         }
@@ -82,13 +86,15 @@ pub(super) fn is_awaited(common: &Common, peer: &NodeId, progress: &Progress, by
 
 impl Raft {
     /// Returns the linked followers of this leader, each with the commit index that was sent to it, and the last of
-    /// its entries that is committed.
+    /// its entries that is committed, unless an append with that index follows soon.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn told(&self) -> impl Iterator<Item = (&NodeId, Index, Index)> {
         let leader = if let Role::Leader(leader) = &self.role { Some(leader) } else { None };
         let followers = leader.into_iter().flat_map(|leader| leader.followers());
         followers.filter(|(_, follower)| follower.linked).map(|(peer, Follower { progress, .. })| {
-            (peer, progress.told_commit, progress.matched.min(self.common.commit))
+            let is_owed = !progress.is_held(self.common.now);
+            let known = if is_owed { progress.matched.min(self.common.commit) } else { progress.told_commit };
+            (peer, progress.told_commit, known)
         })
     }
 

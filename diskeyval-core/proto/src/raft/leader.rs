@@ -565,7 +565,7 @@ impl Leader {
             if progress.was_sent(last) {
                 continue;
             }
-            if self.pacing.holds(progress, common.now)
+            if self.pacing.holds(progress, last, common.now)
                 && self.transfer.is_none()
                 && !is_awaited(common, peer, progress, self.commit_messages.awaited)
             {

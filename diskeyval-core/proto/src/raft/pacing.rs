@@ -20,6 +20,9 @@ use crate::types::{Index, Instant};
 /// For how long entries are held at most.
 const PAUSE: Duration = Duration::from_millis(2);
 
+/// How many entries are held at most. A follower that gets more at once is busy for so long that it delays other threads.
+const MOST_HELD: u64 = 192;
+
 /// Pacing begins after so many commits, each within the pause after the one before.
 const BUSY: u8 = 8;
 
@@ -34,13 +37,21 @@ pub(super) struct Pacing {
 }
 
 impl Pacing {
-    /// Returns `true` if the next entries for a follower have to wait.
-    pub(super) fn holds(&self, progress: &mut Progress, now: Instant) -> bool {
-        let streams = matches!(progress.replication, Replication::Stream { .. });
+    /// Returns `true` if the entries up to `last` have to wait before they are sent to a follower.
+    pub(super) fn holds(&self, progress: &mut Progress, last: Index, now: Instant) -> bool {
+        let streams =
+            matches!(progress.replication, Replication::Stream { next, .. } if last.0 < next.0 + MOST_HELD);
         if !(progress.is_spare && streams && now < self.until) {
             return false;
         }
         now < *progress.held_until.get_or_insert(self.until) || is(Mutant::SpareFollowerStarves)
+    }
+}
+
+impl Progress {
+    /// Returns `true` if entries wait for the end of a pause.
+    pub(super) fn is_held(&self, now: Instant) -> bool {
+        self.held_until > Some(now)
     }
 }
 
@@ -72,7 +83,7 @@ impl Raft {
         let Role::Leader(leader) = &self.role else { return last };
         let held =
             leader.followers.values().filter_map(|Follower { progress, .. }| match progress.replication {
-                Replication::Stream { next, .. } if progress.held_until > Some(self.common.now) => {
+                Replication::Stream { next, .. } if progress.is_held(self.common.now) => {
                     Some(Index(next.0 - 1))
                 }
                 _ => None,

@@ -183,6 +183,11 @@ impl FlightRecorder {
         }
     }
 
+    /// Notes the answers of this turn before its end.
+    pub(crate) fn note_answers(&mut self) {
+        self.rings.note_answers();
+    }
+
     /// Returns why a recording should be kept now, if there is a new reason.
     pub fn take_alarm(&mut self) -> Option<Alarm> {
         self.rings.alarm.take()

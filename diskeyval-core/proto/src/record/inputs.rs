@@ -230,4 +230,6 @@ struct StoredSettings {
     clients: Vec<ClientAccess>,
     limits: Limits,
     highest_protocol: Option<u16>,
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    applies_later: bool,
 }

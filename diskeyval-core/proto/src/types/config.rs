@@ -405,6 +405,7 @@ impl Config {
             clients: self.clients.clone(),
             limits: self.limits.fitted(),
             highest_protocol: None,
+            applies_later: false,
         })
     }
 
@@ -477,6 +478,8 @@ pub struct Settings {
     pub(crate) limits: Limits,
     /// The highest version of the protocol to speak, for tests with older programs.
     pub(crate) highest_protocol: Option<u16>,
+    /// The driver begins a turn whenever one is due, so a turn can leave committed entries to the next.
+    pub(crate) applies_later: bool,
 }
 
 impl Settings {

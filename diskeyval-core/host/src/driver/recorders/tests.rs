@@ -31,7 +31,8 @@ fn receive(recorders: &mut Recorders, bytes: usize) {
     recorders
         .begin(Instant::ZERO, None)
         .input(&Input::Received { conn: ConnId(1), bytes: vec![0; bytes].into() });
-    recorders.after_turn(true);
+    let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+    recorders.after_turn(&Engine::open(settings, Seed::from_u64(1)), true);
 }
 
 #[test]

@@ -86,7 +86,7 @@ impl<T: Keyed, const N: usize> Sorted<T, N> {
     /// Reads some of the heads and what stands beside them, so that all of it is loaded.
     pub(super) fn touch(&self) -> u64 {
         let beside = (self.prefix.len() ^ self.items.len()) as u64;
-        self.heads.iter().step_by(8).fold(beside, |sum, head| sum ^ head)
+        self.heads.iter().step_by(8).chain(self.heads.last()).fold(beside, |sum, head| sum ^ head)
     }
 
     /// Returns the first item whose head equals that of the key, without a look at its key.

@@ -5,21 +5,32 @@ use core::hint::black_box;
 use super::{Map, Node};
 use crate::types::{TOUCHED, Versioned};
 
-/// The size of a cache line, and how many of a value are read. Processors load the rest of a long one by themselves.
+/// The size of a cache line. Processors load the rest of a long value by themselves, after its first lines.
 const LINE: usize = 64;
-const READ_AHEAD: usize = 4;
 
 /// A value of which a write may read memory of its own.
 pub(crate) trait Touch: Clone {
+    /// Reads the value as far as it lies in its leaf.
+    fn touch_fields(&self) -> u64 {
+        0
+    }
+
+    /// Reads the memory that the value points to.
     fn touch(&self) -> u8 {
         0
     }
 }
 
 impl Touch for Versioned {
+    #[inline]
+    fn touch_fields(&self) -> u64 {
+        self.revision ^ self.value.len() as u64
+    }
+
+    #[inline]
     fn touch(&self) -> u8 {
-        let lines = self.value.iter().step_by(LINE).take(READ_AHEAD);
-        lines.chain(self.value.last()).fold(0, |sum, byte| sum ^ byte)
+        let at = |place: usize| self.value.get(place).unwrap_or(&0);
+        at(0) ^ at(LINE) ^ at(2 * LINE) ^ at(self.value.len().wrapping_sub(1))
     }
 }
 
@@ -27,7 +38,8 @@ impl<V: Touch, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
     /// Reads what the next writes to these keys will read: at most [`TOUCHED`] keys.
     ///
     /// A map of many keys is mostly outside of the caches. A write waits for its leaf, then for its key, then for its
-    /// old value. Here the processor waits for all keys at the same time.
+    /// old value. Here the processor waits for all keys at the same time. Each loop waits for one kind of memory, and is short, so
+    /// that the processor sees all of its reads at once.
     pub(crate) fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
         let mut places = [(&self.root, &[][..]); TOUCHED];
         let mut count = 0;
@@ -45,6 +57,7 @@ impl<V: Touch, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
                     *node = &inner.children[inner.child_for(key)];
                 }
             }
+            black_box(places.iter().filter(|(node, _)| matches!(node, Node::Leaf(_))).count());
             for (node, _) in &*places {
                 match node {
                     Node::Inner(inner) => black_box(inner.separators.touch()),
@@ -58,6 +71,9 @@ impl<V: Touch, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
                 *found = leaf.first_candidate(key);
             }
         }
+        black_box(
+            found.iter().flatten().fold(0, |sum, (key, value)| sum ^ key.len() as u64 ^ value.touch_fields()),
+        );
         let mut sum = 0u8;
         for (key, value) in found.iter().flatten() {
             sum ^= key.first().unwrap_or(&0) ^ value.touch();

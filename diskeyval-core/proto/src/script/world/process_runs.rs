@@ -23,7 +23,7 @@ impl World {
             }
         }
         config.leader_priority = self.node(name).leader_priority;
-        let mut compact_every = None;
+        let (mut compact_every, mut applies_later) = (None, false);
         for (option, value) in &self.options {
             match option.as_str() {
                 // Scripts may use a smaller value than the options allow.
@@ -37,6 +37,7 @@ impl World {
                 "max_value" => config.limits.max_value = *value,
                 "max_clock_drift" => config.max_clock_drift = Some(u32::try_from(*value).expect("small")),
                 "max_key" => config.limits.max_key = *value,
+                "applies_later" => applies_later = *value > 0,
                 "hold_level" => config.hold_level = *value > 0,
                 "election_timeout" => config.election_timeout = Duration::from_millis(*value as u64),
                 "heartbeat" => config.heartbeat = Duration::from_millis(*value as u64),
@@ -50,6 +51,7 @@ impl World {
         }
         let mut settings = config.validate().expect("a good configuration");
         settings.compact_every = compact_every.unwrap_or(settings.compact_every);
+        settings.applies_later = applies_later;
         settings.highest_protocol = self.node(name).highest_protocol;
         let seed = Seed::from_u64(self.starts);
         self.node(name).recorder = Some(FullRecorder::new(&settings, &seed));
