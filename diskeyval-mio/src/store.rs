@@ -79,7 +79,7 @@ pub mod kind {
 /// # Threads
 ///
 /// - `dkv-<id>-io` runs the protocol and all sockets, unless an event loop of yours does
-///   ([`with_driver`](Node::with_driver)).
+///   ([`with_driver`](Node::with_driver)). It also runs the callbacks of [`Pending::on_complete_inline`].
 /// - `dkv-<id>-events` runs callbacks: the functions given to [`on`](Node::on) and [`Pending::on_complete`].
 /// - `dkv-<id>-disk` reads and writes files, if the node has a directory (`persistence`).
 /// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). `dkv-<id>-redis-files` watches its files.

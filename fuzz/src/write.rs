@@ -386,8 +386,11 @@ impl Writer<'_, '_, '_> {
 
     fn service(&mut self) -> Result<()> {
         self.kind(7);
-        let kind = self.any_kind(18)?;
+        let kind = self.any_kind(21)?;
         match kind {
+            19 => self.fields([Self::attempt, Self::attempt, Self::attempt, Self::bool]),
+            20 => self.index(),
+            21 => self.list(|writer| writer.node().and_then(|()| writer.option(Self::number))),
             0 | 18 => Ok(()),
             17 => self.bool(),
             1 => self.fields([Self::number, Self::attempt, Self::entry]),

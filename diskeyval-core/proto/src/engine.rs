@@ -17,6 +17,7 @@ mod local_reads;
 mod messages;
 mod opening;
 mod own;
+mod peer_facts;
 mod quota;
 mod recovery;
 mod reported;
@@ -118,6 +119,7 @@ pub struct Engine {
     seat: OwnSeat,
     reported: Reported,
     announced: Announced,
+    peer_facts: peer_facts::PeerFacts,
     disk: Disk,
     phase: Phase,
     effects: VecDeque<Effect>,

@@ -186,6 +186,7 @@ impl Word {
             Frame::Hello(_) | Frame::Welcome { .. } | Frame::Confirm | Frame::Ping | Frame::Probe(_) => true,
             Frame::Raft(Received::Directive(Directive::Heartbeat(heartbeat), _)) => heartbeat.round == 0,
             Frame::Raft(Received::Pledge(Pledge::Confirmed { round, .. })) => *round == 0,
+            Frame::Service(Service::Program { .. } | Service::Lags { .. }, _) => true,
             Frame::Goodbye { .. }
             | Frame::Removed { .. }
             | Frame::Raft(_)
@@ -256,7 +257,8 @@ impl Word {
                 | Service::Limits { .. }
                 | Service::Ending { .. }
                 | Service::NoSuccessor
-                | Service::NoLeaseReads
+                | Service::Program { .. }
+                | Service::Lags { .. }
                 | Service::Replicated { .. }
                 | Service::NotReconfigured { .. } => Claim::Other,
             },

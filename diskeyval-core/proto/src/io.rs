@@ -260,7 +260,8 @@ pub enum Read {
     /// `maxClockDriftPermille` in the configuration of the leader. Without it, or without a valid lease, the
     /// read uses ReadIndex. **The result can be stale if clock rates differ by more than configured.**
     Lease,
-    /// Returns what this node has applied, which can be stale by any amount. Never waits.
+    /// Returns what this node has applied, which can be stale by any amount. Never waits for another node. Like a read by a valid
+    /// lease at the leader, a read of one key runs on the thread of the caller while the node is between two turns.
     #[doc(alias = "serializable")]
     #[doc(alias = "stale")]
     Local,

@@ -132,7 +132,14 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         ["start", nodes @ ..] => world.each(nodes, World::start),
         // Same as `start`. Nodes on disks keep their data.
         ["restart", nodes @ ..] => world.each(nodes, World::start),
+        // The machine fails, and the others give it up at once, as after a long silence.
         ["crash", nodes @ ..] => world.each(nodes, World::crash),
+        // Only the process ends, so its connections are reset.
+        ["kill", node] => {
+            world.reset(node, None);
+            world.crash(node);
+        }
+        ["reset", node, other] => world.reset(node, Some(other)),
         // Stores the data of these nodes on disks. Before their start.
         ["disk", nodes @ ..] => world.each(nodes, World::use_disk),
         // Delays all disk operations of a node until `release-disk`.
@@ -161,6 +168,7 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         ["alone", node] => world.alone(node),
         ["tell", peer, message @ ..] => world.tell(peer, message),
         ["time-out", node] => world.time_out(node),
+        ["lose-leader", node] => world.lose_leader(node),
         ["write", node, count] => world.write_at_once(node, count.parse().expect("a number")),
         // Delivers the messages that are in transit, and runs one turn of each node.
         ["step"] => world.step(),

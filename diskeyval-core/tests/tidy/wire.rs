@@ -16,6 +16,7 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Probe.incarnation", "which life of the node that the certificate names"),
     ("Hello.node", "compared with the certificate before anything else, and then forgotten"),
     ("Lagging", "why leadership was not handed over, or the members not changed: who lags"),
+    ("Lags.lags", "the members that have not caught up, for people"),
     ("Member.node", "a member, in what is asked or told of the members"),
     ("Member.address", "where it is"),
     ("OutOfMemory.member", "whose quota has refused a write, for people"),

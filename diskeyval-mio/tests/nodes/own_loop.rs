@@ -9,11 +9,12 @@ use std::thread;
 use std::time::Duration;
 
 use diskeyval_mio::certs::Authority;
-use diskeyval_mio::{Command, Config, Doubt, Driver, Error, Node, Refusal};
+use diskeyval_mio::{Command, Config, Doubt, Driver, Error, Node, Read, Refusal};
 
 /// One that founds a cluster by itself, or waits for a peer that never comes.
 fn node(authority: &Authority, peer: Option<&str>) -> (Node, Driver) {
     let mut config = Config::new("n1").expect("a good name").listen("127.0.0.1", 0);
+    config.max_clock_drift = Some(100);
     config.proposal_timeout = Duration::from_secs(300);
     if let Some(peer) = peer {
         // Nobody listens there.
@@ -52,6 +53,28 @@ fn a_loop_without_a_poll_waits_by_the_driver_itself() {
     let read = program.join().expect("no panic").expect("committed");
     assert_eq!(read.as_deref(), Some(&b"v"[..]));
     node.end();
+}
+
+#[test]
+fn local_reads_need_no_turn_and_lease_reads_need_none_until_the_lease_ends() {
+    let (node, mut driver) = node(&Authority::new("test").expect("a CA"), None);
+    let at_once =
+        |read| node.submit_get("k", read).try_take().map(|found| found.map(|found| found.is_some()));
+    let mut write = set(&node);
+    assert_eq!(at_once(Read::Local), None, "the driver answers the first read");
+    while write.try_take().is_none() {
+        assert!(driver.turn_within(Duration::from_secs(300)).is_continue());
+    }
+    assert_eq!((at_once(Read::Local), at_once(Read::Linearizable)), (Some(Ok(true)), None));
+    while at_once(Read::Lease).is_none() {
+        assert!(driver.turn_within(Duration::from_secs(300)).is_continue());
+    }
+    assert!(node.metrics().lease_reads > 0);
+    // Without turns, nothing renews the lease.
+    crate::common::until("the lease ends", || at_once(Read::Lease).is_none());
+    assert_eq!(at_once(Read::Local), Some(Ok(true)));
+    drop(driver);
+    assert_eq!(at_once(Read::Local), Some(Err(Error::Refused(Refusal::Stopped))));
 }
 
 #[test]

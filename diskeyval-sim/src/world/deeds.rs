@@ -445,8 +445,12 @@ impl World<'_, '_, '_> {
                 let [one, other] = &conn.sides;
                 is_stale(one, other) || is_stale(other, one)
             });
+        // A leader judges a member that it has no link to by the program that has drawn its incarnation, which may be the present one.
+        let nodes = || 0..self.nodes.len();
+        let is_linked = |old: usize| nodes().all(|other| other == old || self.connections(old, other) > 0);
         let may = majority
             && is_known
+            && nodes().all(|node| !self.nodes[node].is_old || is_linked(node))
             && self.setting.reshape.is_none()
             && self.setting.noise.is_multiple_of(2)
             && self.nodes.iter().any(|node| node.is_old);

@@ -34,7 +34,7 @@ static RECORDED: LazyLock<Vec<Record>> = LazyLock::new(|| {
         .map(|seed| run_seed(seed, &wishes, Wanted { notes: None, history: true }, &[]))
         .inspect(|ran| assert_eq!(ran.violation, None))
         .filter_map(|ran| ran.history.filter(|_| ran.unknown > 0 && ran.most_in_flight >= 4))
-        .find(|history| history.operations().len() >= 500)
+        .find(|history| history.operations().len() >= 500 && history.events().len() >= 500)
         .expect("there are many seeds");
     history.records().collect()
 });

@@ -8,6 +8,7 @@ mod common;
 mod dropping;
 mod examples;
 mod five_bugs;
+mod local_reads;
 mod no_threads;
 mod simulated;
 mod simulated_calls;

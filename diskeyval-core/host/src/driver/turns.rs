@@ -157,6 +157,8 @@ pub struct Turns<R> {
     /// The fsyncs in progress.
     syncs: Vec<(OpId, Begun)>,
     latencies: Latencies,
+    /// The requests that this turn has answered. They are counted after the program has its answers.
+    ended: Vec<Begun>,
     /// How long the engine may take to stop.
     stop_timeout: Duration,
     stop_by: Option<Instant>,
@@ -205,6 +207,7 @@ impl<R: Requester> Turns<R> {
             dropped_writes: DroppedWrites::default(),
             syncs: Vec::new(),
             latencies: Latencies::default(),
+            ended: Vec::new(),
             // The engine stops within an election timeout, which is at most twice the configured one, after its handover.
             stop_timeout: diskeyval_proto::internal::HANDOVER_LIMIT
                 + election_timeout * 2
@@ -353,7 +356,7 @@ impl<R: Requester> Turns<R> {
                         end.get_or_insert(StopReason::Stopped);
                     }
                     if let Some((reply, _, begun)) = self.tickets.redeem(ticket) {
-                        begun.iter().for_each(|begun| self.latencies.end(begun, now));
+                        self.ended.extend(begun);
                         has_watches |= matches!(answer, Answer::Watched(_));
                         self.answers.push((reply, Ok(answer)));
                     }
@@ -393,6 +396,7 @@ impl<R: Requester> Turns<R> {
             self.answers.splice(..0, watches);
         }
         self.report(adapter);
+        self.ended.drain(..).for_each(|begun| self.latencies.end(&begun, now));
         if self.resume_at.take_if(|at| *at <= now).is_some() {
             adapter.inbox().resume();
         } else if self.resume_at.is_none() && adapter.inbox().has_postponed() {

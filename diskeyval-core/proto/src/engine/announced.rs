@@ -3,6 +3,7 @@
 
 use core::time::Duration;
 
+use super::peer_facts::VERSION;
 use crate::raft::Raft;
 use crate::transport::{Service, Transport};
 use crate::types::{Index, Instant, NodeId, StorageKind};
@@ -75,9 +76,8 @@ impl Announced {
     /// Tells a newly linked peer. Without these messages, it assumes that there is room, that nobody watches, and that this node
     /// uses lease reads.
     pub(super) fn tell(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
-        if !raft.uses_lease_reads() {
-            transport.send_service(peer, Service::NoLeaseReads, &[]);
-        }
+        let program = Service::Program { version: VERSION, uses_lease_reads: raft.uses_lease_reads() };
+        transport.send_service(peer, program, &[]);
         if self.disk_full {
             transport.send_service(peer, Service::Room { is_full: true }, &[]);
         }

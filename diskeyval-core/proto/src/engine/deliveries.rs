@@ -25,6 +25,7 @@ impl Engine {
                     self.introduce_to(&peer);
                 }
                 self.announced.tell(&peer, &self.raft, &mut self.transport);
+                self.peer_facts.tell(&peer, &self.raft, &mut self.transport);
                 self.state.quota.link_up(
                     &peer,
                     self.now,
@@ -44,6 +45,7 @@ impl Engine {
                 if is_broken {
                     self.raft.link_broke(&peer);
                 }
+                self.peer_facts.link_down(&peer);
                 self.admin.link_down(&peer);
                 self.autopilot.departures.remove(&peer);
                 self.disk.times.link_down(&peer);

@@ -92,6 +92,7 @@ impl Engine {
             disk: Disk::default(),
             phase: Phase::Running,
             effects: VecDeque::new(),
+            peer_facts: Default::default(),
             applying: super::Applying::new(settings.applies_later),
         }
     }

@@ -134,11 +134,17 @@ impl Engine {
             }
             Service::Ending { leaves } => self.peer_is_ending(from, leaves),
             Service::NoSuccessor => self.no_successor(from),
-            Service::NoLeaseReads => self.raft.note_no_lease_reads(from),
+            Service::Program { version, uses_lease_reads } => {
+                self.peer_facts.note_version(from, version);
+                self.raft.note_lease_reads(from, uses_lease_reads);
+            }
+            Service::Lags { lags } if self.raft.leader() == Some(from) => {
+                self.peer_facts.note_lags(lags, &self.raft)
+            }
             Service::Replicated { up_to } if self.raft.leader() == Some(from) => {
                 self.snapshots.shorten_log(up_to)
             }
-            Service::Replicated { .. } => {}
+            Service::Replicated { .. } | Service::Lags { .. } => {}
             Service::Room { is_full } => self.note_peer_room(from, is_full),
             Service::Limits { quota, log_bytes } => {
                 self.state.quota.receive(from, quota, log_bytes);
@@ -352,6 +358,7 @@ impl Engine {
         }
         let has_watches = self.reported.listening || self.state.is_watched();
         self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
+        self.peer_facts.report_lags(self.now, &self.raft, &mut self.transport);
         if let Some(up_to) = self.announced.replicated(&self.raft, &mut self.transport) {
             self.snapshots.shorten_log(up_to);
         }

@@ -88,6 +88,9 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         Configuration::ByName(_) if engine.settings.joins => Part::Stranger,
         configuration => part(configuration, &engine.own.id),
     };
+    let lag = |id: &NodeId, part: Part| {
+        engine.peer_facts.lag_of(id, &engine.raft, &engine.transport).filter(|_| part != Part::Stranger)
+    };
     let own = MemberStatus {
         node_id: engine.own.id.clone(),
         part: own_part,
@@ -103,6 +106,8 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         quota_bytes: engine.state.quota.own(),
         matched: engine.raft.is_leader().then_some(last.index),
         heard: None,
+        version: Some(env!("CARGO_PKG_VERSION").into()),
+        lag: lag(&engine.own.id, own_part),
     };
     let peers = engine.transport.peers().map(|peer| {
         let progress = engine.raft.progress(peer.id);
@@ -131,6 +136,8 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
             quota_bytes: engine.state.quota.of(peer.id),
             matched: progress.map(|progress| progress.matched),
             heard: progress.and_then(|progress| progress.last_contact).map(|at| engine.now.since(at)),
+            version: engine.peer_facts.version_of(peer.id, &engine.transport),
+            lag: lag(peer.id, part(configuration, peer.id)),
         }
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();

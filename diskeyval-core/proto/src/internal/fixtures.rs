@@ -142,6 +142,8 @@ pub fn node(number: usize) -> Status {
         trouble: None,
         disk_full: false,
         quota_bytes: None,
+        version: None,
+        lag: None,
         matched: leads.then_some(Index(100)),
         heard: None,
     };

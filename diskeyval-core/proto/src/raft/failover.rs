@@ -69,9 +69,15 @@ impl Raft {
         self.common.settings.lease.is_some()
     }
 
-    /// Notes that a peer uses no lease reads for as long as its link lasts.
-    pub(crate) fn note_no_lease_reads(&mut self, peer: &NodeId) {
-        if self.common.peers.links.contains_key(peer) {
+    /// Returns `true` if a broken link has released this node from its loyalty.
+    #[cfg(any(test, feature = "record"))]
+    pub(crate) fn is_released(&self) -> bool {
+        self.common.election.failover.is_released
+    }
+
+    /// Notes whether a peer uses lease reads, for as long as its link lasts.
+    pub(crate) fn note_lease_reads(&mut self, peer: &NodeId, uses_lease_reads: bool) {
+        if !uses_lease_reads && self.common.peers.links.contains_key(peer) {
             self.common.peers.without_lease_reads.insert(peer.clone());
         }
     }

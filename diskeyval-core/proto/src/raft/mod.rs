@@ -536,6 +536,23 @@ impl Raft {
         Some(held.fold(self.common.commit, Index::min))
     }
 
+    /// Returns the members that have not caught up, if this node leads. Each has the number of committed entries that it lacks, unless
+    /// it has not answered this leader.
+    pub(crate) fn lags(&self) -> Option<alloc::vec::Vec<(NodeId, Option<u64>)>> {
+        let Role::Leader(leader) = &self.role else { return None };
+        let Configuration::Seats(_, members) = self.configuration() else { return None };
+        let others = members.members().filter(|seat| seat.id != self.common.id);
+        let lags = others.filter_map(|seat| {
+            let follower = leader.follower(&seat.id);
+            let matched = follower.filter(|follower| follower.linked || follower.progress.matched > Index(0));
+            let lag =
+                matched.map(|follower| self.common.commit.0.saturating_sub(follower.progress.matched.0));
+            let keeps_up = follower.is_some_and(|follower| follower.linked && leader.has_caught_up(follower));
+            (!keeps_up && lag != Some(0)).then(|| (seat.id.clone(), lag))
+        });
+        Some(lags.collect())
+    }
+
     /// Returns until when this node can answer reads by its lease, from the state at its commit index.
     pub(crate) fn lease_until(&self) -> Option<Instant> {
         let Role::Leader(leader) = &self.role else { return None };

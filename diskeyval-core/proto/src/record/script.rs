@@ -28,6 +28,9 @@ const FIRST_TERM: u64 = 3;
 /// How many committed entries of the recorded log the script has.
 const COMMITTED: u64 = 8;
 
+/// The command for a broken link that releases the node.
+const LOSE_LEADER: &str = "lose-leader n1";
+
 /// Returns the commands of a script with `turns` turns, up to the turn `last`. `replay` has not begun.
 ///
 /// # Errors
@@ -79,6 +82,8 @@ struct Script {
     /// After the last turn: the last entry, and the number of pre-votes.
     last: EntryId,
     pre_votes: u64,
+    /// After the last turn: a broken link has released the node.
+    is_released: bool,
     /// The disk is held while the recorded one syncs.
     is_held: bool,
     /// The number of lines before this turn.
@@ -106,6 +111,7 @@ impl Script {
             passed: Duration::ZERO,
             last,
             pre_votes,
+            is_released: raft.is_released(),
             is_held: false,
             before_turn: 0,
         };
@@ -122,6 +128,7 @@ impl Script {
             RoleName::Candidate => {}
         }
         script.pass_time();
+        script.lines.extend(script.is_released.then(|| LOSE_LEADER.into()));
         script.push_line("---\n".into());
         Some(script)
     }
@@ -308,7 +315,13 @@ impl Recorder for Writer {
     fn end(&mut self, engine: &Engine) {
         let (Some(script), Some((raft, _))) = (&mut self.script, engine.consensus()) else { return };
         let (last, pre_votes) = (raft.log().last(), engine.metrics().pre_votes_started);
-        if core::mem::replace(&mut script.pre_votes, pre_votes) < pre_votes {
+        if !core::mem::replace(&mut script.is_released, raft.is_released()) && script.is_released {
+            script.push_line(LOSE_LEADER.into());
+        }
+        // A released follower asks for pre-votes by itself.
+        if core::mem::replace(&mut script.pre_votes, pre_votes) < pre_votes
+            && raft.role() != RoleName::Follower
+        {
             script.push_line("time-out n1".into());
         }
         let before = core::mem::replace(&mut script.last, last);

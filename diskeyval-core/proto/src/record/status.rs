@@ -111,6 +111,10 @@ struct StoredMember {
     quota_bytes: Option<usize>,
     matched: Option<Index>,
     heard: Option<Duration>,
+    #[serde(skip)]
+    version: Option<String>,
+    #[serde(skip)]
+    lag: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]

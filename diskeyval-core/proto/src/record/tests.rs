@@ -270,14 +270,15 @@ fn the_writes_of_a_remote_client_are_recorded() {
 #[test]
 fn a_script_brings_a_node_to_where_the_recorded_one_was() {
     // What waits for the disk before a script begins is durable in it.
-    let mut world = played(&STORY.replace("hold-disk n2 n3", "").replace("advance 1200ms", ""));
+    let story = STORY.replace("hold-disk n2 n3", "").replace("advance 1200ms", "");
+    let mut worlds = [played(&story), played(&story.replace("cut n2", "kill n2"))];
     let shape = |engine: &Engine| {
         let vitals = engine.vitals();
         (vitals.role, vitals.last.index.0 - vitals.commit.0)
     };
     let mut roles = Vec::new();
-    for node in ["n1", "n2", "n3"] {
-        let file = world.recording(node);
+    for (world, node) in [(0, "n1"), (0, "n2"), (0, "n3"), (1, "n1"), (1, "n3")] {
+        let file = worlds[world].recording(node);
         let mut replay = open(&file).expect("a recording");
         let mut former = None;
         while replay.step() == Ok(Step::Matches) {

@@ -155,11 +155,16 @@ impl World {
 
     /// Breaks a connection, and notifies both ends. Returns the messages in transit, from this end and to it.
     pub fn cut(&mut self, conn: ConnId, why: &str) -> [VecDeque<Bytes>; 2] {
-        if let Some(end) = self.ends.get(&conn) {
-            let why = CloseReason::Broken(why.into());
-            self.nodes[end.node].inbox.push(Input::Closed { conn, why });
-        }
-        self.close(conn, why)
+        self.cut_as(conn, &CloseReason::Broken(why.into()))
+    }
+
+    /// The same, with any reason.
+    pub fn cut_as(&mut self, conn: ConnId, why: &CloseReason) -> [VecDeque<Bytes>; 2] {
+        [conn, other_end(conn)].map(|conn| {
+            let Some(end) = self.ends.remove(&conn) else { return VecDeque::new() };
+            self.nodes[end.node].inbox.push(Input::Closed { conn, why: why.clone() });
+            end.sent
+        })
     }
 
     /// Sends a request to a node, for its next turn.

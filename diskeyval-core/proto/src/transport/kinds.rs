@@ -46,8 +46,9 @@ impl Frame {
         "probe",
         "ending",
         "no-successor",
-        "no-lease-reads",
+        "program",
         "replicated",
+        "lags",
     ];
 
     /// Returns the position of its kind in [`Frame::KINDS`].
@@ -99,8 +100,9 @@ impl Frame {
                 Service::OutOfMemory { .. } => 37,
                 Service::Ending { .. } => 39,
                 Service::NoSuccessor => 40,
-                Service::NoLeaseReads => 41,
+                Service::Program { .. } => 41,
                 Service::Replicated { .. } => 42,
+                Service::Lags { .. } => 43,
             },
         }
     }

@@ -21,8 +21,8 @@ use crate::types::{
 
 /// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
 /// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`],
-/// [`Service::Ending`], [`Service::NoSuccessor`], [`Service::NoLeaseReads`], [`Service::Replicated`], probes,
-/// and the log entries of level 3.
+/// [`Service::Ending`], [`Service::NoSuccessor`], [`Service::Program`], [`Service::Replicated`], [`Service::Lags`],
+/// probes, and the log entries of level 3.
 pub(crate) const VERSIONS: (u16, u16) = (1, 4);
 
 /// The longest reason in a goodbye, in bytes.
@@ -135,10 +135,16 @@ pub(crate) enum Service {
     Ending { leaves: bool },
     /// Nobody can take your place, so do not wait for your removal. Requires version 4.
     NoSuccessor,
-    /// I answer no reads by a lease while this link lasts: if it breaks, replace me at once. Requires version 4.
-    NoLeaseReads,
+    /// The version of my program, and whether I answer reads by a lease. If not, replace me at once when this link breaks. Requires
+    /// version 4.
+    Program { version: [u16; 3], uses_lease_reads: bool },
     /// Every member holds the entries up to this one, so a memory-only node need not keep them. Requires version 4.
     Replicated { up_to: Index },
+    /// These members have not caught up, and lack so many committed entries, if I know that. Requires version 4.
+    Lags {
+        #[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")]
+        lags: Vec<(NodeId, Option<u64>)>,
+    },
 }
 
 impl Service {
@@ -149,7 +155,8 @@ impl Service {
             | Service::OutOfMemory { .. }
             | Service::Ending { .. }
             | Service::NoSuccessor
-            | Service::NoLeaseReads
+            | Service::Program { .. }
+            | Service::Lags { .. }
             | Service::Replicated { .. } => 4,
             Service::TooNew { .. } | Service::Watching { .. } => 3,
             Service::Room { .. } => 2,
@@ -178,7 +185,8 @@ impl Service {
             | Service::OutOfMemory { .. }
             | Service::Ending { .. }
             | Service::NoSuccessor
-            | Service::NoLeaseReads
+            | Service::Program { .. }
+            | Service::Lags { .. }
             | Service::Replicated { .. }
             | Service::TooNew { .. } => false,
         }
@@ -448,7 +456,12 @@ mod tests {
     fn the_messages_of_version_4_are_encoded_as_in_the_manual() {
         let service = |service| body(|b| write_service(b, service, &[]));
         assert_eq!(service(Service::Limits { quota: Some(5), log_bytes: 6 })[..], [7, 15, 1, 5, 6]);
-        assert_eq!(service(Service::NoLeaseReads)[..], [7, 19]);
+        assert_eq!(
+            service(Service::Program { version: [0, 1, 3], uses_lease_reads: true })[..],
+            [7, 19, 0, 1, 3, 1]
+        );
+        let lags = alloc::vec![(NodeId::new("n").expect("a good name"), Some(5))];
+        assert_eq!(service(Service::Lags { lags })[..], [7, 21, 1, 1, b'n', 1, 5]);
         assert_eq!(service(Service::Replicated { up_to: Index(5) })[..], [7, 20, 5]);
         let (seq, attempt, used, quota, member) = (1, 2, 3, 4, NodeId::new("n").expect("a good name"));
         let of_node = service(Service::OutOfMemory { seq, attempt, used, quota, member: member.clone() });

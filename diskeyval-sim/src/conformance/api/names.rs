@@ -15,6 +15,7 @@ pub const ALONE: &[(&str, &str, &str)] = &[
     ),
     ("mio", "Node::off", "as `Node::on`"),
     ("mio", "Pending::on_complete", "as `Node::on`; an async program spawns a task that awaits"),
+    ("mio", "Pending::on_complete_inline", "as `Pending::on_complete`"),
     ("mio", "Pending::wait", "an async program awaits, and a `Pending` is a future in both"),
     ("smol", "Events::next", "the blocking one is an iterator, which has it from there"),
     ("smol", "Watcher::next", "as `Events::next`"),

@@ -47,6 +47,8 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
 
 /// Writes what a node knows of itself.
 fn node(status: &Status, text: &mut Text) {
+    let version = label("version", &env!("CARGO_PKG_VERSION"));
+    text.gauge("build_version", "1, with the version of this node as a label.", [(version, 1)]);
     let admitted = matches!(status.standing, Standing::Member | Standing::Learner);
     for (name, help, value) in [
         ("admitted", "1 if this node is an admitted member, which serves requests.", admitted),

@@ -95,14 +95,13 @@ fn member(status: &Status, member: &MemberStatus) -> String {
         Part::Stranger => "no member",
         _ => "unknown",
     };
-    let lag = match member.matched {
-        None => "?".into(),
-        Some(matched) => match status.commit_index.0.saturating_sub(matched.0) {
-            0 => "none".into(),
-            1 => "1 entry".into(),
-            lag => format!("{} entries", grouped(lag)),
-        },
-    };
+    let lag =
+        match member.matched.map(|matched| status.commit_index.0.saturating_sub(matched.0)).or(member.lag) {
+            None => "?".into(),
+            Some(0) => "none".into(),
+            Some(1) => "1 entry".into(),
+            Some(lag) => format!("{} entries", grouped(lag)),
+        };
     let mut troubles = Vec::new();
     if !member.linked {
         troubles.push("not connected".to_string());

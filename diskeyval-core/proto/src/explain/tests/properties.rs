@@ -36,6 +36,8 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
             trouble,
             disk_full,
             quota_bytes: None,
+            version: None,
+            lag: None,
             matched,
             heard,
         },

@@ -123,6 +123,14 @@ impl World {
         self.exchange();
     }
 
+    /// Releases the node that is alone, as a broken link to its leader does.
+    pub(crate) fn lose_leader(&mut self, name: &str) {
+        self.turn(name);
+        self.process(name).engine.as_mut().expect("it runs").lose_leader();
+        self.turn(name);
+        self.exchange();
+    }
+
     /// Returns the full recording of the latest process run of a node.
     pub(crate) fn recording(&mut self, name: &str) -> Vec<u8> {
         let (recorder, mut file) = self.node(name).recorder.clone().expect("it has started");

@@ -11,7 +11,7 @@ use core::time::Duration;
 use super::World;
 use crate::inspect::Ear;
 use crate::io::Input;
-use crate::types::{ConnId, DialError, DialId};
+use crate::types::{CloseReason, ConnId, DialError, DialId};
 
 impl World {
     pub(crate) fn cut(&mut self, node: &str, other: Option<&str>) {
@@ -24,9 +24,17 @@ impl World {
             self.cuts.insert((other.clone(), node.into()));
             for (conn, to) in self.conns(node) {
                 if to == other {
-                    self.close(node, &to, conn, "cut");
+                    self.close(node, &to, conn, &CloseReason::Silent);
                 }
             }
+        }
+    }
+
+    /// Resets the connections of a node, or those to one other node.
+    pub(crate) fn reset(&mut self, node: &str, other: Option<&str>) {
+        for (conn, to) in self.conns(node).into_iter().filter(|(_, to)| other.is_none_or(|other| other == to))
+        {
+            self.close(node, &to, conn, &CloseReason::Broken("reset".into()));
         }
     }
 
@@ -56,8 +64,8 @@ impl World {
     }
 
     /// Breaks a connection. Both ends notice it, and messages in transit are lost.
-    pub(super) fn close(&mut self, name: &str, to: &str, conn: ConnId, why: &str) {
-        let [ours, theirs] = self.engines.cut(conn, why);
+    pub(super) fn close(&mut self, name: &str, to: &str, conn: ConnId, why: &CloseReason) {
+        let [ours, theirs] = self.engines.cut_as(conn, why);
         ours.into_iter().for_each(|bytes| self.say_frames(name, to, bytes, "-x"));
         theirs.into_iter().for_each(|bytes| self.say_frames(to, name, bytes, "-x"));
     }

@@ -5,6 +5,7 @@ use std::format;
 use core::time::Duration;
 
 use super::{World, own_name};
+use crate::CloseReason;
 use crate::engine::Engine;
 use crate::prng::Seed;
 use crate::record::FullRecorder;
@@ -76,7 +77,7 @@ impl World {
             self.say(format!("{name} loses {lost}"));
         }
         for (conn, to) in self.conns(name) {
-            self.close(name, &to, conn, "reset");
+            self.close(name, &to, conn, &CloseReason::Silent);
         }
     }
 
