@@ -72,7 +72,7 @@ pub use diskeyval_core::{
 pub use diskeyval_host::{
     Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recoverable, Recovered,
     RenewalError, StartError, StoreConfig, Swap, TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch,
-    WatchEvent, openmetrics, raise_file_limit, read_backup, restore, save_backup,
+    WatchEvent, openmetrics, raise_file_limit, read_backup, restore, restore_named, save_backup,
 };
 #[cfg(feature = "dev-certs")]
 pub use diskeyval_host::{ClusterError, certs};

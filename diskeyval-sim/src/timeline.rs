@@ -1,11 +1,12 @@
 //! Joins the flight recordings of several nodes, and says what happened: faults, elections and slow requests.
 //!
 //! Clocks of machines differ, so the recordings are joined by the messages that the nodes sent each other (`join.rs`).
-//! `incidents.rs` finds the faults, `tables.rs` words the results, and `page.rs` draws them.
+//! `incidents.rs` finds the faults, `tables.rs` words the results, and `overview.rs` and `page.rs` draw them.
 
 mod cuts;
 mod incidents;
 mod join;
+mod overview;
 mod page;
 mod tables;
 
@@ -26,7 +27,7 @@ const AFTERMATH: i64 = 10;
 
 /// What happened to some nodes. Times count from the first note of any of them.
 ///
-/// Its `Display` output is the tables.
+/// Its `Display` output is the tables; with `{:#}` they have the time of day, too.
 #[derive(Debug)]
 pub struct Timeline {
     joined: Joined,
@@ -97,6 +98,14 @@ impl Timeline {
     /// Returns the time of day of its first note, since 1970, by the clock of one node.
     pub fn start(&self) -> Duration {
         span(self.joined.since_1970)
+    }
+
+    /// Returns a line for each fault at a moment, and then what the nodes knew ([`Timeline::explain`]).
+    pub fn describe(&self, at: Duration) -> String {
+        let faults = self.incidents.iter().filter(|incident| (incident.from..incident.to).contains(&at));
+        let faults: String = faults.map(|incident| format!("{incident}\n")).collect();
+        let intro = if faults.is_empty() { "" } else { "what the other nodes knew: " };
+        format!("{faults}{intro}{}", self.explain(at))
     }
 
     /// Returns what [`explain`] would have said at a moment, with the statuses of the nodes that could have answered. A status is a

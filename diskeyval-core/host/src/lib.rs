@@ -30,11 +30,11 @@ pub use api::watch::{Watch, WatchEvent, WatchState};
 pub use dev::certs;
 #[cfg(feature = "dev-certs")]
 pub use dev::cluster::{ClusterError, DevCluster, dev_cluster, leader_among};
-pub use disk::backup::{BackupError, read_backup, save_backup, save_chunks};
+pub use disk::backup::{BackupError, read_backup, read_backup_from, save_backup, save_chunks};
 pub use disk::directory::Directory;
 pub use disk::files::{DiskBackend, Files, completes_with, describe_disk_op};
 pub use disk::recover::{RecoverError, Recoverable, Recovered};
-pub use disk::restore::restore;
+pub use disk::restore::{restore, restore_named};
 pub use disk::text_files::{describe_lookalike, read_pem, read_text};
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
 pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt, SettingsExt};

@@ -50,7 +50,7 @@ const _: () = assert!((4 * MOST_WRITES + FOR_LEASES) as u64 <= CLIENT_WINDOW);
 
 /// A client, without any I/O. It takes the same inputs and has the same effects as an [`Engine`](crate::Engine).
 ///
-/// It answers the requests of a program that uses keys. For others, such as [`Request::Status`], it refuses.
+/// It answers the requests of a program that uses keys, and [`Request::Status`] with the status of its node. It refuses others.
 #[derive(Clone, Debug, Hash)]
 pub struct ClientEngine {
     now: Instant,
@@ -274,7 +274,7 @@ impl ClientEngine {
                     return Err(CloseReason::NoInstances);
                 }
                 self.enter(cluster)?;
-                self.connected(conn, members);
+                self.connected(conn, version, members);
             }
             ClientMessage::Members(members) if is_up => self.nodes.learn(members),
             ClientMessage::Session(result) if is_up => self.session_answered(result),
@@ -317,7 +317,7 @@ impl ClientEngine {
     }
 
     /// A node serves the client. The other attempts to connect end.
-    fn connected(&mut self, conn: ConnId, members: Vec<Member>) {
+    fn connected(&mut self, conn: ConnId, version: u16, members: Vec<Member>) {
         let Some(open) = self.nodes.succeeded(conn) else { return };
         self.effects.extend(self.nodes.end_attempts(&CloseReason::Replaced));
         self.nodes.learn(members);
@@ -326,7 +326,7 @@ impl ClientEngine {
         let node = open.node.clone();
         self.connection = Connection::Open(open);
         self.requests.set_route(Some(Route::There(node.clone(), Term(self.connections))));
-        self.questions.repeat_all();
+        self.questions.repeat_all(version);
         self.session.asked = None;
         self.effects.push_back(Effect::Event(Event::LinkUp { peer: node }));
     }

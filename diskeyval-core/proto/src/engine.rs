@@ -120,6 +120,7 @@ pub struct Engine {
     reported: Reported,
     announced: Announced,
     peer_facts: peer_facts::PeerFacts,
+    revision_ages: crate::types::RevisionAges,
     disk: Disk,
     phase: Phase,
     effects: VecDeque<Effect>,

@@ -29,12 +29,12 @@ pub use crate::store::superblock::node_of_superblock;
 pub use crate::tls::provider;
 pub use crate::types::config::MIN_MEMORY;
 pub use crate::types::{
-    Action, BUCKETS, Begun, Condition, Kept, Latencies, Measured, Patch, TOUCHED, TTLS, compact, counter,
-    millis, whole,
+    Action, Age, BUCKETS, Begun, Condition, Kept, Latencies, Measured, Patch, TOUCHED, TTLS, compact,
+    counter, millis, whole,
 };
 use crate::types::{
-    Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange, Limits,
-    Op, Position, Redis, Refusal, Settings, Status, Update, Versioned,
+    Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange,
+    LeaseAction, LeaseId, Limits, Op, Position, Redis, Refusal, Settings, Status, Update, Versioned,
 };
 
 #[cfg(feature = "tls")]
@@ -106,6 +106,7 @@ extend!(LimitsExt for Limits {
 extend!(OpExt for Op {
     fn new(key: impl IntoBytes, action: Action) -> Self { Op::new(key, action) }
     fn read_back(key: impl IntoBytes) -> Op { Op::read_back(key) }
+    fn revoke(lease: LeaseId) -> Op { Op::lease(LeaseAction::Revoke(lease)) }
     fn with_condition(self, condition: Condition) -> Op { self.with_condition(condition) }
     fn key(&self) -> &Bytes { &self.key }
     fn action(&self) -> &Action { &self.action }
@@ -133,6 +134,7 @@ extend!(SettingsExt for Settings {
 
 extend!(StatusExt for Status {
     fn latencies(&self) -> &Latencies { &self.latencies }
+    fn age_of(&self, revision: u64) -> Age { self.revision_ages.of(revision) }
     fn latencies_mut(&mut self) -> &mut Latencies { &mut self.latencies }
 });
 

@@ -149,6 +149,7 @@ mutants! {
     ReleasedIsTermZero, "released-is-term-zero", "16", "A compacted entry counts as one of term zero.";
     InstallKeepsLog, "install-keeps-log", "42", "An installed snapshot leaves later log entries in place, even if they conflict.";
     CandidateOutlivesSnapshot, "candidate-outlives-snapshot", "6", "A candidate that installs a snapshot continues its election, though it may be no voter any more.";
+    TurnsOutliveSnapshot, "turns-outlive-snapshot", "6", "A released follower that installs a snapshot goes on asking for pre-votes, though it may be no voter any more.";
     AckNeedsLeaderAtOnce, "ack-needs-leader-at-once", "51", "A snapshot that was installed without a leader is never acknowledged.";
     OlderSnapshotTaken, "older-snapshot-taken", "43", "A snapshot that is older than the state is installed.";
     MembersNotInSnapshot, "members-not-in-snapshot", "46", "An installed snapshot restores the members of the genesis.";

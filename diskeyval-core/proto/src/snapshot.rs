@@ -64,6 +64,16 @@ impl Snapshots {
         self.compaction.recall(raft);
     }
 
+    /// Returns the bytes that this node has of a snapshot that is still arriving.
+    pub(crate) fn received_bytes(&self) -> Option<u64> {
+        self.incoming.as_ref().and_then(Incoming::received_bytes)
+    }
+
+    /// Returns the bytes that a follower has confirmed of the snapshot that it is sent.
+    pub(crate) fn bytes_sent_to(&self, peer: &crate::types::NodeId) -> Option<u64> {
+        self.transfers.acknowledged_by(peer)
+    }
+
     pub(crate) fn wake(&mut self, now: Instant) {
         self.now = now;
     }

@@ -43,11 +43,13 @@ pub fn name(bytes: &[u8]) -> Cow<'_, str> {
 
 /// Returns the bytes for a string from [`name`], or `None` if it is not one.
 pub fn named(name: &str) -> Option<Vec<u8>> {
-    if !name.contains("\\x") {
-        return Some(name.into());
-    }
-    let mut bytes = Vec::with_capacity(name.len());
-    let mut rest = name.as_bytes();
+    if name.contains("\\x") { unescape(name) } else { Some(name.into()) }
+}
+
+/// Returns the bytes for a text from [`escape`], or `None` if it is not one.
+pub fn unescape(text: &str) -> Option<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(text.len());
+    let mut rest = text.as_bytes();
     while let [byte, after @ ..] = rest {
         let (byte, after) = match (byte, after) {
             (b'\\', [b'\\', after @ ..]) => (b'\\', after),

@@ -14,8 +14,10 @@ mod key_range;
 mod latency;
 mod level;
 pub(crate) mod membership;
+mod revision_ages;
 pub(crate) mod state_bytes;
 pub(crate) mod status;
+mod stored_status;
 mod time;
 mod update;
 
@@ -47,9 +49,14 @@ pub(crate) use latency::{SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};
+pub use revision_ages::Age;
+pub(crate) use revision_ages::RevisionAges;
 pub use status::{
     CertificateStatus, Certificates, DiscoveryStatus, MemberStatus, Metrics, Part, RoleName, Standing, Status,
 };
+#[cfg(feature = "record")]
+pub(crate) use stored_status::StoredRole;
+pub(crate) use stored_status::StoredStatus;
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
 pub use update::{BadPosition, Cause, Position, Update};

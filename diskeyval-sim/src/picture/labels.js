@@ -74,6 +74,13 @@ function label(at) {
   const note = notes[at], y = yOf(at), { node } = note;
   const text = said(note);
   const right = node === undefined ? 0 : rightOf(node) + 4;
+  // Beside a lane: at its right, or at its left if the text fits only there, or better.
+  const beside = (text, lane, y, colour, options = {}) => {
+    pen.font = options.bold ? BOLD : FONT;
+    const room = view.width - rightOf(lane) - 8;
+    const left = pen.measureText(text).width > room && leftOf(lane) - RULER > room;
+    write(text, left ? leftOf(lane) - 4 : rightOf(lane) + 4, y, colour, { ...options, left });
+  };
   switch (note.is) {
     case "send": {
       const message = partOf[at], colour = colours[message.group.colour];
@@ -93,17 +100,20 @@ function label(at) {
       else write(sent, rightOf(message.to) + 4, y - 6, colour);
       break;
     }
-    case "role": write(text.replace(/^is /, ""), right, y, colours.ink, { bold: true }); break;
-    case "crash": case "halt": write(text, right, y - 8, note.is === "halt" ? colours.halted : colours.ink, { bold: true }); break;
-    case "start": case "freeze": case "thaw": write(text, right, y, colours.ink, { bold: true }); break;
-    case "commit": write("✓ " + text, right, y, colours.commit); break;
+    case "role": beside(text.replace(/^is /, ""), node, y, colours.ink, { bold: true }); break;
+    case "crash": case "halt": beside(text, node, y - 8, note.is === "halt" ? colours.halted : colours.ink, { bold: true }); break;
+    case "start": case "freeze": case "thaw": beside(text, node, y, colours.ink, { bold: true }); break;
+    case "commit": beside("✓ " + text, node, y, colours.commit); break;
     case "ask": case "answer": {
       const op = partOf[at];
-      write(text, right, y, colours[op && note.is === "answer" ? op.fate : "ink"]);
+      beside(text, node, y, colours[op && note.is === "answer" ? op.fate : "ink"]);
       break;
     }
-    case "event": write("◆ " + text, right, y, colours.mark); break;
-    case "disturb": write("◆ " + text, note.nodes.length ? rightOf(Math.min(...note.nodes)) + 4 : RULER + 4, y, colours.wall, { bold: true }); break;
+    case "event": beside("◆ " + text, node, y, colours.mark); break;
+    case "disturb":
+      if (note.nodes.length) beside("◆ " + text, Math.min(...note.nodes), y, colours.wall, { bold: true });
+      else write("◆ " + text, RULER + 4, y, colours.wall, { bold: true });
+      break;
     case "block": case "unblock": {
       const pairs = new Map();
       for (let other = at; other < notes.length && notes[other].is === note.is && notes[other].at === note.at; other++) {
@@ -219,7 +229,7 @@ const within = (spans, at) => {
 function stateAt(lane, at) {
   const dead = within(lane.dead, at), role = within(lane.roles, at);
   if (dead) return { text: dead.halted ? "halted" : "dead", colour: dead.halted ? "halted" : "dead" };
-  if (!role) return { text: "not started", colour: "up" };
+  if (!role) return { text: overview ? "no recording" : "not started", colour: "up" };
   return { text: (role.role === "up" ? "up" : role.role + " t" + role.term) + (within(lane.frozen, at) ? ", paused" : ""), colour: role.role };
 }
 

@@ -1,7 +1,7 @@
 // Where things are: notes along the run, lanes across it.
 
 const canvas = document.getElementById("picture");
-const HEAD = 44, RULER = 92, HALF = 15, WALL = 15, SLOT = 5;
+const HEAD = 44, RULER = innerWidth < 600 ? 76 : 92, HALF = 15, WALL = 15, SLOT = 5;
 
 const view = {
   axis: "even", // or "true"
@@ -84,7 +84,7 @@ function noteAt(y) {
 }
 
 function laneX(node) {
-  const left = RULER + 20 + WALL + HALF, right = Math.min(170, view.width * 0.16) + HALF;
+  const left = RULER + 20 + WALL + HALF, right = Math.min(170, Math.max(60, view.width * 0.16)) + HALF;
   if (lanes.length < 2) return left + 40;
   return Math.round(left + node * (view.width - left - right) / (lanes.length - 1));
 }

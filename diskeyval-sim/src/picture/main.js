@@ -16,6 +16,7 @@ function paintAll() {
   paint();
   paintMap();
   paintList();
+  markOverview();
   tell();
 }
 
@@ -149,8 +150,29 @@ document.getElementById("first").onclick = toViolation;
 document.getElementById("first").hidden = !violations.length;
 
 // The tables of a timeline lead to their moments.
-for (const link of document.querySelectorAll("[data-at]")) {
-  link.onclick = () => choose(Math.min(end, lastBefore(notes, Number(link.dataset.at) - 1, note => note.at) + 1), "both");
+const goTo = nanos => choose(Math.min(end, lastBefore(notes, nanos - 1, note => note.at) + 1), "both");
+for (const link of document.querySelectorAll("[data-at]")) link.onclick = () => goTo(Number(link.dataset.at));
+
+// So does its strip, which marks the moment that the picture shows.
+const overview = document.getElementById("overview");
+for (const lane of document.querySelectorAll(".lane")) {
+  lane.onclick = event => {
+    const box = lane.getBoundingClientRect();
+    goTo((event.clientX - box.left) / box.width * Number(overview.dataset.length));
+  };
+}
+function markOverview() {
+  if (!overview || !notes.length) return;
+  const at = view.chosen >= 0 && lookingAt() === Math.round(yOf(view.chosen)) ? view.chosen : Math.max(0, noteAt(lookingAt()));
+  overview.style.setProperty("--now", Math.min(100, notes[at].at / Number(overview.dataset.length) * 100) + "%");
+}
+// A bar that has no room for its label shows the first word, or only its colour. Its tooltip has all.
+function fitOverview() {
+  for (const bar of document.querySelectorAll(".lane i")) {
+    const fits = text => { bar.textContent = text; return bar.scrollWidth <= bar.clientWidth; };
+    const label = bar.dataset.label ??= bar.textContent;
+    bar.classList.toggle("unlabelled", !fits(label) && !fits(label.split(/[ ,]/)[0]));
+  }
 }
 
 const KEYS = {
@@ -219,6 +241,7 @@ for (const kind of ["pointerdown", "keydown", "wheel", "input"]) addEventListene
 new ResizeObserver(() => {
   Object.assign(view, resize(canvas, pen));
   strip = null;
+  fitOverview();
   if (touched) keepInside(); else open();
   paintAll();
 }).observe(canvas);
@@ -228,6 +251,7 @@ function open() {
   else if (data.failed && notes.length) show(end, 1);
   else view.top = first();
   followInList(violations[0] ?? Math.max(0, noteAt(HEAD)));
+  if (overview?.dataset.open && notes.length) goTo(Number(overview.dataset.open));
   fromAddress();
 }
 

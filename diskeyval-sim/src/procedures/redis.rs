@@ -215,13 +215,15 @@ impl Client {
         const STEP: Duration = Duration::from_secs(3_600);
         let (client, key) = (self.port.connect(), format!("dated/{}", self.place));
         let expire = format!("PEXPIREAT {key} {}", (self.port.date() + TTL).as_millis());
-        let [set, expires] = client.ask([&format!("SET {key} d{}", self.unique()), &expire]).await?;
+        let (set, ttl) = (format!("SET {key} d{}", self.unique()), format!("TTL {key}"));
+        let [set, expires] = client.ask([&set, &expire]).await?;
         self.accept("expiry", &expires).and(self.accept("expiry", &set))?;
+        // The date follows the node's clock, which may have jumped before `PEXPIREAT`.
+        let [Reply::Number(before @ 300..)] = client.ask([&ttl]).await? else { return None };
         self.port.step_date(STEP, self.choices.chance(1, 2));
-        let [Reply::Number(left)] = client.ask([&format!("TTL {key}")]).await? else { return None };
-        // The date also follows the smaller jumps of the node's clock, and one may have come before `PEXPIREAT`.
-        if left == 0 || left > (TTL + STEP / 2).as_secs().cast_signed() {
-            self.blame("H14", &format!("a key of {TTL:?} has {left} s left after the clock was set"));
+        let [Reply::Number(left)] = client.ask([&ttl]).await? else { return None };
+        if left == 0 || left > before + (STEP / 2).as_secs().cast_signed() {
+            self.blame("H14", &format!("a key of {before} s has {left} s left after the clock was set"));
         }
         self.book.borrow_mut().complete("expiry");
         Some(())

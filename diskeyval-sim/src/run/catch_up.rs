@@ -65,14 +65,14 @@ pub(super) fn a_far_member_catches_up(
     let pause = per_window * 2 * SIZE / window;
     // The load leaves half of the link, so the data take as long as it takes to rewrite them. The bound is twice that.
     let within = RECONNECT + bounds.election + pause * keys * 2 + trip * 20;
-    let (end, mut written) = (world.now + within, 0);
+    let (end, mut written, mut asked) = (world.now + within, 0, Vec::new());
     loop {
         let committed = world.vitals(leader).map(|vitals| vitals.commit);
         for _ in 0..trip.as_nanos().div_ceil(pause.as_nanos()) + 1 {
-            world.write_value(leader, (written % keys) as usize, SIZE as usize);
+            asked.push(world.write_value(leader, (written % keys) as usize, SIZE as usize));
             written += 1;
             if written.is_multiple_of(keys.div_ceil(SNAPSHOTS)) {
-                world.ask(leader, Request::Snapshot, BUDGET);
+                asked.push(world.ask(leader, Request::Snapshot, BUDGET));
             }
             world.run(world.now + pause, |_| false)?;
         }
@@ -92,5 +92,9 @@ pub(super) fn a_far_member_catches_up(
     }
     world.coverage.count("run: a far member has caught up under load");
     world.move_back(far);
+    // The run may end after this scenario.
+    world.run(world.now + BUDGET * 2, |world| {
+        asked.iter().rev().all(|ticket| world.own_answer(*ticket).is_some())
+    })?;
     must(world, "V1", bounds.leader, "the members have no leader", |world| settled(world, core))
 }

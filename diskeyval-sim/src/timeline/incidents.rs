@@ -4,7 +4,7 @@ use core::fmt;
 use core::time::Duration;
 
 use diskeyval_core::record::{Note, Verdict};
-use diskeyval_core::{NodeId, RoleName};
+use diskeyval_core::{CloseReason, NodeId, RoleName, Standing};
 
 use super::join::{Joined, Run};
 use super::tables::Short;
@@ -68,6 +68,20 @@ impl Cause {
     /// Returns `true` if messages did not pass.
     pub fn is_of_network(&self) -> bool {
         matches!(self, Cause::Cut | Cause::Unheard | Cause::Deaf)
+    }
+
+    /// Returns a word or two for it.
+    pub(super) fn label(&self) -> &'static str {
+        match self {
+            Cause::Killed => "killed or crashed",
+            Cause::Stopped => "stopped",
+            Cause::Halted(_) => "halted",
+            Cause::Paused => "paused",
+            Cause::Busy => "busy",
+            Cause::SlowDisk(_) => "slow disk",
+            Cause::Cut => "cut off",
+            Cause::Unheard | Cause::Deaf => "one-way cut",
+        }
     }
 
     pub(super) fn is_stall(&self) -> bool {
@@ -134,6 +148,7 @@ pub(super) fn find(joined: &Joined) -> Vec<Incident> {
         found.extend(slow_disks(joined, run, &stalls));
         found.extend(stalls);
     }
+    announced_stops(joined, &mut found);
     found.extend(cuts::find(joined, &found));
     for incident in found.iter_mut().filter(|incident| !incident.cause.is_down()) {
         incident.lag = lag(joined, incident);
@@ -144,9 +159,8 @@ pub(super) fn find(joined: &Joined) -> Vec<Incident> {
 
 /// Returns that the run before this one vanished, and how this one ended.
 fn down(joined: &Joined, place: usize) -> Vec<Incident> {
-    let (run, is_namesake) = (&joined.runs[place], |other: &&Run| other.node == joined.runs[place].node);
-    let (former, next) =
-        (joined.runs[..place].iter().rfind(is_namesake), joined.runs[place + 1..].iter().find(is_namesake));
+    let run = &joined.runs[place];
+    let former = joined.runs[..place].iter().rfind(|other| other.node == run.node);
     let end_of = |run: &Run| {
         run.notes.iter().rev().find_map(|(_, note)| match note {
             Note::Ended(fault) => Some(fault.clone().map_or(Cause::Stopped, Cause::Halted)),
@@ -155,20 +169,57 @@ fn down(joined: &Joined, place: usize) -> Vec<Incident> {
     };
     let incident = |from, to, cause| Incident::new(from, to, cause, vec![joined.names[run.node].clone()]);
     // A killed process leaves no recording of its last moments, but others have heard from it.
-    let heard = joined.runs.iter().filter_map(|other| {
+    let last_signs = joined.runs.iter().filter_map(|other| {
         let before = &other.notes[..other.notes.partition_point(|(at, _)| *at < run.from)];
         let from_it = |note: &Note| match note {
             Note::Received(message) => other.peer(message) == run.node,
             Note::LinkUp(peer) | Note::LinkDown(peer, _) => *peer == joined.names[run.node],
             _ => false,
         };
-        before.iter().rfind(|(_, note)| from_it(note)).map(|(at, _)| *at)
+        before.iter().rfind(|(_, note)| from_it(note))
     });
-    let last_sign =
-        heard.chain(former.map(|former| former.to)).max().filter(|_| former.and_then(end_of).is_none());
-    let killed = last_sign.map(|at| incident(at, run.from, Cause::Killed));
-    let ended = end_of(run).map(|cause| incident(run.to, next.map_or(joined.end, |next| next.from), cause));
+    let last_signs: Vec<&(i64, Note)> = last_signs.collect();
+    // Between two recorded runs there may have been others.
+    let is_the_last = |former: &&Run| comes_back(joined, run.node, former.to) >= run.from;
+    let last_sign = last_signs.iter().map(|(at, _)| *at).chain(former.map(|former| former.to)).max();
+    let has_said_goodbye =
+        |last: &i64| last_signs.iter().any(|(at, note)| is_stop(note) && at + NEAR >= *last);
+    let killed = last_sign
+        .filter(|last| former.filter(is_the_last).and_then(end_of).is_none() && !has_said_goodbye(last))
+        .map(|at| incident(at, run.from, Cause::Killed));
+    let ended = end_of(run).map(|cause| incident(run.to, comes_back(joined, run.node, run.to), cause));
     killed.into_iter().chain(ended).collect()
+}
+
+/// Returns `true` if a link has ended with the goodbye of a node that stops in order.
+fn is_stop(note: &Note) -> bool {
+    matches!(note, Note::LinkDown(_, why) if why.ends_with(&CloseReason::Stopping.to_string()))
+}
+
+/// Returns when a node that went down at a time ran again, as its next recording or a new link shows, or else the end.
+fn comes_back(joined: &Joined, node: usize, down: i64) -> i64 {
+    let starts = joined.runs.iter().filter(|run| run.node == node && run.from >= down).map(|run| run.from);
+    let links = joined.runs.iter().filter_map(|run| {
+        let later = &run.notes[run.notes.partition_point(|(at, _)| *at <= down)..];
+        let is_link = |note: &Note| matches!(note, Note::LinkUp(peer) if *peer == joined.names[node]);
+        later.iter().find(|(_, note)| is_link(note)).map(|(at, _)| *at)
+    });
+    starts.chain(links).min().unwrap_or(joined.end)
+}
+
+/// Adds the stops of which only the other nodes have a recording.
+fn announced_stops(joined: &Joined, found: &mut Vec<Incident>) {
+    for (at, note) in joined.runs.iter().flat_map(|run| &run.notes).filter(|(_, note)| is_stop(note)) {
+        let Note::LinkDown(peer, _) = note else { continue };
+        let Some(node) = joined.node(peer) else { continue };
+        let stop = Incident::new(*at, comes_back(joined, node, *at), Cause::Stopped, vec![peer.clone()]);
+        let is_known = |other: &Incident| {
+            other.cause.is_down() && other.nodes[0] == *peer && other.from <= stop.to && stop.from <= other.to
+        };
+        if !found.iter().any(is_known) {
+            found.push(stop);
+        }
+    }
 }
 
 /// Joins periods that are near each other. Returns each with its parts.
@@ -212,7 +263,13 @@ fn stalls(joined: &Joined, run: &Run) -> Vec<Incident> {
 }
 
 fn slow_disks(joined: &Joined, run: &Run, stalls: &[Incident]) -> Vec<Incident> {
-    let slow = run.notes.iter().filter_map(|(at, note)| match note {
+    // Reading and creating the files at the start takes time, and delays nobody.
+    let is_opening = |(_, note): &&(i64, Note)| match note {
+        Note::Status(note) => note.status.standing == Standing::Opening,
+        Note::LinkUp(_) | Note::Sent(_) | Note::Received(_) | Note::Commit(_) | Note::Requests(_) => false,
+        _ => true,
+    };
+    let slow = run.notes.iter().skip_while(is_opening).filter_map(|(at, note)| match note {
         Note::Disk(done) if done.took >= SLOW_DISK && done.verdict != Verdict::Refused => {
             Some((at - done.took.cast_signed(), *at))
         }

@@ -21,7 +21,7 @@ type Item = Vec<(i64, What)>;
 
 impl Timeline {
     /// Returns the tables and the picture as an HTML page that needs no network. If there are too many messages, it has those next
-    /// to faults and elections, or to the moment `at`. It explains that moment, too.
+    /// to faults and elections, or to the moment `at`. It opens at that moment, or at the longest fault.
     pub fn page(&self, at: Option<Duration>) -> String {
         let names: Vec<String> = self.joined.names.iter().map(ToString::to_string).collect();
         let line = |note: &Note| {
@@ -36,25 +36,24 @@ impl Timeline {
 
     fn header(&self, at: Option<Duration>, left_out: usize) -> String {
         let link = |at: Duration| {
-            format!(r#"<button type="button" data-at="{}">{}</button>"#, at.as_nanos(), seconds(at))
+            format!(r#"<button type="button" data-at="{}">{}</button>"#, at.as_nanos(), self.time_of_day(at))
         };
         let mut tables = String::new();
-        if let Some(at) = at {
-            tables += &format!(
-                "<h2>At second {}</h2><pre>{}</pre>\n",
-                link(at),
-                html(&self.explain(at).to_string())
-            );
-        }
         for Table { title, head, rows } in self.tables() {
             if rows.is_empty() {
                 tables += &format!("<h2>{title}: none</h2>\n");
                 continue;
             }
-            tables += &format!("<h2>{title}</h2><table><tr><th>{}</th></tr>\n", head.join("</th><th>"));
+            tables +=
+                &format!("<h2>{title}</h2><table><tr><th>UTC</th><th>{}</th></tr>\n", head.join("</th><th>"));
             for (at, cells) in rows {
                 let cells: Vec<String> = cells.iter().map(|cell| html(cell)).collect();
-                tables += &format!("<tr><td>{}</td><td>{}</td></tr>\n", link(at), cells.join("</td><td>"));
+                tables += &format!(
+                    "<tr><td>{}</td><td>{}</td><td>{}</td></tr>\n",
+                    link(at),
+                    seconds(at),
+                    cells.join("</td><td>")
+                );
             }
             tables += "</table>\n";
         }
@@ -66,7 +65,7 @@ impl Timeline {
         }
         let tables =
             format!(r#"<details id="tables" open><summary>tables</summary><div>{tables}</div></details>"#);
-        format!("<div class=\"verdict\"><span id=\"why\">{}</span></div>\n{tables}\n", html(&summary))
+        format!("{}<div class=\"replay\" id=\"why\">{}</div>\n{tables}\n", self.overview(at), html(&summary))
     }
 
     /// Returns what is drawn, and how many details are not.
@@ -135,6 +134,10 @@ impl Timeline {
             }
         }
         match &incident.cause {
+            // Without a later recording, the lane would not show that the node has come back.
+            Cause::Stopped
+                if to < self.joined.end
+                    && !self.joined.runs.iter().any(|run| run.node == node && run.from >= from) => {}
             Cause::Killed | Cause::Stopped => drawn.push((from, What::Crash { node, wiped: false })),
             Cause::Halted(text) => drawn.push((from, What::Halt { node, text: text.clone() })),
             _ => {}

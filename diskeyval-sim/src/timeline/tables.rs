@@ -47,6 +47,19 @@ pub(super) fn what(requests: &Requests) -> String {
 }
 
 impl Timeline {
+    /// Returns a moment as `HH:MM:SS.mmm` in UTC.
+    pub(super) fn time_of_day(&self, at: Duration) -> String {
+        let time = self.start() + at;
+        let second = time.as_secs();
+        format!(
+            "{:02}:{:02}:{:02}.{:03}",
+            second / 3600 % 24,
+            second / 60 % 60,
+            second % 60,
+            time.subsec_millis()
+        )
+    }
+
     pub(super) fn summary(&self) -> String {
         let (runs, length, start) = (self.joined.runs.len(), Short(self.length()), utc(self.start()));
         let has_run = |node: &usize| self.joined.runs.iter().any(|run| run.node == *node);
@@ -115,9 +128,13 @@ impl fmt::Display for Timeline {
                 writeln!(f, "\n{title}: none")?;
                 continue;
             }
-            let rows = rows.into_iter().map(|(at, cells)| [seconds(at)].into_iter().chain(cells).collect());
-            let lines: Vec<Vec<String>> =
-                [head.iter().map(|cell| (*cell).to_owned()).collect()].into_iter().chain(rows).collect();
+            let has_utc = f.alternate();
+            let head: Vec<String> =
+                ["UTC"].iter().filter(|_| has_utc).chain(head).map(|cell| (*cell).to_owned()).collect();
+            let rows = rows.into_iter().map(|(at, cells)| {
+                has_utc.then(|| self.time_of_day(at)).into_iter().chain([seconds(at)]).chain(cells).collect()
+            });
+            let lines: Vec<Vec<String>> = [head.clone()].into_iter().chain(rows).collect();
             let width = |column: usize| lines.iter().map(|line| line[column].len()).max().unwrap_or(0);
             writeln!(f, "\n{title}")?;
             for line in &lines {

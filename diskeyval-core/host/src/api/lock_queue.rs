@@ -96,6 +96,15 @@ pub(crate) fn queue_prefix(name: &[u8]) -> Vec<u8> {
     [format!("{QUEUES}{}/", name.len()).as_bytes(), name, b"/"].concat()
 }
 
+/// Returns the name of the lock and the lease that a key in a queue is made of.
+pub(crate) fn parse_queue_key(key: &[u8]) -> Option<(&[u8], LeaseId)> {
+    let (queue, lease) = key.split_at_checked(key.len().checked_sub(16)?)?;
+    let lease = u64::from_str_radix(str::from_utf8(lease).ok()?, 16).ok()?;
+    let counted = queue.strip_prefix(QUEUES.as_bytes())?.strip_suffix(b"/")?;
+    let name = counted.splitn(2, |byte| *byte == b'/').nth(1)?;
+    (key_in(&queue_prefix(name), lease) == key).then_some((name, LeaseId(lease)))
+}
+
 fn key_in(queue: &[u8], lease: u64) -> Bytes {
     [queue, format!("{lease:016x}").as_bytes()].concat().into()
 }
@@ -105,6 +114,17 @@ mod tests {
     use super::*;
     use diskeyval_proto::Versioned;
     use diskeyval_proto::internal::fixtures::view_of;
+
+    #[test]
+    fn only_the_key_of_a_place_names_a_lock() {
+        for name in [&b"a"[..], b"", b"a/1/b", b"\xff/"] {
+            let place = LockPlace::new(name, LeaseId(0xbeef));
+            assert_eq!(parse_queue_key(&place.key), Some((name, LeaseId(0xbeef))));
+        }
+        for key in ["lock/", "lock/mine", "lock/2/a/000000000000000c", "lock/1/a/+00000000000000c"] {
+            assert_eq!(parse_queue_key(key.as_bytes()), None, "{key}");
+        }
+    }
 
     #[test]
     fn the_lowest_revision_holds_the_lock_and_the_others_wait_for_the_one_before() {

@@ -14,7 +14,7 @@ use serde::ser::{SerializeMap, Serializer};
 
 use super::request::Request;
 use super::serve::BYE;
-use super::{batch, expiry, ranges, text};
+use super::{batch, expiry, health, members, ranges, text};
 use crate::{Deleted, RenewalError, Swap};
 
 /// A function that returns whether the caller of a command still waits for the answer.
@@ -174,9 +174,7 @@ pub(super) fn answer_while(node: &impl Operate, request: Request, is_caller_wait
         Request::Transfer { to } => {
             node.transfer_leadership(to.as_ref(), TRANSFER_TIMEOUT).map(|()| "ok".to_owned())
         }
-        Request::Change(change) => {
-            node.submit_change(change, CHANGE_TIMEOUT).map(|revision| format!("ok {revision}"))
-        }
+        Request::Change(change) => members::change(node, change),
         Request::Recover => {
             node.recover_accepting_data_loss(RECOVER_TIMEOUT).map(|revision| format!("ok {revision}"))
         }
@@ -217,7 +215,7 @@ pub(crate) fn wait_for_start(node: &impl Operate, request: &Request, is_caller_w
         let status = node.status();
         status.is_ok_and(|status| status.standing == Standing::Opening && status.trouble.is_none())
     };
-    while !node.ready() && left != Some(0) && is_opening() {
+    while !node.is_client() && !node.ready() && left != Some(0) && is_opening() {
         // The result does not matter: this returns as soon as the node is ready.
         let _ = node.wait_ready(START_POLL_INTERVAL);
         left = left.map(|left| left - 1);
@@ -236,9 +234,6 @@ const MAX_START_POLLS: u32 = 100;
 
 /// The time limit for a transfer of leadership: several elections, in case the first ones fail.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The time limit for a change of the members: a new member may have to receive a large snapshot.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The time limit to write a state of any size.
 const RECOVER_TIMEOUT: Duration = Duration::from_secs(60);
@@ -301,12 +296,13 @@ struct Explained {
     #[serde(flatten)]
     status: Status,
     explanation: String,
+    health: String,
 }
 
 impl From<Status> for Explained {
     fn from(status: Status) -> Explained {
         let explanation = explain(std::slice::from_ref(&status)).to_string();
-        Explained { status, explanation }
+        Explained { health: health::verdict(&status), status, explanation }
     }
 }
 

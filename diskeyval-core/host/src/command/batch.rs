@@ -1,8 +1,12 @@
 //! The commands `add K BY` and `batch JSON`, and their answers.
 
+use std::collections::BTreeSet;
+use std::fmt;
+
 use diskeyval_proto::{Batch, BatchResult, Error, Expect, Op, OpResult};
-use serde::Serialize;
+use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde::ser::Serializer;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::answer::{Operate, json};
@@ -17,6 +21,12 @@ pub(super) fn parse(text: &[u8]) -> Result<Batch, String> {
     let given: Value =
         serde_json::from_slice(text).map_err(|error| format!("not JSON: {error}; {}", form()))?;
     let Value::Array(given) = given else { return Err(form()) };
+    let names: Vec<FieldNames> = serde_json::from_slice(text).unwrap_or_default();
+    if let Some((number, name)) =
+        (1..).zip(&names).find_map(|(number, names)| Some((number, names.repeated.as_ref()?)))
+    {
+        return Err(format!("operation {number}: `{name}` is given twice: make an operation of each"));
+    }
     let ops: Vec<Op> = given
         .into_iter()
         .enumerate()
@@ -27,6 +37,33 @@ pub(super) fn parse(text: &[u8]) -> Result<Batch, String> {
 
 fn form() -> String {
     format!("the form is `{FORM}`, and a check takes `revision`, `value` or `absent`")
+}
+
+/// The names in a JSON object. A map would keep only the last field of each name.
+struct FieldNames {
+    repeated: Option<String>,
+}
+
+impl<'de> Deserialize<'de> for FieldNames {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<FieldNames, D::Error> {
+        from.deserialize_map(FieldNames { repeated: None })
+    }
+}
+
+impl<'de> Visitor<'de> for FieldNames {
+    type Value = FieldNames;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<FieldNames, A::Error> {
+        let mut seen = BTreeSet::new();
+        while let Some((name, IgnoredAny)) = fields.next_entry::<String, _>()? {
+            self.repeated = seen.replace(name).or(self.repeated);
+        }
+        Ok(self)
+    }
 }
 
 /// The fields of a JSON object that have not been read yet.
@@ -53,7 +90,13 @@ impl Fields {
 fn operation(given: Value) -> Result<Op, String> {
     let Value::Object(fields) = given else { return Err("it is no object".to_owned()) };
     let mut fields = Fields(fields);
-    let value = fields.text("value")?;
+    let value = match (fields.text("value")?, fields.text("hex")?) {
+        (value, None) => value,
+        (None, Some(digits)) => {
+            Some(from_hex(&digits).ok_or("`hex` takes two hexadecimal digits for each byte")?)
+        }
+        (Some(_), Some(_)) => return Err("`hex` takes the place of `value`".to_owned()),
+    };
     let op = if let Some(key) = fields.text("set")? {
         let set = Op::set(key, value.ok_or("`set` needs a `value`")?);
         match fields.0.remove("seconds") {
@@ -82,6 +125,12 @@ fn operation(given: Value) -> Result<Op, String> {
         None => Ok(op),
         Some(other) => Err(format!("`{other}` has no meaning here")),
     }
+}
+
+fn from_hex(digits: &[u8]) -> Option<Vec<u8>> {
+    let (pairs, []) = digits.as_chunks() else { return None };
+    let digit = |byte: u8| char::from(byte).to_digit(16);
+    pairs.iter().map(|[high, low]| u8::try_from(digit(*high)? << 4 | digit(*low)?).ok()).collect()
 }
 
 pub(super) fn batch(node: &impl Operate, batch: Batch) -> Result<String, Error> {
@@ -139,12 +188,13 @@ mod tests {
     #[test]
     fn each_operation_is_read_from_its_json_form() {
         let text = br#" [{"check":"a","revision":7}, {"check":"b","absent":true}, {"check":"c","value":"x"},
-            {"set":"\\xff","value":""}, {"set":"s","value":"1","seconds":1.5}, {"add":"n","by":-5}, {"delete":"d"}] "#;
+            {"set":"\\xff","value":""}, {"set":"h","hex":"00fF"}, {"set":"s","value":"1","seconds":1.5}, {"add":"n","by":-5}, {"delete":"d"}] "#;
         let expected = Batch::from([
             Op::check("a", Expect::Revision(7)),
             Op::check("b", Expect::Absent),
             Op::check("c", Expect::value("x")),
             Op::set([0xff], ""),
+            Op::set("h", [0, 0xff]),
             Op::set("s", "1").expires(std::time::Duration::from_millis(1500)),
             Op::add("n", -5),
             Op::delete("d"),
@@ -159,6 +209,8 @@ mod tests {
             ("{}", "the form is `batch [{"),
             ("[1]", "operation 1: it is no object"),
             (r#"[{"delete":"a"},{"drop":"a"}]"#, "operation 2: it is no `check`"),
+            (r#"[{"delete":"a","delete":"b"}]"#, "operation 1: `delete` is given twice"),
+            (r#"[{"set":"a","hex":"123"}]"#, "two hexadecimal digits"),
             (r#"[{"set":"a"}]"#, "`set` needs a `value`"),
             (r#"[{"set":"a","value":1}]"#, "`value` takes a text"),
             (r#"[{"add":"a","by":"1"}]"#, "`by` takes a whole number"),

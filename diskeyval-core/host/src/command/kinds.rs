@@ -2,9 +2,11 @@
 
 use diskeyval_proto::internal::StatusExt;
 
-use super::answer::{Awaited, Operate, answer_while, error_reply, json};
+use super::answer::{Awaited, Operate, answer_while, error_reply, json, not_for_clients, wait_for_start};
+use super::for_callers::{CALLER_COMMANDS, CallerCommand};
 use super::request::{COMMANDS, Request};
-use super::{reports, text};
+use super::words::Words;
+use super::{health, locks, ranges, reports, text};
 
 /// A command of an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,28 +18,63 @@ pub enum Command {
     Slow,
     /// Shows the keys that take the most bytes.
     Largest,
+    /// Says whether the node serves, and whether anything is wrong with the cluster.
+    Health,
+    /// Shows who holds each lock, and who waits for it.
+    Locks,
+    /// Takes a lock from its holder.
+    #[non_exhaustive]
+    ForceUnlock {
+        /// The name of the lock.
+        name: Vec<u8>,
+        /// Only if this is the fencing token of the holder.
+        token: Option<u64>,
+    },
+    /// Deletes all keys with a prefix.
+    #[non_exhaustive]
+    DeletePrefix {
+        /// The prefix, which is not empty.
+        prefix: Vec<u8>,
+    },
 }
 
 /// The commands besides those of [`Request`], each with its arguments, its purpose and its answer.
-const FURTHER_COMMANDS: [[&str; 3]; 2] = [
+const FURTHER_COMMANDS: [[&str; 3]; 6] = [
+    ["health", "whether the node serves, and all is well", "healthy: | degraded: | unhealthy: WHY"],
+    ["locks", "holders and waiters of all locks", "JSON"],
+    ["unlock --force K [TOKEN]", "takes the lock K from its holder", "ok TOKEN HOLDER"],
+    ["delete --prefix PREFIX", "removes all keys with this prefix", "ok REVISION COUNT"],
     ["slow", "the slowest requests and fsyncs of ten minutes", "JSON"],
     ["largest", "the keys that take the most bytes", "JSON"],
 ];
 
 impl Command {
-    /// Parses a line. Returns `None` for a blank line.
+    /// Parses a line. Returns `None` for a blank line, and for a comment, which begins with `#`.
     ///
     /// # Errors
     /// What is wrong with the line.
     pub fn parse(line: &[u8]) -> Result<Option<Command>, String> {
-        let text = String::from_utf8_lossy(line);
-        let mut words = text.trim_start_matches('\u{feff}').split_ascii_whitespace();
-        match (words.next(), words.next()) {
-            (Some("slow"), None) => Ok(Some(Command::Slow)),
-            (Some("largest"), None) => Ok(Some(Command::Largest)),
-            (Some(name @ ("slow" | "largest")), _) => Err(format!("the form of this command is `{name}`")),
-            _ => Ok(Request::parse(line)?.map(Command::Request)),
-        }
+        let mut words = Words::of(line);
+        let (command, place) = match words.word().unwrap_or_default() {
+            b"health" => (Some(Command::Health), 0),
+            b"locks" => (Some(Command::Locks), 1),
+            b"unlock" if words.take("--force") => (force_unlock(&mut words), 2),
+            b"delete" if words.take("--prefix") => match words.key() {
+                Some(prefix) if prefix.is_empty() => {
+                    return Err("the prefix is empty, which would delete every key: name a prefix".to_owned());
+                }
+                prefix => (prefix.map(|prefix| Command::DeletePrefix { prefix }), 3),
+            },
+            b"slow" => (Some(Command::Slow), 4),
+            b"largest" => (Some(Command::Largest), 5),
+            name if name != b"backup" && CallerCommand::parse(line)?.is_some() => {
+                return Err(
+                    "this command works with `diskeyval ctl` and `client`, and at a terminal".to_owned()
+                );
+            }
+            _ => return Ok(Request::parse(line)?.map(Command::Request)),
+        };
+        words.finish(command, FURTHER_COMMANDS[place][0])
     }
 
     /// Carries out the command, and returns the answer as one line. Blocks until the node has answered.
@@ -46,19 +83,38 @@ impl Command {
     }
 
     pub(super) fn answer_while(self, node: &impl Operate, is_caller_waiting: Awaited<'_>) -> String {
-        let rows = match self {
+        let needs_keys =
+            matches!(self, Command::Locks | Command::ForceUnlock { .. } | Command::DeletePrefix { .. });
+        if needs_keys && !wait_for_start(node, &Request::State, is_caller_waiting) {
+            return error_reply("the caller has left");
+        }
+        let answer = match self {
             Command::Request(request) => return answer_while(node, request, is_caller_waiting),
-            Command::Slow => node.status().map(|status| reports::slow(status.latencies())),
-            Command::Largest => node.view().map(|view| reports::largest(&view)),
+            Command::Slow if node.is_client() => Err(not_for_clients()),
+            Command::Slow => node.status().map(|status| json(&reports::slow(status.latencies()))),
+            Command::Largest => node.view().map(|view| json(&reports::largest(&view))),
+            Command::Health => Ok(health::health(node)),
+            Command::Locks => locks::list(node),
+            Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),
+            Command::DeletePrefix { prefix } => ranges::delete_prefix(node, &prefix),
         };
-        rows.map_or_else(|error| text::one_line(&error.to_string()), |rows| json(&rows))
+        answer.unwrap_or_else(|error| text::one_line(&error.to_string()))
     }
+}
+
+fn force_unlock(words: &mut Words<'_>) -> Option<Command> {
+    let name = words.key()?;
+    let token = match words.word() {
+        Some(token) => Some(str::from_utf8(token).ok()?.parse().ok()?),
+        None => None,
+    };
+    Some(Command::ForceUnlock { name, token })
 }
 
 /// Returns each command with its arguments, its purpose and its answer.
 pub fn all_commands() -> impl Iterator<Item = [&'static str; 3]> {
     let (first, help_and_quit) = COMMANDS.split_at(COMMANDS.len() - 2);
-    [first, &FURTHER_COMMANDS, help_and_quit].concat().into_iter()
+    [first, &FURTHER_COMMANDS, &CALLER_COMMANDS, help_and_quit].concat().into_iter()
 }
 
 /// Returns the answer to a line that [`Request::parse`] does not know, if [`Command::parse`] knows its command.
@@ -77,13 +133,25 @@ mod tests {
     #[test]
     fn further_commands_are_parsed_beside_requests() {
         for [form, ..] in FURTHER_COMMANDS {
-            let command = Command::parse(format!("\u{feff} {form}\r").as_bytes());
-            assert!(matches!(command, Ok(Some(Command::Slow | Command::Largest))), "{form}");
+            let line = form.replace("[TOKEN]", "7");
+            let command = Command::parse(format!("\u{feff} {line}\r").as_bytes());
+            assert!(
+                command.is_ok_and(|command| !matches!(command, None | Some(Command::Request(_)))),
+                "{form}"
+            );
             assert_eq!(
-                Command::parse(format!("{form} 3").as_bytes()),
+                Command::parse(format!("{line} 3").as_bytes()),
                 Err(format!("the form of this command is `{form}`"))
             );
         }
+        let forced = Command::ForceUnlock { name: "a b".into(), token: None };
+        assert_eq!(Command::parse(br#"unlock --force "a b""#), Ok(Some(forced)));
+        for line in
+            ["unlock --force", "unlock --force k x", "delete --prefix", r#"delete --prefix """#, "keys a"]
+        {
+            assert!(Command::parse(line.as_bytes()).is_err(), "{line}");
+        }
+        assert_eq!(Command::parse(b" # set a b"), Ok(None));
         assert_eq!(Command::parse(b"status"), Ok(Some(Command::Request(Request::Status))));
         assert_eq!(Command::parse(b" "), Ok(None));
     }

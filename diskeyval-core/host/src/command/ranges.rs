@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::{Error, KeyRange, Position, Scan, Update, Watched};
+use diskeyval_proto::internal::KeyRangeExt;
+use diskeyval_proto::{Error, KeyRange, Op, OpResult, Position, Scan, Update, Watched};
 use serde::Serialize;
 
 use super::answer::{Awaited, Operate, json};
@@ -37,6 +38,42 @@ pub(super) fn scan(node: &impl Operate, range: KeyRange, limit: Option<usize>) -
 
 pub(super) fn count(node: &impl Operate, range: &KeyRange) -> Result<String, Error> {
     Ok(format!("count {}", node.scan(Scan::from(range.clone()).count_only())?.count))
+}
+
+/// The most keys that one write of `delete --prefix` deletes.
+const DELETED_AT_ONCE: usize = 1000;
+
+/// Deletes the keys with a prefix, page by page. A key that is written meanwhile may stay.
+pub(super) fn delete_prefix(node: &impl Operate, prefix: &[u8]) -> Result<String, Error> {
+    let (mut range, mut limit, mut deleted) = (KeyRange::prefix(prefix), DELETED_AT_ONCE, 0);
+    let mut delete_all = || loop {
+        let page = node.scan(Scan::from(range.clone()).keys_only().limit(limit))?;
+        let Some((last, _)) = page.pairs.last() else { return Ok(page.revision) };
+        let ops: Vec<Op> = page.pairs.iter().map(|(key, _)| Op::delete(key.clone())).collect();
+        match node.batch(ops.into()) {
+            Ok(done) => {
+                deleted += done
+                    .results
+                    .iter()
+                    .filter(|result| **result == OpResult::Deleted { found: true })
+                    .count();
+                if page.next.is_none() {
+                    return Ok(done.revision);
+                }
+                range = range.rest(last, false);
+            }
+            // The limits of the node may allow no batch of this size.
+            Err(error @ Error::Refused(_)) if limit > 1 && !error.is_retryable() => limit /= 2,
+            Err(error) => return Err(error),
+        }
+    };
+    match delete_all() {
+        Ok(revision) => Ok(format!("ok {revision} {deleted}")),
+        Err(error) if deleted == 0 => Err(error),
+        Err(error) => Ok(text::one_line(&format!(
+            "unknown: {deleted} keys are deleted, and others may be left: repeat the command ({error})"
+        ))),
+    }
 }
 
 /// The interval at which `changes` checks whether its caller is still connected.
@@ -99,6 +136,12 @@ fn pair(update: &Update) -> Pair {
 
 /// Writes a backup to a file of the node's machine.
 pub(super) fn backup(node: &impl Operate, file: &str) -> Result<String, Error> {
+    if file == "-" || file == "~" {
+        return Ok(
+            "refused: a node does not know what - or ~ mean: give a whole path, or use `diskeyval ctl`"
+                .into(),
+        );
+    }
     let saved = save_backup(node.backup()?, file);
     Ok(match saved {
         Ok(revision) => format!("ok {revision}"),

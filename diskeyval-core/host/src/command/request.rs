@@ -115,15 +115,15 @@ pub const COMMANDS: [[&str; 3]; 36] = [
     ["batch JSON", "all of these, or none: [{\"set\":\"K\",\"value\":\"V\"},{\"delete\":\"K\"}]", "JSON"],
     ["setex SECONDS K V", "gives K the value V, and deletes K after that time", "ok REVISION"],
     ["expire K SECONDS|never", "changes when K expires", "ok REVISION found | ok REVISION absent"],
-    ["ttl K", "how long K still lives", "ttl SECONDS | ttl none | absent"],
+    ["ttl K", "the time to live (TTL) that K has left", "ttl SECONDS | ttl none | absent"],
     ["lock K SECONDS", "waits that long for the lock K, and holds it until `unlock` or `quit`", "ok TOKEN"],
     ["unlock K", "releases the lock K", "ok TOKEN"],
-    ["scan PREFIX [LIMIT]", "keys with this prefix (\"\": all)", "JSON"],
+    ["scan PREFIX [LIMIT]", "keys with this prefix (\"\": all) and their values, 1000 at most", "JSON"],
     ["range FROM TO [LIMIT]", "keys from FROM on and before TO", "JSON"],
     ["count PREFIX", "number of keys with this prefix", "count N"],
     ["changes PREFIX POSITION [SECONDS]", "updates since POSITION (now), or waits for one", "JSON"],
     ["watch PREFIX", "shows each update, until Enter (at a terminal)", ""],
-    ["backup FILE", "writes all keys to a new file on the node's machine", "ok REVISION"],
+    ["backup FILE", "writes all keys to a new file (-: stdout of `ctl`)", "ok REVISION"],
     ["quoted COMMAND \"K\"", "one of these, with K as `state` shows it", "as COMMAND"],
     ["state", "all keys and values as this node knows them", "JSON"],
     ["peers", "the other nodes that it was started with", "JSON"],
@@ -149,7 +149,7 @@ pub const COMMANDS: [[&str; 3]; 36] = [
 ];
 
 impl Request {
-    /// Parses a line. Returns `None` for a blank line.
+    /// Parses a line. Returns `None` for a blank line, and for a comment, which begins with `#`.
     ///
     /// # Errors
     /// What is wrong with the line.
@@ -168,12 +168,14 @@ impl Request {
         let line = line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line);
         let (name, rest) = word(line);
         let request = match name {
-            b"" => return Ok(None),
+            b"" | [b'#', ..] => return Ok(None),
             b"set" => {
                 let (key, value) = word(rest.unwrap_or_default());
                 match value {
                     Some(value) if !key.is_empty() => Request::Set { key: key.into(), value: value.into() },
-                    _ => return Err(usage_error("set K V")),
+                    _ => {
+                        return Err(usage_error("set K V") + "; `setfile K FILE` takes the value from a file");
+                    }
                 }
             }
             b"get" => Request::Get { key: one(rest, "get K")? },

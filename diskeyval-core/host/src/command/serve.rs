@@ -84,7 +84,8 @@ pub(crate) fn answer_line(
     Ok(ControlFlow::Continue(()))
 }
 
-/// Returns the length of the longest valid line: a `cas` with the largest key and values.
+/// Returns the length of the longest valid line: a `cas` with the largest values, or a `batch` with one in hexadecimal, and the largest
+/// key with each byte escaped.
 pub fn max_line_len(limits: &Limits) -> usize {
-    limits.max_value.saturating_mul(2).saturating_add(limits.max_key).saturating_add(64)
+    limits.max_value.saturating_mul(2).saturating_add(limits.max_key.saturating_mul(6)).saturating_add(128)
 }

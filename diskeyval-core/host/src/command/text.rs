@@ -7,6 +7,7 @@ pub use diskeyval_proto::text::escape;
 pub use diskeyval_proto::text::name;
 pub use diskeyval_proto::text::named;
 pub use diskeyval_proto::text::one_line;
+pub use diskeyval_proto::text::unescape;
 
 /// Escapes everything in one-line JSON that could break the line or move the cursor. Such characters occur
 /// only in strings.

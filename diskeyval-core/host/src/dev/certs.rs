@@ -34,9 +34,9 @@ use x509_cert::der::{Decode, Tag, Tagged};
 use x509_cert::ext::pkix::{BasicConstraints as FoundConstraints, SubjectKeyIdentifier};
 use x509_cert::name::Name;
 
-#[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
-pub use self::files::write_from_secret;
 pub use self::files::{Files, Written, write_new};
+#[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
+pub use self::files::{write_for_hosts, write_from_secret};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// Certificates are valid from this long ago, so that machines with a slow clock accept them at once.
@@ -171,6 +171,15 @@ impl Authority {
     /// The machine has no random numbers, or its clock is wrong; or the subject of a CA that was made elsewhere has an
     /// unsupported form.
     pub fn issue_node(&self, id: &NodeId) -> Result<Issued, CertsError> {
+        self.issue_node_for_hosts(id, &[])
+    }
+
+    /// Works like [`issue_node`](Authority::issue_node), and adds DNS names or IP addresses. Redis clients compare those with the host
+    /// that they connect to; nodes do not.
+    ///
+    /// # Errors
+    /// [`CertsError::BadHost`]; otherwise as [`issue_node`](Authority::issue_node).
+    pub fn issue_node_for_hosts(&self, id: &NodeId, hosts: &[String]) -> Result<Issued, CertsError> {
         let mut params = CertificateParams::default();
         params.distinguished_name = DistinguishedName::new();
         params.distinguished_name.push(DnType::OrganizationName, "diskeyval");
@@ -178,6 +187,9 @@ impl Authority {
         params.subject_alt_names = vec![uri(&Identity::Node(id.clone()))?];
         if !id.as_str().ends_with('.') && DnsName::try_from(id.as_str()).is_ok() {
             params.subject_alt_names.push(SanType::DnsName(id.as_str().try_into().map_err(crypto)?));
+        }
+        for host in hosts {
+            params.subject_alt_names.push(host_name(host)?);
         }
         params.extended_key_usages =
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
@@ -249,6 +261,17 @@ fn client(name: &str) -> Result<Identity, CertsError> {
         .ok_or_else(|| CertsError::BadName { of: "a client", given: name.chars().take(80).collect() })
 }
 
+fn host_name(host: &str) -> Result<SanType, CertsError> {
+    if let Ok(address) = host.trim_start_matches('[').trim_end_matches(']').parse() {
+        return Ok(SanType::IpAddress(address));
+    }
+    let name = host.strip_suffix('.').unwrap_or(host);
+    match DnsName::try_from(name.strip_prefix("*.").unwrap_or(name)) {
+        Ok(_) => Ok(SanType::DnsName(name.try_into().map_err(crypto)?)),
+        Err(_) => Err(CertsError::BadHost { given: host.chars().take(80).collect() }),
+    }
+}
+
 fn uri(identity: &Identity) -> Result<SanType, CertsError> {
     Ok(SanType::URI(identity.uri().try_into().map_err(crypto)?))
 }
@@ -292,6 +315,12 @@ pub enum CertsError {
         /// `a CA` or `a client`.
         of: &'static str,
         /// The name, cut to 80 characters.
+        given: String,
+    },
+    /// A host is neither a DNS name nor an IP address.
+    #[non_exhaustive]
+    BadHost {
+        /// The host, cut to 80 characters.
         given: String,
     },
     /// The CA cannot be used.
@@ -364,6 +393,9 @@ impl fmt::Display for CertsError {
             }
             CertsError::BadName { of, given } => {
                 write!(f, "{given:?} is no name for {of}: use 1 to 63 of A-Z a-z 0-9 _ . -")
+            }
+            CertsError::BadHost { given } => {
+                write!(f, "{given:?} is no host: give a DNS name or an IP address, without a port")
             }
             CertsError::BadAuthority { part, why } => write!(f, "the {part} of the CA: {why}"),
             CertsError::HalfAuthority { found, missing } => write!(

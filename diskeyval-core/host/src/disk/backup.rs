@@ -146,9 +146,19 @@ fn sync(directory: &Path) -> io::Result<()> {
 /// The file cannot be read, or is not a whole backup. The error names the first byte that cannot be used.
 pub fn read_backup(path: impl AsRef<Path>) -> Result<Backup, BackupError> {
     let path = path.as_ref();
+    read_backup_from(
+        File::open(path).map_err(|source| BackupError::File { path: path.to_path_buf(), source })?,
+        path,
+    )
+}
+
+/// Works like [`read_backup`] on any input. Errors call it `path`.
+///
+/// # Errors
+/// As [`read_backup`].
+pub fn read_backup_from(mut file: impl Read, path: &Path) -> Result<Backup, BackupError> {
     let failed = |source| BackupError::File { path: path.to_path_buf(), source };
     let damaged = |source| BackupError::Damaged { path: path.to_path_buf(), source };
-    let mut file = File::open(path).map_err(failed)?;
     let mut reader = BackupReader::default();
     let mut buffer = vec![0; 1 << 20];
     loop {

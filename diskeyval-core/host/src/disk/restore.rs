@@ -30,7 +30,8 @@ const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// have that much less to live. The time until the node is started is an outage, which hardly counts, so start it soon.
 ///
 /// Revisions of the new cluster are greater than those of the former one, even if that went on after the backup, so they stay valid
-/// as fencing tokens. `above` raises them further: set it if programs have seen greater ones.
+/// as fencing tokens: the first one follows from the time of day. `above` raises them further, which is needed only if the clock of this
+/// machine is earlier than that of an earlier restore.
 ///
 /// After a crash at any time, the directory is complete, or no node starts there
 /// ([`StartError::HalfRestored`]).
@@ -43,19 +44,40 @@ pub fn restore(
     node_id: NodeId,
     above: u64,
 ) -> Result<Recovery, BackupError> {
-    restore_with(backup, dir.as_ref(), &node_id, above, |files| files)
+    let config = Config::new(node_id.as_str()).map_err(StartError::from)?;
+    restore_with(backup, dir.as_ref(), config, above, |files| files)
+}
+
+/// Works like [`restore`], for a cluster whose nodes have the name `cluster` in [`Config::cluster`]. A backup does not have the name,
+/// and a node refuses a directory with another one.
+///
+/// # Errors
+/// As [`restore`], or the name is invalid.
+pub fn restore_named(
+    backup: Backup,
+    dir: impl AsRef<Path>,
+    node_id: NodeId,
+    above: u64,
+    cluster: &str,
+) -> Result<Recovery, BackupError> {
+    let mut config = Config::new(node_id.as_str()).map_err(StartError::from)?;
+    config.cluster = cluster.to_owned();
+    restore_with(backup, dir.as_ref(), config, above, |files| files)
 }
 
 /// Restores a backup through a disk backend that wraps the real files.
 fn restore_with<P: DiskBackend>(
     backup: Backup,
     dir: &Path,
-    node_id: &NodeId,
+    config: Config,
     above: u64,
     perform: impl FnOnce(Files) -> P,
 ) -> Result<Recovery, BackupError> {
     let unreadable = |source| StartError::Directory { path: dir.to_path_buf(), source };
-    match fs::read_dir(dir).map(|mut entries| entries.next().is_some()) {
+    // The root of a new volume has `lost+found`.
+    let is_foreign =
+        |entry: io::Result<fs::DirEntry>| !entry.is_ok_and(|entry| entry.file_name() == "lost+found");
+    match fs::read_dir(dir).map(|mut entries| entries.any(is_foreign)) {
         Ok(false) => {}
         Ok(true) if is_half_restored(dir).map_err(unreadable)? => {
             return Err(StartError::HalfRestored { path: dir.to_path_buf() }.into());
@@ -65,8 +87,7 @@ fn restore_with<P: DiskBackend>(
         Err(error) => return Err(unreadable(error).into()),
     }
     let text = dir.to_str().ok_or_else(|| unreadable(io::Error::other("its name is no text")))?;
-    let config = Config::new(node_id.as_str()).map_err(StartError::from)?.persist(text);
-    let mut settings = config.validate().map_err(StartError::from)?;
+    let mut settings = config.persist(text).validate().map_err(StartError::from)?;
     // The node must not bootstrap an empty cluster before it gets the keys.
     settings.set_joins();
     let seed = start::seed()?;
@@ -161,7 +182,9 @@ mod tests {
             let dir = scratch.path().join(count.to_string());
             let path = dir.to_str().expect("text");
             let left = Arc::new(AtomicUsize::new(count));
-            let restored = restore_with(backup(), &dir, &id, 0, |files| Killed { files, left: left.clone() });
+            let config = Config::new("n1").expect("an id");
+            let restored =
+                restore_with(backup(), &dir, config, 0, |files| Killed { files, left: left.clone() });
             if restored.is_ok() {
                 Directory::open(path).expect("it is complete");
                 let again = restore(backup(), &dir, id.clone(), 0).expect_err("it has files");

@@ -261,6 +261,19 @@ impl Recorders {
         }
     }
 
+    /// Writes the flight recording to the data directory, so that a restart does not lose what led to it.
+    fn save_at_stop(&self) {
+        let Some(directory) = self.directory.clone() else { return };
+        let Some(recording) = self.flight.recording("the node has stopped") else { return };
+        let node = self.node.clone();
+        let failed = move |error: io::Error| {
+            info!(target: log::RECORDERS, %node, "the flight recording of this run is not written: {}", io_error_text(&error));
+        };
+        let report = failed.clone();
+        self.spawn(move || save_stop_file(&directory, &recording).unwrap_or_else(report))
+            .unwrap_or_else(failed);
+    }
+
     /// Ends the recordings.
     pub(crate) fn finish(&mut self, end: &StopReason, is_open: bool) -> PendingRecordings {
         let alarm = lock(&self.flight.recorder).as_mut().map(Flight::recorder).and_then(|flight| {
@@ -272,6 +285,9 @@ impl Recorders {
             flight.take_alarm()
         });
         alarm.filter(|_| is_open).into_iter().for_each(|alarm| self.save(alarm));
+        if is_open && matches!(end, StopReason::Stopped) {
+            self.save_at_stop();
+        }
         if let (Some(full), Some(writer)) = (self.full.take(), self.writer.take()) {
             writer.send(&self.node, full.finish());
         }
@@ -359,6 +375,19 @@ fn save_flight_file(directory: &Path, recording: &FlightRecording) -> io::Result
         .skip(MAX_FLIGHT_FILES - 1)
         .try_for_each(|oldest| fs::remove_file(directory.join(oldest)))?;
     Ok(Some(path))
+}
+
+/// Writes the recording of a stop to a directory, and keeps that of the stop before. A stop does not wait for an fsync.
+fn save_stop_file(directory: &Path, recording: &FlightRecording) -> io::Result<()> {
+    let path = |name: &str| directory.join(format!("{}-{name}", recording.run().node));
+    let (unfinished, last) = (path("stop.unfinished"), path("stop.flight"));
+    let written =
+        permissions::file().create(true).truncate(true).open(&unfinished)?.write_all(&recording.to_bytes());
+    written.inspect_err(|_| _ = fs::remove_file(&unfinished))?;
+    match fs::rename(&last, path("stop-before.flight")) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => fs::rename(&unfinished, &last),
+    }
 }
 
 #[cfg(test)]

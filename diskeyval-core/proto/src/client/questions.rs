@@ -17,6 +17,7 @@ use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Connection, NextPage, Page, Scan, View, scan_is_over};
 use crate::mutants::{Mutant, is, is_armed};
 use crate::requests::PendingRequests;
+use crate::transport::client_wire::STATUS;
 use crate::transport::{ClientQuestion, ClientReply, Failure, PartOfScan};
 use crate::types::{
     ClientKey, ClusterId, Error, Instant, KeyRange, Position, Refusal, Ticket, Update, Versioned, millis,
@@ -36,6 +37,8 @@ pub(super) struct Questions {
     now: Instant,
     /// The present connection, or the last one.
     connection: Connection,
+    /// The version of its messages.
+    version: u16,
     open: BTreeMap<u64, Question>,
     /// How many of them are not watches.
     reads: usize,
@@ -67,6 +70,8 @@ enum What {
     Watch(Watch),
     /// The keys that a watch wants after a gap.
     Gap(Watch, AllPages),
+    /// The status of the node.
+    Status,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -122,6 +127,7 @@ impl What {
             What::Get(key, read) => {
                 return Some(ClientQuestion::Get { key: key.clone(), read: (*read).into() });
             }
+            What::Status => return Some(ClientQuestion::Status),
             What::Watch(watch) => {
                 let (range, after) = ((&watch.range).into(), watch.after.into());
                 return Some(ClientQuestion::Watch { range, after });
@@ -147,6 +153,7 @@ impl What {
         match self {
             What::Get(..) => |error| Answer::Read(Err(error)),
             What::Page(..) | What::Count(_) => |error| Answer::Scanned(Err(error)),
+            What::Status => |error| Request::Status.refused(error),
             What::View(_) => |error| Answer::Viewed(Err(error)),
             What::Watch(_) | What::Gap(..) => |error| Answer::Watched(Err(error)),
         }
@@ -175,6 +182,9 @@ impl What {
         let view = |page: Page| View::of(page.pairs, Position::new(cluster, page.revision));
         Some(match (self, reply) {
             (What::Get(..), ClientReply::Value(found)) => Break(Answer::Read(Ok(found.map(Versioned::from)))),
+            (What::Status, ClientReply::Status(status)) => {
+                Break(Answer::Status(Box::new(status.unpack()?.pop()?.into())))
+            }
             (What::Page(scan, _), reply) => {
                 Break(Answer::Scanned(Ok(Box::new(page(&scan, reply, connection)?))))
             }
@@ -233,6 +243,7 @@ impl Questions {
         Questions {
             now: Instant::ZERO,
             connection: Connection::none_of(client),
+            version: 0,
             open: BTreeMap::new(),
             reads: 0,
             last: 0,
@@ -279,6 +290,7 @@ impl Questions {
             Request::ViewWith { read } => What::View(AllPages::new(KeyRange::all().into(), read)),
             Request::ViewOf { range, read } => What::View(AllPages::new(range.into(), read)),
             Request::Watch { range, after, with_keys } => What::Watch(Watch { range, after, with_keys }),
+            Request::Status => What::Status,
             other => return Err(other),
         };
         self.earliest = Some(self.earliest.map_or(deadline, |earliest| earliest.min(deadline)));
@@ -303,8 +315,9 @@ impl Questions {
         Some(question)
     }
 
-    /// There is another connection. The node at its other end knows of no question.
-    pub(super) fn repeat_all(&mut self) {
+    /// There is another connection, with this version of the messages. The node at its other end knows of no question.
+    pub(super) fn repeat_all(&mut self, version: u16) {
+        self.version = version;
         self.connection = self.connection.next();
         self.rejected.clear();
         self.again_at = None;
@@ -319,6 +332,13 @@ impl Questions {
         loop {
             let number = self.to_send.pop_front()?;
             let Some(question) = self.open.get_mut(&number) else { continue };
+            if matches!(question.what, What::Status) && self.version < STATUS {
+                let why =
+                    "the node is older than 0.1.3, and tells clients no status: use `diskeyval ctl`".into();
+                requests.answer(question.ticket, Request::Status.refused(Refusal::NotYet { why }));
+                self.take(number);
+                continue;
+            }
             if let Some(what) = question.what.to_ask(self.connection) {
                 let left = question.deadline.since(self.now);
                 // The answer to a watch without updates has to arrive in time, too: it moves the position on.

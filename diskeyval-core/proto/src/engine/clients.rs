@@ -285,7 +285,7 @@ impl Clients {
         let page = match what {
             ClientQuestion::Scan { .. } => Some(Worth::Begun),
             ClientQuestion::NextPage(_) => Some(Worth::Continued),
-            ClientQuestion::Get { .. } | ClientQuestion::Watch { .. } => None,
+            ClientQuestion::Get { .. } | ClientQuestion::Watch { .. } | ClientQuestion::Status => None,
         };
         page.map_or(Ok(()), |worth| self.check_pages(conn, worth))?;
         let request = match what {
@@ -310,6 +310,7 @@ impl Clients {
                 server.check_reads(conn, &range).map_err(refused)?;
                 Request::Watch { range, after: after.into(), with_keys: false }
             }
+            ClientQuestion::Status => Request::Status,
         };
         Ok((self.ticket(conn, Asked::Answer { question, page, begun: request.begin(server.now) }), request))
     }
@@ -399,6 +400,7 @@ impl Clients {
                 },
                 Watched::Gap { view } => ClientReply::Gap(view.position().into()),
             },
+            Answer::Status(status) => ClientReply::Status(Packed::of(&[(*status).into()])),
             _ => return Err(Failure::Unknown),
         })
     }

@@ -93,6 +93,7 @@ impl Engine {
             phase: Phase::Running,
             effects: VecDeque::new(),
             peer_facts: Default::default(),
+            revision_ages: Default::default(),
             applying: super::Applying::new(settings.applies_later),
         }
     }

@@ -359,6 +359,14 @@ impl Engine {
         let has_watches = self.reported.listening || self.state.is_watched();
         self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
         self.peer_facts.report_lags(self.now, &self.raft, &mut self.transport);
+        let applied = self.state.kv.applied();
+        // What a node applies before the first entry of the present leader was written earlier.
+        if self.revision_ages.is_due(applied, self.now)
+            && self.raft.leader().is_some()
+            && self.raft.log().term(applied) == Some(self.raft.term())
+        {
+            self.revision_ages.add(applied, self.now);
+        }
         if let Some(up_to) = self.announced.replicated(&self.raft, &mut self.transport) {
             self.snapshots.shorten_log(up_to);
         }

@@ -63,6 +63,7 @@ pub(super) fn status(engine: &Engine) -> Status {
         redis_certificates: alloc::vec::Vec::new(),
         discovery: engine.discovery_status(),
         latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
+        revision_ages: engine.revision_ages.as_of(engine.now),
     }
 }
 
@@ -108,6 +109,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         heard: None,
         version: Some(env!("CARGO_PKG_VERSION").into()),
         lag: lag(&engine.own.id, own_part),
+        snapshot_bytes: engine.snapshots.received_bytes(),
     };
     let peers = engine.transport.peers().map(|peer| {
         let progress = engine.raft.progress(peer.id);
@@ -138,6 +140,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
             heard: progress.and_then(|progress| progress.last_contact).map(|at| engine.now.since(at)),
             version: engine.peer_facts.version_of(peer.id, &engine.transport),
             lag: lag(peer.id, part(configuration, peer.id)),
+            snapshot_bytes: engine.snapshots.bytes_sent_to(peer.id),
         }
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();

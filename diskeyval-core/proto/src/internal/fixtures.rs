@@ -144,6 +144,7 @@ pub fn node(number: usize) -> Status {
         quota_bytes: None,
         version: None,
         lag: None,
+        snapshot_bytes: None,
         matched: leads.then_some(Index(100)),
         heard: None,
     };
@@ -172,5 +173,6 @@ pub fn node(number: usize) -> Status {
         redis_certificates: alloc::vec::Vec::new(),
         discovery: None,
         latencies: Default::default(),
+        revision_ages: Default::default(),
     }
 }

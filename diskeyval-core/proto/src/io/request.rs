@@ -92,7 +92,7 @@ impl Request {
             Request::Backup { .. } => Answer::Backup(Err(why)),
             Request::Watch { .. } => Answer::Watched(Err(why)),
             Request::Journal(_) => Answer::Journal(Err(why)),
-            // Only a client refuses a status. It has none.
+            // Only a client refuses a status, if no node tells it one.
             Request::Snapshot | Request::Status => Answer::Snapshot(Err(why)),
             Request::TransferLeadership { .. } => Answer::Transferred(Err(why)),
             Request::ChangeMembers { .. } => Answer::MembersChanged(Err(why)),

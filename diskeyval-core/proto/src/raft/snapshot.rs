@@ -128,6 +128,10 @@ impl Raft {
         if matches!(self.role, Role::Candidate(_)) && !is(Mutant::CandidateOutlivesSnapshot) {
             self.transition(Transition::Follow(self.common.term, None));
         }
+        // So has a released follower that takes its turns.
+        if !is(Mutant::TurnsOutliveSnapshot) {
+            self.turns = None;
+        }
         if let Some(checkpoint) = checkpoint {
             self.common.checkpoints.note(checkpoint);
         }

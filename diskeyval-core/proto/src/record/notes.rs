@@ -10,10 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::StatusNote;
 use super::frames::FrameHead;
-use super::status::Role;
 use crate::raft::{Directive, Pledge, Received};
 use crate::transport::{Frame, Service};
-use crate::types::{NodeId, RoleName, Term};
+use crate::types::{NodeId, RoleName, StoredRole, Term};
 
 /// An event in a turn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,7 +31,7 @@ pub enum Note {
     /// The role, the term or the known leader has changed.
     Role {
         /// The role of this node.
-        #[serde(with = "Role")]
+        #[serde(with = "StoredRole")]
         role: RoleName,
         /// Its term.
         term: Term,

@@ -22,6 +22,11 @@ impl Incoming {
         Incoming { from: from.clone(), term: chunk.term, last: chunk.last, offset: 0, decoder }
     }
 
+    /// Returns `None` once all bytes were received.
+    pub(super) fn received_bytes(&self) -> Option<u64> {
+        self.decoder.as_ref().map(|_| self.offset)
+    }
+
     fn is_of(&self, from: &NodeId, chunk: &SnapshotChunk) -> bool {
         self.from == *from && self.term == chunk.term && self.last == chunk.last
     }

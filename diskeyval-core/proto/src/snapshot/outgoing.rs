@@ -77,6 +77,11 @@ impl Transfers {
         self.outgoing.get(peer).map(|outgoing| outgoing.encoder.last().index)
     }
 
+    /// Returns the bytes that a follower has confirmed.
+    pub(super) fn acknowledged_by(&self, peer: &NodeId) -> Option<u64> {
+        self.outgoing.get(peer).map(|outgoing| outgoing.acked)
+    }
+
     /// Sends chunks to the followers that need a snapshot, as far as their window allows.
     pub(super) fn send(&mut self, now: Instant, raft: &mut Raft, kv: &Machine) {
         if self.outgoing.is_empty() && raft.lagging().next().is_none() {

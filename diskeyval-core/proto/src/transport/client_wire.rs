@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::bounded::bounded;
 use crate::io::Read;
 use crate::types::{
-    BatchResult, Cause, ClientKey, ClusterId, KeyRange, LeaseId, MAX_KNOWN, Member, NodeId, Position, Update,
-    Versioned,
+    BatchResult, Cause, ClientKey, ClusterId, KeyRange, LeaseId, MAX_KNOWN, Member, MemberStatus, NodeId,
+    Position, RevisionAges, Status, StoredStatus, Update, Versioned,
 };
 
 /// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, and 0.1.2 version 3.
@@ -30,6 +30,9 @@ pub(crate) const READ_BACK: u16 = 3;
 
 /// From this version on, a node sends `OutOfMemory`.
 pub(crate) const QUOTAS: u16 = 4;
+
+/// From this version on, a node answers the question for its status.
+pub(crate) const STATUS: u16 = 4;
 
 /// A message. Those of the client come first, then those of the node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -74,6 +77,7 @@ impl ClientMessage {
                 ClientReply::Value(found) => found.as_ref().map_or(0, |found| found.value.len()),
                 ClientReply::Page { pairs, .. } => pairs.bytes.len(),
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
+                ClientReply::Status(status) => status.bytes.len(),
                 ClientReply::Gap(_) => 0,
             },
             ClientMessage::ReadBack { value, .. } => value.len(),
@@ -100,6 +104,7 @@ pub(crate) enum ClientQuestion {
         range: Bounds,
         after: Place,
     },
+    Status,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -127,6 +132,57 @@ pub(crate) enum ClientReply {
     },
     /// Updates before this position are no longer known.
     Gap(Place),
+    /// A list of one.
+    Status(Packed<NodeStatus>),
+}
+
+/// The status of a node, without its certificates and latencies.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct NodeStatus {
+    #[serde(with = "StoredStatus")]
+    status: Status,
+    state_bytes: usize,
+    log_limit: usize,
+    /// In the order of the members.
+    #[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")]
+    details: Vec<MemberDetails>,
+    revision_ages: RevisionAges,
+}
+
+#[derive(Serialize, Deserialize)]
+struct MemberDetails {
+    quota_bytes: Option<usize>,
+    version: Option<String>,
+    lag: Option<u64>,
+    snapshot_bytes: Option<u64>,
+}
+
+impl From<Status> for NodeStatus {
+    fn from(mut status: Status) -> NodeStatus {
+        status.members.truncate(MAX_KNOWN);
+        let details = status.members.iter().cloned().map(|member| {
+            let MemberStatus { quota_bytes, version, lag, snapshot_bytes, .. } = member;
+            MemberDetails { quota_bytes, version, lag, snapshot_bytes }
+        });
+        let (details, revision_ages) = (details.collect(), status.revision_ages.clone());
+        NodeStatus {
+            state_bytes: status.state_bytes,
+            log_limit: status.log_limit,
+            details,
+            revision_ages,
+            status,
+        }
+    }
+}
+
+impl From<NodeStatus> for Status {
+    fn from(NodeStatus { status, state_bytes, log_limit, details, revision_ages }: NodeStatus) -> Status {
+        let members = status.members.into_iter().zip(details).map(|(member, details)| {
+            let MemberDetails { quota_bytes, version, lag, snapshot_bytes } = details;
+            MemberStatus { quota_bytes, version, lag, snapshot_bytes, ..member }
+        });
+        Status { members: members.collect(), state_bytes, log_limit, revision_ages, ..status }
+    }
 }
 
 /// A list in an answer, still encoded. Only the client that has asked decodes it: its items can take many times the memory of

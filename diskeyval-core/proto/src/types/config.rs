@@ -52,6 +52,7 @@ pub const MAX_CLUSTER_NAME: usize = 63;
 /// ```
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(expecting = "an object with options")]
 #[non_exhaustive]
 pub struct Config {
     /// Id of this node. Its certificate must name the same id.
@@ -167,6 +168,7 @@ fn is_false(given: &bool) -> bool {
 /// Storage of a node: the directory of its log and snapshots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(expecting = "an object such as {\"dir\": \"data\"}")]
 #[non_exhaustive]
 pub struct Persistence {
     /// Directory of this node alone, created if missing. A relative path starts at the working directory.
@@ -187,6 +189,7 @@ impl Persistence {
 /// Another initial member and its address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(expecting = "an object such as {\"nodeId\": \"n2\", \"host\": \"10.0.0.2\", \"port\": 8050}")]
 pub struct Peer {
     /// Id of the member.
     pub node_id: NodeId,

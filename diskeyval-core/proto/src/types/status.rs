@@ -77,6 +77,8 @@ pub struct Status {
     pub discovery: Option<DiscoveryStatus>,
     #[serde(skip)]
     pub(crate) latencies: alloc::boxed::Box<super::Latencies>,
+    #[serde(skip)]
+    pub(crate) revision_ages: super::RevisionAges,
 }
 
 /// What a node with [`Discovery`](crate::Discovery) has found and decided, in words for people.
@@ -264,6 +266,9 @@ pub struct MemberStatus {
     /// Number of committed entries that it lacks; 0 if it keeps up. Followers learn that from the leader, within a second.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lag: Option<u64>,
+    /// Bytes that it has received of a snapshot that is on its way. Only on the leader, and on that member.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub snapshot_bytes: Option<u64>,
 }
 
 fn as_text<S: serde::Serializer>(value: &impl fmt::Display, serializer: S) -> Result<S::Ok, S::Error> {

@@ -1,28 +1,48 @@
 //! What can be given on the command line.
 
-use std::ffi::OsString;
+mod callers;
+mod node;
+mod variables;
+
+use std::any::TypeId;
+use std::collections::BTreeSet;
+use std::env;
 use std::io::{self, Write};
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process;
 
+use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
-use clap::{Parser, Subcommand, ValueEnum};
-use diskeyval_host::command::peer::peer;
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap_complete::Shell;
+use diskeyval_host::command::all_commands;
 use diskeyval_host::describe_lookalike;
-use diskeyval_mio::{Address, ClientAccess, ConfigError, NodeId, Peer};
+use diskeyval_mio::{ConfigError, NodeId};
 
 use crate::bench::BenchArgs;
-use crate::commands::list;
+use crate::commands::print;
 use crate::exit::Failure;
+use crate::paths;
+pub(crate) use callers::ClientArgs;
+#[cfg(unix)]
+pub(crate) use callers::CtlArgs;
+pub(crate) use node::NodeArgs;
 
 /// A replicated key/value store: Raft over mutual TLS.
 #[derive(Debug, Parser)]
 #[command(name = "diskeyval", version, after_help = AFTER_HELP)]
 pub(crate) struct Args {
-    /// The lowest level of log lines on stderr [default: warn; of bench: error]
+    /// The lowest level of log lines on stderr [default: warn; of node: info; of bench and dev: error]
     #[arg(long, value_name = "LEVEL", global = true)]
     pub(crate) log: Option<LogLevel>,
+
+    /// The form of the lines on stderr
+    #[arg(long, value_name = "FORMAT", global = true, default_value = "text")]
+    pub(crate) log_format: LogFormat,
+
+    /// When to print tables for people in place of JSON; auto: at a terminal
+    #[arg(long, value_name = "WHEN", global = true, default_value = "auto")]
+    pub(crate) pretty: When,
 
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -31,20 +51,27 @@ pub(crate) struct Args {
 // One variant a line, and what a command takes in a struct of its own.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    Bench(BenchArgs),
-    Certs(CertsArgs),
-    Client(ClientArgs),
+    Dev(crate::dev::DevArgs),
+    Node(Box<NodeArgs>),
     #[cfg(unix)]
     Ctl(CtlArgs),
-    Node(Box<NodeArgs>),
-    Recover(RecoverArgs),
-    Replay(crate::replay::ReplayArgs),
-    Restore(RestoreArgs),
+    Client(ClientArgs),
     /// Print a new secret for a cluster: `diskeyval secret > FILE`
     Secret,
-    Timeline(crate::timeline::TimelineArgs),
+    Certs(CertsArgs),
+    #[command(subcommand)]
+    Backup(BackupCommand),
+    Restore(RestoreArgs),
+    Recover(RecoverArgs),
     #[command(subcommand)]
     Wal(WalCommand),
+    Timeline(crate::timeline::TimelineArgs),
+    Replay(crate::replay::ReplayArgs),
+    /// Print the completions for a shell: `source <(diskeyval completion bash)`
+    Completion {
+        shell: Shell,
+    },
+    Bench(BenchArgs),
     #[cfg(unix)]
     Demo(crate::demo::DemoArgs),
     #[cfg(unix)]
@@ -55,12 +82,14 @@ pub(crate) enum Command {
     DemoNode {
         /// Where to listen, if that is free
         #[arg(long)]
-        at: Option<SocketAddr>,
+        at: Option<std::net::SocketAddr>,
     },
 }
 
 const AFTER_HELP: &str = "\
 Examples:
+  Start three nodes on this machine, and learn what to type next:
+    diskeyval dev
   Run a cluster whose leader fails again and again, and check that no write is lost:
     diskeyval demo
   Create a CA and certificates for three nodes, and start the first node:
@@ -68,13 +97,18 @@ Examples:
     diskeyval node --id n1 --listen 127.0.0.1:8051 --peer n2=127.0.0.1:8052 n3=127.0.0.1:8053 \\
       --certs certs --data data/n1
 
+Variables:
+  DISKEYVAL_DATA stands for --data, DISKEYVAL_SECRET_FILE for --secret-file, and so on, for node, ctl, client, restore and
+  recover. DISKEYVAL_SECRET is the secret itself. The command line overrides a variable, and a variable overrides --config.
+
 Exit codes:
   0  success
   1  the command failed
   2  invalid options, names, configuration or certificates
   3  the node was removed from its cluster
   4  `recover` changed nothing, because --accept-data-loss is missing
-  5, 6  see `diskeyval client --help`
+  5, 6, 8  see `diskeyval client --help`
+  7  the node has halted, and a restart does not help
   A second signal ends a command at once, with 128 + its number.
 
 Errors are one line on stderr: `error: …`.";
@@ -88,6 +122,21 @@ pub(crate) enum LogLevel {
     Info,
     Debug,
     Trace,
+}
+
+/// The form of the lines on stderr.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum LogFormat {
+    Text,
+    Json,
+}
+
+/// When to print tables.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum When {
+    Auto,
+    Always,
+    Never,
 }
 
 /// Create a CA, and certificates signed by it
@@ -105,6 +154,7 @@ pub(crate) enum LogLevel {
 Examples:
   diskeyval certs --dir certs n1 n2 n3
   diskeyval certs --dir certs n4                   add a node with the same CA
+  diskeyval certs --dir certs --host 10.0.0.5 n5   a node that Redis clients reach by TLS at this address
   diskeyval certs --dir certs --client backup      a certificate for a client, not for a node"
 )]
 pub(crate) struct CertsArgs {
@@ -120,340 +170,13 @@ pub(crate) struct CertsArgs {
     #[arg(long, value_name = "NAME")]
     pub(crate) client: Vec<String>,
 
+    /// DNS names or IP addresses for the certificate of each NODE, which Redis clients verify; separated by commas
+    #[arg(long, value_name = "HOST", value_delimiter = ',', requires = "nodes")]
+    pub(crate) host: Vec<String>,
+
     /// Use the CA of the secret in this file, for clients that must not have the secret. Its key is not written
     #[arg(long, value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
-}
-
-/// Run one node of a cluster
-///
-/// It reads DIR/ca.pem, DIR/ID.pem and DIR/ID-key.pem, which `diskeyval certs` makes, and prints
-/// `ready HOST:PORT` on stderr once it listens. Start every initial member with the same set of ids. Start a further
-/// node with --join: it prints on stderr which command adds it.
-///
-/// Commands come from stdin: at a terminal there is a prompt, else each line is a command and gets one line as
-/// its answer on stdout, in their order. They are listed below.
-///
-/// A failed command answers `refused: WHY` (no effect, now or later), `unknown: WHY` (it may take effect), or
-/// `error: WHY` (not a valid command). Blank lines get no answer.
-///
-/// K and OLD have no spaces. V and NEW are the rest of the line after one space, and may be empty.
-/// In the answer to a `get`, \n, \r, \t and \\ stand for a line feed, a carriage return, a tab and a
-/// backslash, and \xNN for a byte of another control character or of what is no UTF-8. JSON has its own
-/// escapes; there only a string that is no UTF-8 takes that form.
-///
-/// `quit`, SIGINT and SIGTERM transfer leadership and stop the node, also while it starts: exit code 0. At a terminal
-/// Ctrl-C and Ctrl-D do so, too; elsewhere the node runs on after the end of stdin. A second signal ends the process at
-/// once, with 130 or 143. A node that halts ends with 1, and one that was removed from its cluster with 3.
-///
-/// The certificate files are checked every 10 s, on `reload` and on SIGHUP. Renewed ones are used without an
-/// interruption. Invalid ones are refused with a reason, and the former ones stay in use.
-///
-/// With --data DIR the node keeps its data when it is stopped or killed. No other node and no second process can use
-/// DIR. `diskeyval wal` reads it.
-#[derive(Clone, Debug, clap::Args)]
-#[command(
-    verbatim_doc_comment,
-    after_help = format!("Commands on stdin:\n{}\n{NODE_EXAMPLES}", list())
-)]
-pub(crate) struct NodeArgs {
-    /// A DNS name that lists all replicas, or names and addresses with commas between them. The node draws its id, listens on all
-    /// addresses at the port of the name, and the cluster manages its members by itself
-    #[arg(long, value_name = "HOST:PORT", conflicts_with_all = ["peer", "join"])]
-    pub(crate) discover: Option<String>,
-
-    /// With --discover: the number of voters; further replicas are learners [default: 3]
-    #[arg(long, value_name = "N")]
-    pub(crate) voters: Option<usize>,
-
-    /// With --discover: how long a member may be silent before it is replaced, in milliseconds [default: 10000]
-    #[arg(long, value_name = "MS")]
-    pub(crate) replace_after_ms: Option<u64>,
-
-    /// With --discover: never found a cluster, only join one
-    #[arg(long)]
-    pub(crate) no_founding: bool,
-
-    /// The file with the secret of the cluster (`diskeyval secret`), in place of --certs; the node watches it
-    #[arg(long, value_name = "FILE", conflicts_with = "certs")]
-    pub(crate) secret_file: Option<PathBuf>,
-
-    /// The id of this node, as in its certificate
-    #[arg(long, value_name = "ID", value_parser = node_id, required_unless_present_any = ["config", "discover"])]
-    pub(crate) id: Option<NodeId>,
-
-    /// The address to listen on. Port 0 selects a free port; IPv6 addresses are in brackets. Other machines cannot connect
-    /// to a loopback address, to which a machine's own name may resolve
-    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["config", "discover"])]
-    pub(crate) listen: Option<Address>,
-
-    /// The other initial members and their addresses, separated by commas or spaces; can be given several times
-    #[arg(long, value_name = "ID=HOST:PORT", value_parser = peer, num_args = 1.., value_delimiter = ',')]
-    pub(crate) peer: Vec<Peer>,
-
-    /// Members of an existing cluster to join; can be given several times. The node waits until `add` is run at a member
-    #[arg(long, value_name = "ID=HOST:PORT", value_parser = peer, num_args = 1.., value_delimiter = ',', conflicts_with = "peer")]
-    pub(crate) join: Vec<Peer>,
-
-    /// The address at which other members reach this node, if it differs from --listen
-    #[arg(long, value_name = "HOST:PORT")]
-    pub(crate) advertise: Option<Address>,
-
-    /// The directory of the certificates
-    #[arg(long, value_name = "DIR", required_unless_present_any = ["config", "secret_file"])]
-    pub(crate) certs: Option<PathBuf>,
-
-    /// The directory of the log and the snapshots; created if missing. Without it, the data is in memory only, and
-    /// lost when the node stops
-    #[arg(long, value_name = "DIR")]
-    pub(crate) data: Option<PathBuf>,
-
-    /// Path of the Unix socket at which `diskeyval ctl` reaches this node [default: control.sock in the directory of --data]
-    #[arg(long, value_name = "PATH")]
-    pub(crate) control: Option<PathBuf>,
-
-    /// The address for metrics (Prometheus), health checks and a status page over HTTP; port 0 selects a free port.
-    /// Everybody who can connect can read them
-    #[arg(long, value_name = "HOST:PORT")]
-    pub(crate) monitor: Option<Address>,
-
-    /// The address for Redis clients; port 0 selects a free port. Other machines can connect only with a password
-    #[arg(long, value_name = "HOST:PORT")]
-    pub(crate) redis: Option<Address>,
-
-    /// A file with the password that Redis clients must give; the node watches it
-    #[arg(long, value_name = "FILE")]
-    pub(crate) redis_password_file: Option<PathBuf>,
-
-    /// A file with a line for each user of the Redis port, such as `web write=app/ read=flags/ password=TEXT`; the node watches
-    /// it
-    #[arg(long, value_name = "FILE")]
-    pub(crate) redis_users_file: Option<PathBuf>,
-
-    /// Redis clients connect by TLS (rediss://), and see the certificate of the node
-    #[arg(long)]
-    pub(crate) redis_tls: bool,
-
-    /// Another certificate for Redis clients to see; implies --redis-tls
-    #[arg(long, value_name = "FILE", requires = "redis_key")]
-    pub(crate) redis_cert: Option<PathBuf>,
-
-    /// The private key of --redis-cert
-    #[arg(long, value_name = "FILE", requires = "redis_cert")]
-    pub(crate) redis_key: Option<PathBuf>,
-
-    /// Redis clients must show a certificate of this CA; implies --redis-tls
-    #[arg(long, value_name = "FILE")]
-    pub(crate) redis_client_ca: Option<PathBuf>,
-
-    /// Redis clients may use TLS 1.2, too, as .NET and native-tls on macOS must; implies --redis-tls
-    #[arg(long)]
-    pub(crate) redis_tls12: bool,
-
-    /// A second port that is only a sentinel, as redis-rs and StackExchange.Redis demand
-    #[arg(long, value_name = "HOST:PORT")]
-    pub(crate) redis_sentinel: Option<Address>,
-
-    /// The address that the node gives as a Redis sentinel [default: the one to which the client has connected]
-    #[arg(long, value_name = "HOST:PORT")]
-    pub(crate) redis_advertise: Option<Address>,
-
-    /// The sentinels of all nodes, for libraries that ask a sentinel for the others: the Redis ports, or else the sentinel ports
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', num_args = 1..)]
-    pub(crate) redis_sentinels: Vec<Address>,
-
-    /// Redis clients read by lease, without a round trip to a majority. Needs --max-clock-drift-permille at all nodes
-    #[arg(long)]
-    pub(crate) redis_lease_reads: bool,
-
-    /// Allows lease reads: the largest difference in clock rate between two nodes, 1 to 500 (100 = 10 %)
-    #[arg(long, value_name = "N")]
-    pub(crate) max_clock_drift_permille: Option<u32>,
-
-    /// A client that may read and write, and the prefix of the keys that it may use; `*` for every client of the CA. Can be given
-    /// several times; give it to all nodes
-    #[arg(long, value_name = "NAME[=PREFIX]")]
-    pub(crate) allow_client: Vec<ClientAccess>,
-
-    /// The same for a client that may only read
-    #[arg(long, value_name = "NAME[=PREFIX]")]
-    pub(crate) allow_reader: Vec<ClientAccess>,
-
-    /// Write a snapshot when the log has grown by this many bytes, or by the size of the last snapshot if that is larger
-    /// [default: 67108864]
-    #[arg(long, value_name = "BYTES")]
-    pub(crate) compact_every: Option<u64>,
-
-    /// Memory that this node may use; the quota, the log and buffers follow from it [default: the limit of the process]
-    #[arg(long, value_name = "BYTES")]
-    pub(crate) memory_bytes: Option<usize>,
-
-    /// Quota for keys and values: writes that would grow them above it are refused [default: a quarter of the memory]
-    #[arg(long, value_name = "BYTES")]
-    pub(crate) state_bytes: Option<usize>,
-
-    /// Write a full recording to a new file in this directory, for `diskeyval replay`. It has keys and values, and no size limit
-    #[arg(long, value_name = "DIR")]
-    pub(crate) record: Option<PathBuf>,
-
-    /// A JSON file with options; the command line overrides it
-    #[arg(long, value_name = "FILE")]
-    pub(crate) config: Option<PathBuf>,
-
-    /// The name of the cluster: nodes of differently named clusters refuse each other [default: diskeyval]
-    #[arg(long, value_name = "NAME")]
-    pub(crate) cluster: Option<String>,
-
-    /// How long a follower waits for its leader before it starts an election, in milliseconds [default: 300]
-    #[arg(long, value_name = "MS")]
-    pub(crate) election_timeout_ms: Option<u64>,
-
-    /// The interval at which a leader contacts its followers, in milliseconds [default: 50]
-    #[arg(long, value_name = "MS")]
-    pub(crate) heartbeat_ms: Option<u64>,
-
-    /// The timeout of reads and writes in milliseconds [default: 2000]
-    #[arg(long, value_name = "MS")]
-    pub(crate) proposal_timeout_ms: Option<u64>,
-
-    /// The timeout of connection attempts and of silent connections in milliseconds [default: 3000]
-    #[arg(long, value_name = "MS")]
-    pub(crate) rpc_timeout_ms: Option<u64>,
-
-    /// How long the bootstrap waits for all members before it starts with a majority, in milliseconds [default: 1000]
-    #[arg(long, value_name = "MS")]
-    pub(crate) founding_grace_ms: Option<u64>,
-
-    /// Priority as leader, 0 to 255: a leader transfers leadership to a member of higher priority [default: 0]
-    #[arg(long, value_name = "N")]
-    pub(crate) leader_priority: Option<u8>,
-}
-
-const NODE_EXAMPLES: &str = "\
-Examples:
-  diskeyval node --discover app.internal:8050 --secret-file secret --data data
-  diskeyval node --id n1 --listen 127.0.0.1:8051 --peer n2=127.0.0.1:8052 n3=127.0.0.1:8053 --certs certs
-  diskeyval node --id n1 --listen 127.0.0.1:8051 --certs certs --data /var/lib/n1
-  diskeyval node --id n4 --listen 127.0.0.1:8054 --join n1=127.0.0.1:8051,n2=127.0.0.1:8052 --certs certs
-  diskeyval node --config n1.json < /dev/null      as a service
-  echo 'set greeting hello' | diskeyval node --id solo --listen [::1]:0 --certs certs
-
-FILE is a JSON object with the options of the library, as \
-{\"nodeId\":\"n1\",\"port\":8051,\"electionTimeoutMs\":500,\"persistence\":{\"dir\":\"/var/lib/n1\"}}.";
-
-/// The exit codes of commands that a node answers, from 2 on.
-macro_rules! exit_codes {
-    () => {
-        "  2  invalid command or option
-  5  `get` found no such key, or `cas` another value
-  6  unknown outcome: the command may take effect now or later
-
-Exit codes of `lock K SECONDS COMMAND...` are that of COMMAND (128 + N after a signal N), or:
-  123  the lock was lost while COMMAND ran
-  124  the lock was not free in time
-  125  the lock could not be requested
-  126, 127  COMMAND cannot be run, or was not found"
-    };
-}
-
-/// Use a cluster from outside
-///
-/// Connects to one of the nodes, and goes on with another one if that fails. Runs COMMAND, prints its answer, and ends. Without
-/// COMMAND, commands are read from the terminal, or one a line from stdin. `diskeyval node --help` describes those about keys.
-///
-/// `diskeyval certs --client NAME` makes the certificate. The nodes have to allow the client: `--allow-client NAME`.
-#[derive(Debug, clap::Args)]
-#[command(
-    verbatim_doc_comment,
-    after_help = concat!("\
-Examples:
-  diskeyval certs --dir certs --client web
-  diskeyval client --connect 10.0.0.1:8050,10.0.0.2:8050 --cert certs/client-web.pem --key certs/client-web-key.pem \\
-    --ca certs/ca.pem get greeting
-  diskeyval client ... lock reports 60 ./reports.sh      runs it once no other process does, for which it waits 60 s at most
-
-Exit codes:
-  0  success
-  1  no node has answered, or the command was refused and has no effect
-", exit_codes!())
-)]
-pub(crate) struct ClientArgs {
-    /// Addresses of nodes, separated by commas. One is enough, since it knows the others
-    #[arg(long, value_name = "HOST:PORT", required = true, value_delimiter = ',')]
-    pub(crate) connect: Vec<Address>,
-
-    /// The file with the secret of the cluster, in place of --cert, --key and --ca
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["cert", "key", "ca"])]
-    pub(crate) secret_file: Option<PathBuf>,
-
-    /// With --secret-file: the name of the client, as --allow-client has it [default: admin]
-    #[arg(long, value_name = "NAME", requires = "secret_file")]
-    pub(crate) name: Option<String>,
-
-    /// The certificate of the client
-    #[arg(long, value_name = "FILE", required_unless_present = "secret_file")]
-    pub(crate) cert: Option<PathBuf>,
-
-    /// Its private key
-    #[arg(long, value_name = "FILE", required_unless_present = "secret_file")]
-    pub(crate) key: Option<PathBuf>,
-
-    /// The certificate of the cluster's CA
-    #[arg(long, value_name = "FILE", required_unless_present = "secret_file")]
-    pub(crate) ca: Option<PathBuf>,
-
-    /// The timeout of reads and writes in milliseconds [default: 2000]
-    #[arg(long, value_name = "MS")]
-    pub(crate) timeout_ms: Option<u64>,
-
-    /// A name for this process. The first write ends the session of the former one with this name and certificate
-    #[arg(long, value_name = "NAME")]
-    pub(crate) instance: Option<String>,
-
-    /// The command
-    #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
-    pub(crate) command: Vec<OsString>,
-}
-
-/// Send a command to a running node
-///
-/// Sends the command through the control socket of the node, and prints the answer. `diskeyval node --help` lists all
-/// commands. Only the user that runs the node can do so.
-///
-/// Each argument is a word of the command, and a key may hold spaces. Without COMMAND, commands are read from stdin, one a line.
-/// `backup FILE` writes FILE here, not where the node runs. So does `record FILE`, which only `ctl` has: it takes the flight
-/// recording of the node, for `diskeyval timeline`.
-#[cfg(unix)]
-#[derive(Debug, clap::Args)]
-#[command(
-    verbatim_doc_comment,
-    after_help = concat!("\
-Examples:
-  diskeyval ctl --data /var/lib/n1 status
-  diskeyval ctl --data /var/lib/n1 add n4=10.0.0.4:8050
-  diskeyval ctl --data /var/lib/n1 set greeting 'hello, world'
-  diskeyval ctl --data /var/lib/n1 lock reports 60 ./reports.sh
-                                                    runs it once no other process does, for which it waits 60 s at most
-  diskeyval ctl --data /var/lib/n1 quit             once the node has stopped
-  diskeyval ctl --control /run/n1.sock status       a node that was started with --control
-
-Exit codes:
-  0  success
-  1  no node answers, or it refused the command, which has no effect
-", exit_codes!())
-)]
-pub(crate) struct CtlArgs {
-    /// The directory of the node
-    #[arg(long, value_name = "DIR", required_unless_present = "control", conflicts_with = "control")]
-    pub(crate) data: Option<PathBuf>,
-
-    /// The path of the control socket, for a node that was started with --control
-    #[arg(long, value_name = "PATH")]
-    pub(crate) control: Option<PathBuf>,
-
-    /// The command for the node, see `diskeyval node --help`
-    #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
-    pub(crate) command: Vec<OsString>,
 }
 
 /// Recover a single node after a majority is lost for good
@@ -511,7 +234,7 @@ Exit codes:
   2  the backup or the directory cannot be read, or part of the backup is damaged"
 )]
 pub(crate) struct RestoreArgs {
-    /// The backup
+    /// The backup; - is stdin
     #[arg(long, value_name = "FILE")]
     pub(crate) from: PathBuf,
 
@@ -523,9 +246,23 @@ pub(crate) struct RestoreArgs {
     #[arg(long)]
     pub(crate) id: NodeId,
 
-    /// The new cluster starts above this revision. Needed if programs have seen greater revisions than the backup has
+    /// The name of the cluster, if its nodes are started with --cluster
+    #[arg(long, value_name = "NAME", default_value = "diskeyval")]
+    pub(crate) cluster: String,
+
+    /// The new cluster starts above this revision. Its revisions follow from the time of day, so this is needed only if the clock is wrong
     #[arg(long, value_name = "REVISION", default_value_t = 0)]
     pub(crate) above: u64,
+}
+
+/// Check a backup; `diskeyval ctl backup FILE` writes one
+#[derive(Debug, Subcommand)]
+pub(crate) enum BackupCommand {
+    /// Read a backup as `restore` does, and change nothing. Exits with 1 if it is damaged, and 2 if it cannot be read
+    Verify {
+        /// The backup; - is stdin
+        file: PathBuf,
+    },
 }
 
 /// Inspect the directory of a node
@@ -568,6 +305,10 @@ impl Command {
             Command::Demo(demo) if demo.discover => LogLevel::Error,
             // It starts and ends clusters all the time, which is worth no word.
             Command::Bench(_) => LogLevel::Error,
+            // Each of its nodes would report every event.
+            Command::Dev(_) => LogLevel::Error,
+            // New leaders and recoveries are of this level.
+            Command::Node(_) => LogLevel::Info,
             _ => LogLevel::Warn,
         }
     }
@@ -576,7 +317,11 @@ impl Command {
 impl Args {
     /// Takes the command line. Where help or the version is asked for, it is printed, and the process ends.
     pub(crate) fn read() -> Result<Args, Failure> {
-        Args::try_parse().map_err(|error| match error.kind() {
+        let command = with_expanded_paths(Args::command());
+        let (words, variables) =
+            variables::add(&command, env::args_os().collect(), |name| env::var_os(name))?;
+        let parsed = command.try_get_matches_from(words).and_then(|matches| Args::from_arg_matches(&matches));
+        parsed.map_err(|error| match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
                 // Whoever closed stdout does not want to read it.
                 let _ = error.print();
@@ -586,9 +331,38 @@ impl Args {
                 let _ = write!(io::stderr(), "{}", error.render());
                 Failure::input("no command was given: `diskeyval --help` lists them")
             }
-            _ => Failure::input(summary(&error.render().to_string())),
+            _ => Failure::input(variables.explain(summary(&error.render().to_string()))),
         })
     }
+}
+
+/// Lets every option that is a path begin with `~`.
+fn with_expanded_paths(command: clap::Command) -> clap::Command {
+    let expanded = |arg: clap::Arg| match arg.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
+        true => arg.value_parser(PathBufValueParser::new().try_map(|path| paths::expand(&path))),
+        false => arg,
+    };
+    command.mut_args(expanded).mut_subcommands(with_expanded_paths)
+}
+
+pub(crate) fn print_completion(shell: Shell) -> Result<(), Failure> {
+    // The parser takes any word as a command for a node, since a single one can be a whole line.
+    let with_names = |command: clap::Command| match command.get_name() {
+        "ctl" | "client" => command.mut_arg("command", |arg| {
+            let names = all_commands().filter_map(|[form, ..]| form.split(' ').next());
+            arg.value_parser(PossibleValuesParser::new(names.collect::<BTreeSet<_>>()))
+        }),
+        _ => command,
+    };
+    let mut script = Vec::new();
+    clap_complete::generate(
+        shell,
+        &mut Args::command().mut_subcommands(with_names),
+        "diskeyval",
+        &mut script,
+    );
+    print(&script);
+    Ok(())
 }
 
 /// What clap says in several lines, in one: what is wrong and its tips, without the usage.
@@ -603,8 +377,6 @@ fn summary(rendered: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]

@@ -3,21 +3,16 @@
 use std::io::{self, Write};
 
 use diskeyval_core::identity::Identity;
-use diskeyval_mio::Secret;
 use diskeyval_mio::certs::{self, CertsError, Files, Written};
 
 use crate::args::CertsArgs;
-use crate::config::text_of;
+use crate::config::secret;
 use crate::exit::Failure;
 
 pub(crate) fn run(args: &CertsArgs) -> Result<(), Failure> {
-    let written = match &args.secret_file {
-        Some(file) => {
-            certs::write_from_secret(&args.dir, &Secret::File(text_of(file)?), &args.nodes, &args.client)
-        }
-        None => certs::write_new(&args.dir, &args.nodes, &args.client),
-    };
-    let written = written.map_err(failure)?;
+    let secret = secret(&args.secret_file, &None)?;
+    let written = certs::write_for_hosts(&args.dir, secret.as_ref(), &args.nodes, &args.client, &args.host)
+        .map_err(failure)?;
     report(&written, args.secret_file.is_some(), &mut io::stdout().lock())
         .map_err(|error| Failure::failed(format!("the certificates are written, but not reported: {error}")))
 }
@@ -30,9 +25,10 @@ pub(crate) fn print_secret() -> Result<(), Failure> {
 
 fn failure(error: CertsError) -> Failure {
     match error {
-        CertsError::BadName { .. } | CertsError::Collision { .. } | CertsError::BadAuthority { .. } => {
-            Failure::input(error)
-        }
+        CertsError::BadName { .. }
+        | CertsError::BadHost { .. }
+        | CertsError::Collision { .. }
+        | CertsError::BadAuthority { .. } => Failure::input(error),
         _ => Failure::failed(error),
     }
 }

@@ -1,25 +1,22 @@
 //! `client`: commands for a cluster from outside.
 
-use std::io::{self, BufReader, IsTerminal, Write};
+use std::fs;
+use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use diskeyval_host::command::line::{Line, read_line};
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Reply, reply, update_line};
-use diskeyval_host::{client_name, read_pem};
+use diskeyval_host::command::update_line;
+use diskeyval_host::{client_name, io_error_text, read_pem};
 use diskeyval_mio::{Client, ClientConfig, KeyRange, WatchEvent};
 
 use crate::args::ClientArgs;
-use crate::commands::{line_of, print};
-use crate::config::{explain, text_of};
+use crate::commands::{self, InProcess, Source, line_of};
+use crate::config::{explain, secret, text_of};
 use crate::exit::Failure;
+use crate::prompt;
 use crate::session::Session;
-use crate::{lines, prompt};
-
-/// The longest accepted line. No node accepts a longer one, whatever its limits are.
-const LONGEST: usize = 64 << 20;
 
 pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
     #[cfg(unix)]
@@ -36,8 +33,8 @@ pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
     let done = match Request::parse(&command) {
         Ok(Some(Request::Watch { range })) => watch(&client, range),
         Ok(None) if io::stdin().is_terminal() => talk(&client),
-        Ok(None) => serve(&client),
-        _ => ask(&client, &Line::Whole(command)),
+        Ok(None) => commands::run_stdin(&mut InProcess::new(&client)),
+        _ => commands::run(&mut InProcess::new(&client), &command, Source::Arguments),
     };
     client.end();
     done
@@ -62,19 +59,46 @@ fn with_lock(args: &ClientArgs, job: &crate::locked::Job<'_>) -> Result<(), Fail
 
 fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
     let named = |name: &str| ClientConfig::new(name).map_err(Failure::input);
-    let mut config = match (&args.secret_file, &args.cert, &args.key, &args.ca) {
-        (Some(file), ..) => named(args.name.as_deref().unwrap_or("admin"))?.secret_file(&text_of(file)?),
-        (None, Some(cert), Some(key), Some(ca)) => {
-            named(&read_name(cert)?)?.tls_files(&text_of(cert)?, &text_of(key)?, &text_of(ca)?)
-        }
-        _ => return Err(Failure::input("give --secret-file, or --cert, --key and --ca")),
+    let with_files = |cert: &Path, key: &Path, ca: &Path| {
+        Ok::<_, Failure>(named(&read_name(cert)?)?.tls_files(&text_of(cert)?, &text_of(key)?, &text_of(ca)?))
     };
+    let mut config =
+        match (secret(&args.secret_file, &args.secret)?, &args.certs, &args.cert, &args.key, &args.ca) {
+            (Some(secret), ..) => {
+                let mut config = named(args.name.as_deref().unwrap_or("admin"))?;
+                config.tls_from = Some(secret);
+                config
+            }
+            (None, Some(dir), ..) => {
+                let name = args.name.clone().map_or_else(|| only_client(dir), Ok)?;
+                let file = |ending: &str| dir.join(format!("client-{name}{ending}.pem"));
+                with_files(&file(""), &file("-key"), &dir.join("ca.pem"))?
+            }
+            (None, None, Some(cert), Some(key), Some(ca)) => with_files(cert, key, ca)?,
+            _ => return Err(Failure::input("give --secret-file, or --certs, or --cert, --key and --ca")),
+        };
     config.nodes.clone_from(&args.connect);
     if let Some(timeout) = args.timeout_ms {
         config.timeout = Duration::from_millis(timeout);
     }
     config.instance.clone_from(&args.instance);
     Ok(config)
+}
+
+/// Returns the name of the only client that has its certificate and its key in a directory.
+fn only_client(dir: &Path) -> Result<String, Failure> {
+    let bad = |why: &str| Failure::input(format!("--certs {}: {why}", dir.display()));
+    let entries = fs::read_dir(dir).map_err(|error| bad(&io_error_text(&error)))?;
+    let files = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    let mut names: Vec<String> = files
+        .filter_map(|file| Some(file.strip_prefix("client-")?.strip_suffix("-key.pem")?.to_owned()))
+        .collect();
+    names.sort();
+    match &names[..] {
+        [name] => Ok(name.clone()),
+        [] => Err(bad("there is no certificate of a client: `diskeyval certs --client NAME` makes one")),
+        _ => Err(bad(&format!("choose one of its clients with --name: {}", names.join(", ")))),
+    }
 }
 
 /// Returns the name in the certificate of a client.
@@ -107,23 +131,4 @@ fn talk(client: &Client) -> Result<(), Failure> {
     let editor = prompt::open().map_err(Failure::failed)?;
     let watch = |range| client.watch(range);
     prompt::serve(client, watch, editor, &session).map_err(Failure::failed)
-}
-
-/// Reads commands line by line. All are run, and the first one that fails determines the exit code.
-fn serve(client: &Client) -> Result<(), Failure> {
-    let mut outcome = Ok(());
-    let mut input = lines::decoded(BufReader::new(io::stdin())).map_err(Failure::failed)?;
-    loop {
-        match read_line(&mut input, LONGEST).map_err(Failure::failed)? {
-            Line::End => return outcome,
-            line => outcome = outcome.and(ask(client, &line)),
-        }
-    }
-}
-
-fn ask(client: &Client, line: &Line) -> Result<(), Failure> {
-    match reply(client, line, LONGEST) {
-        Reply::Answer(answer) => print(format!("{answer}\n").as_bytes()),
-        Reply::None | Reply::Quit | Reply::End => Ok(()),
-    }
 }

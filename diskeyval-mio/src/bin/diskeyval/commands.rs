@@ -1,24 +1,107 @@
-//! A command from the arguments of a process, and its answer with an exit code.
+//! Carries out commands for `ctl`, `client` and the prompt, and prints their answers.
 
-use std::ffi::OsString;
-use std::io::{self, Write};
+mod files;
+mod import;
+mod in_process;
+mod pretty;
+mod words;
 
-use diskeyval_host::command::{all_commands, text};
+use std::io::{self, BufReader, IsTerminal, Write};
+
+use diskeyval_host::command::line::{Line, read_line};
+use diskeyval_host::command::{CallerCommand, Command, Piece, all_commands, error_reply};
 
 use crate::exit::{Answered, Failure};
+use crate::{lines, terminal};
+#[cfg(unix)]
+pub(crate) use files::quoted;
+pub(crate) use in_process::InProcess;
+pub(crate) use words::line_of;
 
-/// Prints an answer, and returns its exit code.
-pub(crate) fn print(answer: &[u8]) -> Result<(), Failure> {
+/// The longest accepted line. No node accepts a longer one, whatever its limits are.
+const LONGEST: usize = 64 << 20;
+
+/// A node or client that answers commands: in this process, or at a control socket.
+pub(crate) trait Target {
+    /// Returns the answer to a command, with its line feed.
+    fn request(&mut self, command: &[u8]) -> Result<Vec<u8>, Failure>;
+
+    /// Begins a command whose answer comes in pieces, and returns the first.
+    fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure>;
+
+    /// Returns the piece after a chunk.
+    fn next_piece(&mut self) -> Result<Piece, Failure>;
+
+    /// Returns `true` if no further command can be answered.
+    fn is_lost(&self) -> bool {
+        false
+    }
+}
+
+/// Where a command comes from.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Source {
+    Arguments,
+    /// The command cannot read a file from there, too.
+    Stdin,
+}
+
+/// Carries out a command, and prints its answer.
+pub(crate) fn run(target: &mut impl Target, line: &[u8], source: Source) -> Result<(), Failure> {
+    let answer = match CallerCommand::parse(line) {
+        Ok(Some(command)) => return files::run(target, &command, source),
+        Ok(None) if Command::parse(line) == Ok(None) => return Ok(()),
+        Ok(None) => target.request(line)?,
+        Err(why) => format!("{}\n", error_reply(&why)).into_bytes(),
+    };
+    match terminal::is_pretty().then(|| pretty::render(line, &answer)).flatten() {
+        Some(text) => print(text.as_bytes()),
+        None => print(&answer),
+    }
+    outcome(&answer)
+}
+
+/// Carries out all commands on stdin. The first one that fails determines the exit code.
+pub(crate) fn run_stdin(target: &mut impl Target) -> Result<(), Failure> {
+    if terminal::is_stdin_a_null_device() {
+        return Err(Failure::input(
+            "there is no command: give one as arguments, or on stdin; `--help` lists them",
+        ));
+    }
+    let mut input = lines::decoded(BufReader::new(io::stdin())).map_err(Failure::failed)?;
+    let mut first_failure = None;
+    for number in 1_u64.. {
+        let done = match read_line(&mut input, LONGEST).map_err(Failure::failed)? {
+            Line::End => break,
+            Line::TooLong => Err(Failure::input(format!("the line is longer than {LONGEST} bytes"))),
+            Line::Whole(line) => run(target, &line, Source::Stdin),
+        };
+        if let Err(failure) = done {
+            first_failure.get_or_insert(failure.report_line((!io::stdin().is_terminal()).then_some(number)));
+        }
+        if target.is_lost() {
+            break;
+        }
+    }
+    first_failure.map_or(Ok(()), Err)
+}
+
+pub(crate) fn print(answer: &[u8]) {
     // The exit code is right even if stdout is closed.
-    let _ = io::stdout().write_all(answer);
+    let _ = io::stdout().write_all(answer).and_then(|()| io::stdout().flush());
+}
+
+/// Returns the exit code of an answer.
+pub(crate) fn outcome(answer: &[u8]) -> Result<(), Failure> {
     let failed = match answer.split(|byte| matches!(byte, b' ' | b'\n')).next() {
-        Some(b"refused:") => Answered::Refused,
+        Some(b"refused:" | b"unhealthy:") => Answered::Refused,
         Some(b"error:") => Answered::Mistake,
         Some(b"unknown:") => Answered::Unknown,
         Some(b"absent" | b"mismatch") => Answered::NotSo,
+        Some(b"degraded:") => Answered::Degraded,
         _ => return Ok(()),
     };
-    Err(Failure::answered(failed))
+    Err(Failure::answered(failed, answer))
 }
 
 /// Returns a table of all commands, with their answers.
@@ -29,73 +112,4 @@ pub(crate) fn list() -> String {
         table.push('\n');
     }
     table
-}
-
-/// Returns the arguments as one line. A single argument may be a whole line; among several, the key may
-/// contain any characters.
-pub(crate) fn line_of(words: &[OsString]) -> Result<Vec<u8>, Failure> {
-    let words: Vec<&[u8]> = words.iter().map(|word| word.as_encoded_bytes()).collect();
-    let line = join(&words)?;
-    match line.contains(&b'\n') {
-        true => Err(Failure::input("a command is one line, so a value cannot hold a line break")),
-        false => Ok(line),
-    }
-}
-
-fn join(words: &[&[u8]]) -> Result<Vec<u8>, Failure> {
-    // A shell passes `""` as an empty argument.
-    if let [name @ (b"scan" | b"count" | b"changes" | b"watch"), b"", rest @ ..] = words {
-        return Ok([&[*name, br#""""#], rest].concat().join(&b' '));
-    }
-    let [
-        name @ (b"set" | b"get" | b"getlocal" | b"delete" | b"cas" | b"scan" | b"count" | b"changes"
-        | b"watch" | b"expire" | b"ttl" | b"lock" | b"unlock"),
-        key,
-        rest @ ..,
-    ] = words
-    else {
-        return Ok(words.join(&b' '));
-    };
-    let is_word = |word: &[u8]| !word.is_empty() && !word.iter().any(|byte| b" \t\r\n".contains(byte));
-    if *name == b"cas" && rest.len() > 1 && !is_word(rest[0]) {
-        return Err(Failure::input("the expected value of a `cas` cannot be empty or hold spaces"));
-    }
-    if is_word(key) {
-        return Ok(words.join(&b' '));
-    }
-    let key = serde_json::to_vec(&text::name(key)).map_err(Failure::input)?;
-    Ok([&[b"quoted", *name, &key], rest].concat().join(&b' '))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn line(words: &[&str]) -> String {
-        let words: Vec<OsString> = words.iter().map(OsString::from).collect();
-        line_of(&words).map_or_else(|_| "wrong".into(), |line| String::from_utf8_lossy(&line).into_owned())
-    }
-
-    #[test]
-    fn words_are_a_line_and_a_key_may_hold_anything() {
-        for (words, expected) in [
-            (&["status"][..], "status"),
-            (&["set k two  words"], "set k two  words"),
-            (&["set", "k", "two  words"], "set k two  words"),
-            (&["set", "k", ""], "set k "),
-            (&["set", "a key", "v"], r#"quoted set "a key" v"#),
-            (&["scan", "", "5"], r#"scan "" 5"#),
-            (&["watch", "a key"], r#"quoted watch "a key""#),
-            (&["get", "a\nb\"\\"], r#"quoted get "a\nb\"\\""#),
-            (&["delete", ""], r#"quoted delete """#),
-            (&["lock", "a key", "5"], r#"quoted lock "a key" 5"#),
-            (&["cas", "a key", "-", "new value"], r#"quoted cas "a key" - new value"#),
-            (&["cas", "k", "old value", "new"], "wrong"),
-            (&["set", "k", "a\nb"], "wrong"),
-            (&["status\nquit"], "wrong"),
-            (&["recover", "--accept-data-loss"], "recover --accept-data-loss"),
-        ] {
-            assert_eq!(line(words), expected, "{words:?}");
-        }
-    }
 }

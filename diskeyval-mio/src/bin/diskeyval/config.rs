@@ -1,20 +1,19 @@
 //! The configuration of a node, from options, a file and certificates.
 
-use std::collections::BTreeSet;
+mod file;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_host::{choose_id, describe_lookalike, read_pem, read_text};
+use diskeyval_host::{choose_id, read_pem};
 use diskeyval_mio::{
     Config, Discovery, NodeId, Persistence, Redis, Secret, StartError, StorageFault, TlsFiles,
 };
-use jsonc_parser::ParseOptions;
-use serde_json::{Map, Value};
-use serde_path_to_error::Segment;
 
 use crate::args::NodeArgs;
 use crate::exit::Failure;
+use file::from_file;
 
 /// Combines all sources. Options take precedence over the file.
 pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
@@ -95,8 +94,8 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
     // Errors in the options are reported before certificates are read.
     config.validate().map_err(Failure::input)?;
     choose_id(&mut config).map_err(explain)?;
-    if let Some(file) = &args.secret_file {
-        (config.tls, config.tls_files, config.tls_from) = (None, None, Some(Secret::File(text_of(file)?)));
+    if let Some(secret) = secret(&args.secret_file, &args.secret)? {
+        (config.tls, config.tls_files, config.tls_from) = (None, None, Some(secret));
     }
     if let Some(dir) = &args.certs {
         config.tls_from = None;
@@ -114,6 +113,11 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
         ));
     }
     Ok(config)
+}
+
+/// Returns the secret of the cluster, from its file or from `DISKEYVAL_SECRET`.
+pub(crate) fn secret(file: &Option<PathBuf>, text: &Option<String>) -> Result<Option<Secret>, Failure> {
+    Ok(file.as_deref().map(text_of).transpose()?.map(Secret::File).or(text.clone().map(Secret::Text)))
 }
 
 /// Explains why a node does not start.
@@ -239,97 +243,4 @@ pub(crate) fn text_of(path: &Path) -> Result<String, Failure> {
     let text =
         path.to_str().ok_or_else(|| Failure::input(format!("{} is a name that is no text", path.display())));
     text.map(str::to_owned)
-}
-
-fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure> {
-    let bad = |why: &dyn std::fmt::Display| Failure::input(format!("{}: {why}", path.display()));
-    let text = read_text(path)
-        .map_err(|error| Failure::input(format!("cannot read --config {}: {error}", path.display())))?;
-    if text.trim().is_empty() {
-        return Err(bad(&"the file is empty: write a JSON object with options into it"));
-    }
-    let parsed = jsonc_parser::parse_to_serde_value(&text, &ParseOptions::default());
-    let mut options: Map<String, Value> = parsed.map_err(|error| {
-        let strange =
-            text.get(error.range().start..).and_then(|rest| describe_lookalike(rest.chars().next()?));
-        bad(&match strange {
-            Some(what) => format!("{error}: there is {what}"),
-            None => format!("{error}"),
-        })
-    })?;
-    // An id in the file takes precedence over a drawn one.
-    if let Some(id) = id.filter(|id| *id != Discovery::DRAWN_ID || !options.contains_key("nodeId")) {
-        options.insert("nodeId".to_owned(), id.into());
-    }
-    typed(Value::Object(options)).map_err(|error| bad(&error))
-}
-
-/// Reads the options. People also write numbers in quotes or as `300.0`, and texts that are numbers without quotes.
-fn typed(mut options: Value) -> Result<Config, String> {
-    let mut changed = BTreeSet::new();
-    loop {
-        let error = match serde_path_to_error::deserialize(&options) {
-            Ok(config) => return Ok(config),
-            Err(error) => error,
-        };
-        let place = error.path().iter().try_fold(&mut options, |value, segment| match segment {
-            Segment::Seq { index } => value.get_mut(index),
-            Segment::Map { key } => value.get_mut(key),
-            Segment::Enum { .. } | Segment::Unknown => None,
-        });
-        match place.and_then(|value| Some((of_other_type(value)?, value))) {
-            Some((other, value)) if changed.insert(error.path().to_string()) => *value = other,
-            _ => return Err(error.to_string()),
-        }
-    }
-}
-
-/// Returns the same value as it is written for an option of another type.
-fn of_other_type(value: &Value) -> Option<Value> {
-    match value {
-        Value::String(text) => match serde_json::from_str(text.trim()).ok()? {
-            number @ Value::Number(_) => Some(whole(&number).unwrap_or(number)),
-            other @ Value::Bool(_) => Some(other),
-            _ => None,
-        },
-        Value::Number(number) => whole(value).or_else(|| Some(number.to_string().into())),
-        _ => None,
-    }
-}
-
-/// Returns a number such as `300.0` without its fraction.
-fn whole(value: &Value) -> Option<Value> {
-    let number = value.as_f64().filter(|_| !value.is_u64() && !value.is_i64())?;
-    format!("{number:.0}").parse::<u64>().ok().filter(|_| number.fract() == 0.0).map(Value::from)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn options_are_read_as_people_write_them() {
-        let config = |text: &str| {
-            let path = std::env::temp_dir().join(format!("diskeyval-config-{}.json", std::process::id()));
-            std::fs::write(&path, text).expect("a file");
-            let config = from_file(&path, None).map_err(|failure| format!("{failure:?}"));
-            std::fs::remove_file(&path).expect("it is ours");
-            config
-        };
-        let text = "// the first node\n{\"nodeId\": 1, \"port\": \"8051\", \"electionTimeoutMs\": 500.0,\n\"peers\": [{\"nodeId\": \"2\", \"host\": \"h\", \"port\": \"8052.0\"},], /* more */}";
-        let read = config(text).expect("all of it is clear");
-        assert_eq!((read.node_id.as_str(), read.port), ("1", 8051));
-        assert_eq!((read.election_timeout, read.peers[0].port), (Duration::from_millis(500), 8052));
-        for (text, said) in [
-            ("", "the file is empty"),
-            ("{\n\u{200b}\"nodeId\": \"a\"}", "line 2 column 1: there is an invisible character"),
-            ("{\u{201c}nodeId\u{201d}: \"a\"}", "line 1 column 2: there is a typographic quotation mark"),
-            ("{\"nodeId\": \"a\", \"port\": \"x\"}", "port: invalid type"),
-            ("{\"nodeId\": \"a\", \"port\": \"99999\"}", "port: invalid value"),
-            ("{\"nodeId\": \"a\", \"heartbeatMs\": 50.5}", "heartbeatMs: invalid type"),
-        ] {
-            let error = config(text).expect_err(text);
-            assert!(error.contains(said), "{text}: {error}");
-        }
-    }
 }

@@ -1,143 +1,150 @@
 //! `ctl`: commands for a node that runs in another process, through its control socket.
 
 mod attached;
+mod catching_up;
 mod held;
+mod liveness;
+mod watch;
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use diskeyval_host::command::line::{Line, read_line};
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::text;
-use diskeyval_host::connect;
-use serde::{Deserialize, Serialize};
+use diskeyval_host::command::{CallerCommand, Command, Piece};
+use diskeyval_mio::{Member, MemberChange};
 
 use crate::args::CtlArgs;
-use crate::commands::{line_of, print};
+use crate::commands::{self, Source, Target, line_of};
 use crate::exit::Failure;
-use crate::lines;
 use crate::locked::Job;
+use crate::log;
 use crate::node::CONTROL_SOCKET;
-
-/// The longest accepted line. No node accepts a longer one, whatever its limits are.
-const LONGEST: usize = 64 << 20;
-
-/// How long one request of `watch` waits for an update.
-const WATCH_SECONDS: u64 = 60;
+use liveness::Answers;
 
 pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
+    let patience = Duration::from_millis(args.timeout_ms);
     if let Some(job) = Job::of(&args.command)? {
-        let (stream, socket) = reach(args).map_err(Failure::without_lock)?;
-        return Connection::new(&stream).with_lock(&job, &socket);
+        let (stream, socket) = reach(args, patience).map_err(Failure::without_lock)?;
+        return Connection::new(&stream, &socket, patience).with_lock(&job);
     }
     let command = line_of(&args.command)?;
-    let (stream, _) = reach(args)?;
-    let mut node = Connection::new(&stream);
-    if let Ok(Some(Request::Watch { .. })) = Request::parse(&command) {
-        return node.watch(&command);
-    }
-    if !command.is_empty() {
-        return node.ask(&command);
-    }
-    // All commands are run. The first one that fails determines the exit code.
-    let mut outcome = Ok(());
-    let mut input = lines::decoded(BufReader::new(io::stdin())).map_err(Failure::failed)?;
-    loop {
-        let done = match read_line(&mut input, LONGEST).map_err(Failure::failed)? {
-            Line::End => return outcome,
-            Line::TooLong => Err(Failure::input(format!("a line is longer than {LONGEST} bytes"))),
-            Line::Whole(line) if Request::parse(&line) == Ok(None) => Ok(()),
-            Line::Whole(line) => node.ask(&line),
-        };
-        outcome = outcome.and(done);
+    let (stream, socket) = reach(args, patience)?;
+    let mut node = Connection::new(&stream, &socket, patience);
+    match Request::parse(&command) {
+        Ok(Some(Request::Watch { .. })) => node.watch(&command),
+        Ok(None) => commands::run_stdin(&mut node),
+        _ => commands::run(&mut node, &command, Source::Arguments),
     }
 }
 
 /// Connects to the node. Returns the path of its control socket, too.
-fn reach(args: &CtlArgs) -> Result<(UnixStream, PathBuf), Failure> {
+fn reach(args: &CtlArgs, patience: Duration) -> Result<(UnixStream, PathBuf), Failure> {
     let (at, path) = match (&args.control, &args.data) {
         (Some(path), _) => (path, path.clone()),
         (None, Some(dir)) => (dir, dir.join(CONTROL_SOCKET)),
         (None, None) => return Err(Failure::input("there is no node: give its directory as --data")),
     };
-    Ok((connect(&path).map_err(|error| unreachable(at, &error))?, path))
-}
-
-/// The answer to `changes`.
-#[derive(Deserialize)]
-struct Changes {
-    position: String,
-    #[serde(default)]
-    updates: Vec<Update>,
-    /// Some updates are no longer known: the keys have to be read again.
-    #[serde(default)]
-    gap: bool,
-}
-
-#[derive(Deserialize, Serialize)]
-struct Update {
-    key: String,
-    value: Option<String>,
-    revision: u64,
+    Ok((liveness::connect_within(&path, patience).map_err(|error| unreachable(at, &error))?, path))
 }
 
 struct Connection<'a> {
     stream: &'a UnixStream,
-    answers: BufReader<&'a UnixStream>,
+    socket: &'a Path,
+    answers: BufReader<Answers<'a>>,
+    is_lost: bool,
 }
 
 impl<'a> Connection<'a> {
-    fn new(stream: &'a UnixStream) -> Connection<'a> {
-        Connection { stream, answers: BufReader::new(stream) }
+    fn new(stream: &'a UnixStream, socket: &'a Path, patience: Duration) -> Connection<'a> {
+        let answers = BufReader::new(Answers::new(stream, socket, patience));
+        Connection { stream, socket, answers, is_lost: false }
     }
 
-    /// Prints each update until the node or this process ends. The command is `watch`; the node is asked for `changes`.
-    fn watch(&mut self, command: &[u8]) -> Result<(), Failure> {
-        let command = String::from_utf8_lossy(command).replacen("watch", "changes", 1);
-        let mut position = "now".to_owned();
-        let mut out = io::stdout();
-        loop {
-            let answer = self.request(format!("{command} {position} {WATCH_SECONDS}").as_bytes())?;
-            let Ok(changes) = serde_json::from_slice::<Changes>(&answer) else { return print(&answer) };
-            let gap = changes.gap.then(|| r#"{"gap":true}"#.to_owned());
-            let updates = changes.updates.iter().filter_map(|update| serde_json::to_string(update).ok());
-            for line in gap.into_iter().chain(updates) {
-                // Stdout is closed.
-                if writeln!(out, "{}", text::json_line(line)).is_err() {
-                    return Ok(());
-                }
-            }
-            position = changes.position;
+    /// Sends a line, and returns the next line of the node.
+    fn exchange(&mut self, line: &[u8]) -> io::Result<Vec<u8>> {
+        match self.stream.write_all(&[line, b"\n"].concat()) {
+            Err(error) if liveness::is_timeout(&error) => Err(ErrorKind::TimedOut.into()),
+            // A node that refuses the connection has already sent the reason, and reads nothing.
+            Ok(()) | Err(_) => self.read_line(),
         }
     }
 
-    /// Sends a command, and prints the answer.
-    fn ask(&mut self, command: &[u8]) -> Result<(), Failure> {
-        if let Some(file @ ([] | [b' ' | b'\t', ..])) = command.trim_ascii().strip_prefix(b"record") {
-            return self.record(file.trim_ascii());
-        }
-        match Request::parse(command) {
-            Ok(Some(Request::Backup { file })) => self.backup(&file),
-            _ => print(&self.request(command)?),
-        }
+    fn read_line(&mut self) -> io::Result<Vec<u8>> {
+        let mut line = Vec::new();
+        self.answers.read_until(b'\n', &mut line)?;
+        if line.ends_with(b"\n") { Ok(line) } else { Err(ErrorKind::UnexpectedEof.into()) }
     }
 
+    /// Gives the connection up, and says why.
+    fn lose(&mut self, error: &io::Error) -> &'static str {
+        self.is_lost = true;
+        if error.kind() == ErrorKind::TimedOut { FROZEN } else { "the node ended before it answered" }
+    }
+}
+
+const FROZEN: &str = "the node does not answer: its process is stopped or hangs (--timeout-ms waits longer)";
+
+impl Target for Connection<'_> {
     fn request(&mut self, command: &[u8]) -> Result<Vec<u8>, Failure> {
-        // A node that refuses the connection has already sent the reason, and reads nothing.
-        let _ = self.stream.write_all(&[command, b"\n"].concat());
-        self.answer()
-    }
-
-    /// Reads a line of the node.
-    fn answer(&mut self) -> Result<Vec<u8>, Failure> {
-        let mut answer = Vec::new();
-        if self.answers.read_until(b'\n', &mut answer).is_err() || !answer.ends_with(b"\n") {
-            return Err(Failure::unknown(
-                "the node ended before it answered: whether the command had its effect is not known",
+        let parsed = Command::parse(command).ok().flatten();
+        let change =
+            if let Some(Command::Request(Request::Change(change))) = &parsed { Some(change) } else { None };
+        let progress = change.map(|_| catching_up::show(self.socket));
+        let answer = self.exchange(command);
+        drop(progress);
+        let answer = answer.map_err(|error| match self.lose(&error) {
+            FROZEN if parsed.as_ref().is_none_or(only_reads) => Failure::failed(FROZEN),
+            why => Failure::unknown(format!("{why}: whether the command had its effect is not known")),
+        })?;
+        if let Some(MemberChange::AddLearner { member: Member { node, address: None } }) = change
+            && answer.starts_with(b"ok ")
+        {
+            log::warning(&format!(
+                "{node} is a member now, without an address, so it has to connect by itself; if you meant to count, `remove {node}` and `add {node} 1`"
             ));
         }
         Ok(answer)
+    }
+
+    fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {
+        self.attach(command)
+    }
+
+    fn next_piece(&mut self) -> Result<Piece, Failure> {
+        let line = self.read_line();
+        self.piece(line)
+    }
+
+    fn is_lost(&self) -> bool {
+        self.is_lost
+    }
+}
+
+/// Returns `true` if a command changes nothing, even if a frozen node carries it out later.
+fn only_reads(command: &Command) -> bool {
+    use Request::{
+        Changes, Count, Get, GetLocal, Help, Leader, Members, Metrics, Peers, Scan, State, Status, Ttl,
+    };
+    match command {
+        Command::Request(request) => matches!(
+            request,
+            Get { .. }
+                | GetLocal { .. }
+                | Scan { .. }
+                | Count { .. }
+                | Changes { .. }
+                | Ttl { .. }
+                | State
+                | Peers
+                | Members
+                | Leader
+                | Status
+                | Metrics
+                | Help
+        ),
+        other => matches!(other, Command::Health | Command::Locks | Command::Slow | Command::Largest),
     }
 }
 
@@ -148,6 +155,7 @@ fn unreachable(at: &Path, error: &io::Error) -> Failure {
         }
         ErrorKind::ConnectionRefused => "the node that was running there has ended: start it again",
         ErrorKind::PermissionDenied => "only the user that runs the node can do this",
+        ErrorKind::TimedOut => FROZEN,
         _ => "is this the directory of a node?",
     };
     Failure::failed(format!("cannot reach a node at {}: {error}; {why}", at.display()))

@@ -1,11 +1,12 @@
 //! Errors of the command: one line on stderr, and an exit code.
 
 use std::fmt::Display;
-use std::io::{self, Write};
+use std::io;
 use std::process::ExitCode;
 
-use diskeyval_host::command::text;
 use diskeyval_mio::{BackupError, Fault};
+
+use crate::log;
 
 /// The operation has failed.
 const FAILED: u8 = 1;
@@ -22,6 +23,8 @@ const NOT_SO: u8 = 5;
 const UNKNOWN: u8 = 6;
 /// The node has halted, and would do so again after a restart.
 const HALTED: u8 = 7;
+/// The cluster serves, and something is wrong.
+const DEGRADED: u8 = 8;
 
 // The exit codes of `lock K SECONDS COMMAND…` stay out of the way of the command's own, as those of `timeout` and `env` do.
 
@@ -47,6 +50,7 @@ pub(crate) enum Answered {
     Mistake = BAD_INPUT,
     NotSo = NOT_SO,
     Unknown = UNKNOWN,
+    Degraded = DEGRADED,
 }
 
 /// The reason why the command ends, with its exit code.
@@ -54,6 +58,8 @@ pub(crate) enum Answered {
 pub(crate) struct Failure {
     code: u8,
     why: String,
+    /// `why` is an answer that was printed already.
+    is_printed: bool,
     /// This process has to die of SIGINT.
     #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has signals"))]
     is_interrupted: bool,
@@ -61,7 +67,7 @@ pub(crate) struct Failure {
 
 impl Failure {
     fn new(code: u8, why: impl Display) -> Failure {
-        Failure { code, why: why.to_string(), is_interrupted: false }
+        Failure { code, why: why.to_string(), is_printed: false, is_interrupted: false }
     }
 
     /// The operation has failed. It may succeed at another time or place.
@@ -97,8 +103,9 @@ impl Failure {
     }
 
     /// The answer of the node was already printed.
-    pub(crate) fn answered(code: Answered) -> Failure {
-        Failure::new(code as u8, "")
+    pub(crate) fn answered(code: Answered, answer: &[u8]) -> Failure {
+        let answer = String::from_utf8_lossy(answer.trim_ascii_end());
+        Failure { is_printed: true, ..Failure::new(code as u8, answer.trim_start_matches("error: ")) }
     }
 
     /// A command was run, and ended with this code.
@@ -141,12 +148,21 @@ impl Failure {
             // A shell takes an exit code for a sign that the program has dealt with Ctrl-C, and goes on with its script.
             let _ = signal_hook::low_level::emulate_default_handler(signal_hook::consts::SIGINT);
         }
-        if self.why.is_empty() {
-            return ExitCode::from(self.code);
+        if !self.why.is_empty() && !self.is_printed {
+            log::error(&without_pem(&self.why));
         }
-        // Stderr may be closed.
-        let _ = writeln!(io::stderr(), "error: {}", text::one_line(&without_pem(&self.why)));
         ExitCode::from(self.code)
+    }
+
+    /// Prints the error of one among several commands to stderr, with the number of its line. Returns only its exit code.
+    pub(crate) fn report_line(self, number: Option<u64>) -> Failure {
+        match number {
+            Some(number) if !matches!(self.code, 0 | NOT_SO) => {
+                log::error(&format!("line {number}: {}", without_pem(&self.why)))
+            }
+            _ => _ = self.report(),
+        }
+        Failure::of_command(self.code)
     }
 }
 

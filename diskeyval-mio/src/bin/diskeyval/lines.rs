@@ -5,8 +5,9 @@ use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read, Write};
 
 use diskeyval_host::command::line::read_line;
-use diskeyval_host::command::{Command, Reply, reply};
+use diskeyval_host::command::{CallerCommand, Command, Reply, reply};
 use diskeyval_mio::Node;
+use tracing::warn;
 
 use crate::session::Session;
 
@@ -18,12 +19,17 @@ pub(crate) fn serve(
     output: &mut impl Write,
     session: &Session,
 ) -> io::Result<bool> {
+    let mut number = 0_u64;
     loop {
         let line = read_line(input, longest)?;
+        number += 1;
         let _busy = session.busy();
         match reply(node, &line, longest) {
             Reply::None => {}
             Reply::Answer(answer) => {
+                if answer.starts_with("error: ") {
+                    warn!("line {number} of stdin is no valid command");
+                }
                 writeln!(output, "{answer}")?;
                 output.flush()?;
             }
@@ -49,9 +55,13 @@ pub(crate) fn decoded(mut input: impl BufRead + 'static) -> io::Result<Box<dyn B
     Ok(Box::new(BufReader::new(Utf16 { characters: char::decode_utf16(units), left: VecDeque::new() })))
 }
 
-/// Whether there is no line feed, and a command after a carriage return. Otherwise that may belong to a value.
+/// Whether there is no line feed, and a command or a line of an export after a carriage return. Otherwise that may belong to a value.
 fn ends_lines_by_carriage_returns(chunk: &[u8]) -> bool {
-    let is_command = |line: &[u8]| matches!(Command::parse(line), Ok(Some(_)));
+    let is_command = |line: &[u8]| {
+        matches!(Command::parse(line), Ok(Some(_)))
+            || matches!(CallerCommand::parse(line), Ok(Some(_)))
+            || line.starts_with(b"{\"")
+    };
     !chunk.contains(&b'\n') && chunk.split(|byte| *byte == b'\r').skip(1).any(is_command)
 }
 

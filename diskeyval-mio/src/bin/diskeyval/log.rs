@@ -1,16 +1,21 @@
-//! The log of the library: one line per event on stderr, without colours.
+//! What goes to stderr, one line each: events of the library, notices of a node, warnings and errors.
 
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use tracing_subscriber::filter::LevelFilter;
-
-use crate::args::LogLevel;
 use diskeyval_host::command::text;
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::fmt::format::Writer;
+use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
+use crate::args::{LogFormat, LogLevel};
 use crate::terminal;
 
+static IS_SILENCED: AtomicBool = AtomicBool::new(false);
+static IS_JSON: AtomicBool = AtomicBool::new(false);
+
 /// Starts to write events from `level` up.
-pub(crate) fn start(level: LogLevel) {
+pub(crate) fn start(level: LogLevel, format: LogFormat) {
     let level = match level {
         LogLevel::Off => LevelFilter::OFF,
         LogLevel::Error => LevelFilter::ERROR,
@@ -19,7 +24,48 @@ pub(crate) fn start(level: LogLevel) {
         LogLevel::Debug => LevelFilter::DEBUG,
         LogLevel::Trace => LevelFilter::TRACE,
     };
-    tracing_subscriber::fmt().with_max_level(level).with_target(false).with_writer(|| Lines).init();
+    IS_JSON.store(format == LogFormat::Json, Ordering::Relaxed);
+    let events = tracing_subscriber::fmt().with_max_level(level).with_target(false).with_writer(|| Lines);
+    match format {
+        LogFormat::Text => events.init(),
+        LogFormat::Json => events.json().flatten_event(true).init(),
+    }
+}
+
+/// Drops all further events.
+pub(crate) fn silence_events() {
+    IS_SILENCED.store(true, Ordering::Relaxed);
+}
+
+/// Writes a line that no level hides, such as `ready HOST:PORT`.
+pub(crate) fn notice(message: &str) {
+    write("INFO", "", message);
+}
+
+pub(crate) fn warning(message: &str) {
+    write("WARN", "warning: ", message);
+}
+
+pub(crate) fn error(message: &str) {
+    write("ERROR", "error: ", message);
+}
+
+fn write(level: &str, prefix: &str, message: &str) {
+    if !IS_JSON.load(Ordering::Relaxed) {
+        return write_line(&format!("{prefix}{message}"));
+    }
+    let mut timestamp = String::new();
+    // Writing to a string cannot fail.
+    let _ = SystemTime.format_time(&mut Writer::new(&mut timestamp));
+    let message = serde_json::Value::from(message);
+    write_line(&format!(r#"{{"timestamp":"{timestamp}","level":"{level}","message":{message}}}"#));
+}
+
+/// The line may contain text from an unknown peer.
+fn write_line(line: &str) {
+    let line =
+        if IS_JSON.load(Ordering::Relaxed) { text::json_line(line.to_owned()) } else { text::one_line(line) };
+    terminal::notice(&format!("{line}\n"));
 }
 
 /// Receives one whole line with each write of the subscriber.
@@ -27,9 +73,9 @@ struct Lines;
 
 impl io::Write for Lines {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let line = String::from_utf8_lossy(bytes);
-        // The line may contain text from an unknown peer.
-        terminal::notice(&format!("{}\n", text::one_line(line.trim_end_matches('\n'))));
+        if !IS_SILENCED.load(Ordering::Relaxed) {
+            write_line(String::from_utf8_lossy(bytes).trim_end_matches('\n'));
+        }
         Ok(bytes.len())
     }
 

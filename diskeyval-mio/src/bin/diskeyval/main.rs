@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 mod args;
+mod backup;
 mod bench;
 mod certs;
 mod client;
@@ -12,17 +13,20 @@ mod config;
 mod ctl;
 #[cfg(unix)]
 mod demo;
+mod dev;
 mod exit;
 mod lines;
 #[cfg(unix)]
 mod locked;
 mod log;
 mod node;
+mod paths;
+mod progress;
 mod prompt;
 mod recover;
 mod replay;
-mod restore;
 mod session;
+mod table;
 mod terminal;
 mod timeline;
 mod wal;
@@ -49,7 +53,8 @@ fn main() -> ExitCode {
 }
 
 fn run(args: Args) -> Result<(), Failure> {
-    log::start(args.log.unwrap_or_else(|| args.command.log_level()));
+    log::start(args.log.unwrap_or_else(|| args.command.log_level()), args.log_format);
+    terminal::set_pretty(args.pretty);
     match args.command {
         // These need few files, and a command that they run with a lock would inherit the limit.
         Command::Client(_) => {}
@@ -58,15 +63,18 @@ fn run(args: Args) -> Result<(), Failure> {
         _ => _ = raise_file_limit(),
     }
     match args.command {
+        Command::Backup(command) => backup::verify(&command),
         Command::Bench(bench) => bench::run(&bench),
         Command::Certs(certs) => certs::run(&certs),
         Command::Client(client) => client::run(&client),
         #[cfg(unix)]
         Command::Ctl(ctl) => ctl::run(&ctl),
+        Command::Completion { shell } => args::print_completion(shell),
+        Command::Dev(dev) => dev::run(&dev),
         Command::Node(node) => node::run(&node),
         Command::Recover(recover) => recover::run(&recover),
         Command::Replay(replay) => replay::run(&replay),
-        Command::Restore(restore) => restore::run(restore),
+        Command::Restore(restore) => backup::restore(restore),
         Command::Secret => certs::print_secret(),
         Command::Timeline(timeline) => timeline::run(&timeline),
         Command::Wal(command) => wal::run(&command),

@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use diskeyval_host::command::{BYE, Operate, max_line_len};
 use diskeyval_mio::{Address, Config, Driver, Event, Member, Node, NodeId, StartError, Term};
-use tracing::warn;
+use tracing::{Level, info, warn};
 
 use crate::args::NodeArgs;
 use crate::exit::Failure;
 use crate::session::{self, Ending, Hangups, Session};
-use crate::{config, lines, prompt, terminal};
+use crate::table::{count, size};
+use crate::{config, lines, log, prompt, terminal};
 
 /// The name of the control socket in the directory of a node.
 pub(crate) const CONTROL_SOCKET: &str = "control.sock";
@@ -25,6 +26,9 @@ const LAST_ANSWER: Duration = Duration::from_secs(1);
 /// The time at the start in which no command is read, so that `ready` comes before any answer. During a
 /// longer start, `status` and `quit` work.
 const BEFORE_READY: Duration = Duration::from_millis(500);
+
+/// The time between two log lines about catching up.
+const CATCH_UP_INTERVAL: Duration = Duration::from_secs(3);
 
 pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
     let config = config::assemble(args)?;
@@ -95,14 +99,13 @@ struct Starting {
 
 impl Starting {
     fn start(&self, config: Config, hangups: Hangups) -> Result<(), Failure> {
-        let (id, longest) = (config.node_id.clone(), max_line_len(&config.limits));
+        let longest = max_line_len(&config.limits);
         let (host, advertised) = (config.host.clone(), config.advertise.clone());
         let discovers = config.discovery.is_some();
         let refused = |error| config::explain(error);
         let no_thread = |error| cannot("start a thread", &error);
-        let (node, mut driver) = make(config).map_err(refused)?;
-        let driving = thread::Builder::new().name(format!("dkv-{id}-io"));
-        driving.spawn(move || while driver.turn_within(Duration::MAX).is_continue() {}).map_err(no_thread)?;
+        let (node, driver) = make(config).map_err(refused)?;
+        drive(&node, driver)?;
         // The receiver may be gone if the process is already ending.
         let _ = self.made.send(Ok(node.clone()));
 
@@ -119,21 +122,24 @@ impl Starting {
         if self.session.is_ending() {
             return Ok(());
         }
-        terminal::notice(&format!("ready {}\n", node.local_addr()));
+        log::notice(&format!("ready {}", node.local_addr()));
         if let Some(address) = node.monitor_addr() {
-            terminal::notice(&format!("monitor http://{address}/\n"));
+            log::notice(&format!("monitor http://{address}/"));
         }
         if let Some(address) = node.redis_addr() {
-            terminal::notice(&format!("redis {address}\n"));
+            log::notice(&format!("redis {address}"));
         }
         if let Some(address) = node.redis_sentinel_addr() {
-            terminal::notice(&format!("sentinel {address}\n"));
+            log::notice(&format!("sentinel {address}"));
         }
         if !discovers {
             say_how_to_join(&node, &host, advertised);
         }
         hangups.reload(&node).map_err(|error| cannot("heed signals", &error))?;
-        watch(&node, &self.session, has_prompt, discovers).map_err(no_thread)?;
+        // The log reports each leader, unless its level hides that.
+        let reports_leaders = has_prompt && !tracing::enabled!(Level::INFO);
+        watch(&node, &self.session, reports_leaders, discovers).map_err(no_thread)?;
+        report_catching_up(&node).map_err(no_thread)?;
         // The thread that reads commands may have ended.
         let _ = ready.send(());
         Ok(())
@@ -142,7 +148,7 @@ impl Starting {
 
 /// Creates the node, with a control socket in its directory unless another one is configured. Some network
 /// file systems support no sockets; then there is none.
-fn make(mut config: Config) -> Result<(Node, Driver), StartError> {
+pub(crate) fn make(mut config: Config) -> Result<(Node, Driver), StartError> {
     let Some(kept) = config.persistence.as_ref().filter(|_| cfg!(unix) && config.control.is_none()) else {
         return Node::with_driver(config);
     };
@@ -158,13 +164,20 @@ fn make(mut config: Config) -> Result<(Node, Driver), StartError> {
     }
 }
 
+/// Runs a node on a thread of its own.
+pub(crate) fn drive(node: &Node, mut driver: Driver) -> Result<(), Failure> {
+    let driving = thread::Builder::new().name(format!("dkv-{}-io", node.id()));
+    let started = driving.spawn(move || while driver.turn_within(Duration::MAX).is_continue() {});
+    started.map(drop).map_err(|error| cannot("start a thread", &error))
+}
+
 /// Explains what to do at another member if this node is no member: because it joins a cluster, or was
 /// removed.
 fn say_how_to_join(node: &Node, host: &str, advertised: Option<Address>) {
     if is_no_member(node) {
         let address = advertised.or_else(|| reached_at(node, host));
         let own = Member { node: node.id().clone(), address };
-        terminal::notice(&format!("waiting to be added: type `add {own}` at a member of the cluster\n"));
+        log::notice(&format!("waiting to be added: type `add {own}` at a member of the cluster"));
     }
 }
 
@@ -179,9 +192,9 @@ fn reached_at(node: &Node, host: &str) -> Option<Address> {
     Address::new(host, local.port()).ok().filter(|_| !local.ip().is_unspecified())
 }
 
-/// Ends the process if the node halts or is removed. Reports when a joining node is admitted and, on a
-/// terminal, each new leader.
-fn watch(node: &Node, session: &Arc<Session>, at_terminal: bool, discovers: bool) -> io::Result<()> {
+/// Ends the process if the node halts or is removed. Reports when a joining node is admitted, and each new leader
+/// if asked to.
+fn watch(node: &Node, session: &Arc<Session>, reports_leaders: bool, discovers: bool) -> io::Result<()> {
     let (events, session) = (node.events_without_changes().map_err(io::Error::other)?, session.clone());
     // There are no events for what happened before the subscription.
     let mut known = node.status().map_or((None, Term(0)), |status| (status.leader, status.term));
@@ -189,7 +202,7 @@ fn watch(node: &Node, session: &Arc<Session>, at_terminal: bool, discovers: bool
     let mut serves = node.ready();
     let joins = !discovers && is_no_member(node);
     thread::Builder::new().name("notices-of-node".to_owned()).spawn(move || {
-        if at_terminal && known.0.is_some() {
+        if reports_leaders && known.0.is_some() {
             terminal::notice(&leadership(&known, &own));
         }
         for notice in events {
@@ -199,17 +212,17 @@ fn watch(node: &Node, session: &Arc<Session>, at_terminal: bool, discovers: bool
                 Some(Event::Removed) if serves => drop(session.end(Ending::Removed)),
                 Some(Event::Removed) => {
                     let anew = format!("it waits until it is added again: type `add {own}` at a member");
-                    terminal::notice(&format!("this node was removed from its cluster; {anew}\n"));
+                    log::notice(&format!("this node was removed from its cluster; {anew}"));
                 }
                 _ => {}
             }
             if joins && notice.event() == Some(&Event::Admitted) {
                 let promote = format!("`promote {own}`, at a member, has it vote");
-                terminal::notice(&format!("added: this node catches up; {promote}\n"));
+                log::notice(&format!("added: this node catches up; {promote}"));
             }
             let Some(Event::Leader { leader, term }) = notice.event() else { continue };
             let news = (leader.clone(), *term);
-            if at_terminal && news != known {
+            if reports_leaders && news != known {
                 terminal::notice(&leadership(&news, &own));
             }
             known = news;
@@ -217,6 +230,33 @@ fn watch(node: &Node, session: &Arc<Session>, at_terminal: bool, discovers: bool
         session.end(Ending::Node);
     })?;
     Ok(())
+}
+
+/// Logs every few seconds how far this node is, while it catches up with the leader.
+fn report_catching_up(node: &Node) -> io::Result<()> {
+    let node = node.clone();
+    let report = move || {
+        let mut was_behind = false;
+        loop {
+            thread::sleep(CATCH_UP_INTERVAL);
+            let Ok(status) = node.status() else { return };
+            let own = status.members.iter().find(|member| member.node_id == status.node_id);
+            let behind = own.and_then(|own| match (own.snapshot_bytes, own.lag) {
+                (Some(bytes), _) => Some(format!("{} of a snapshot are received", size(bytes))),
+                (None, Some(lag @ 1..)) => Some(format!("it lacks {}", count(lag, "entry", "entries"))),
+                (None, _) => None,
+            });
+            match behind.as_ref().filter(|_| status.leader.is_some()) {
+                Some(how_far) => info!(node = %status.node_id, "this node catches up: {how_far}"),
+                None if was_behind && behind.is_none() => {
+                    info!(node = %status.node_id, "this node has caught up")
+                }
+                None => {}
+            }
+            was_behind = behind.is_some();
+        }
+    };
+    thread::Builder::new().name("catching-up".to_owned()).spawn(report).map(drop)
 }
 
 fn leadership((leader, term): &(Option<NodeId>, Term), own: &NodeId) -> String {
@@ -234,7 +274,7 @@ fn talk(node: &Node, session: &Arc<Session>, is_ready: Receiver<()>) -> io::Resu
         match is_ready.recv_timeout(BEFORE_READY) {
             Ok(()) => {}
             Err(RecvTimeoutError::Timeout) => {
-                terminal::notice("the node is still starting: `status` says what it waits for\n");
+                log::notice("the node is still starting: `status` says what it waits for");
             }
             // The node does not start.
             Err(RecvTimeoutError::Disconnected) => return,
@@ -242,7 +282,7 @@ fn talk(node: &Node, session: &Arc<Session>, is_ready: Receiver<()>) -> io::Resu
         let served = prompt::open()
             .and_then(|editor| prompt::serve(&node, |range| node.watch(range), editor, &session));
         if let Err(error) = served {
-            terminal::notice(&format!("the terminal fails: {error}\n"));
+            log::notice(&format!("the terminal fails: {error}"));
         }
         session.end(Ending::Quit);
     })?;

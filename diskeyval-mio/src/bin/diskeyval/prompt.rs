@@ -7,12 +7,12 @@ use std::thread;
 use std::time::Duration;
 
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Command, Operate, error_reply, update_line};
+use diskeyval_host::command::{Operate, update_line};
 use diskeyval_mio::{Error, KeyRange, WatchEvent, Watcher};
 use rustyline::error::ReadlineError;
 use rustyline::{Config, DefaultEditor};
 
-use crate::commands::list;
+use crate::commands::{self, InProcess, Source};
 use crate::session::Session;
 use crate::terminal;
 
@@ -51,13 +51,15 @@ pub(crate) fn serve(
             Err(error) => return Err(error),
         };
         let _busy = session.busy();
-        match Command::parse(line.as_bytes()) {
-            Ok(None) => {}
-            Ok(Some(Command::Request(Request::Quit))) => return Ok(()),
-            Ok(Some(Command::Request(Request::Help))) => help(&mut out)?,
-            Ok(Some(Command::Request(Request::Watch { range }))) => watch(begin_watch(range), &mut editor)?,
-            Ok(Some(command)) => writeln!(out, "{}", command.answer(node))?,
-            Err(why) => writeln!(out, "{}", error_reply(&why))?,
+        match Request::parse(line.as_bytes()) {
+            Ok(Some(Request::Quit)) => return Ok(()),
+            Ok(Some(Request::Watch { range })) => watch(begin_watch(range), &mut editor)?,
+            _ => {
+                if let Err(failure) = commands::run(&mut InProcess::new(node), line.as_bytes(), Source::Stdin)
+                {
+                    failure.report_line(None);
+                }
+            }
         }
     }
     Ok(())
@@ -94,12 +96,4 @@ fn watch(begun: Result<Watcher, Error>, editor: &mut DefaultEditor) -> Result<()
         Ok(_) | Err(ReadlineError::Eof | ReadlineError::Interrupted | ReadlineError::Signal(_)) => Ok(()),
         Err(error) => Err(error),
     }
-}
-
-fn help(out: &mut impl Write) -> io::Result<()> {
-    writeln!(
-        out,
-        "{}  What fails answers `refused: WHY` (certainly no effect), or `unknown: WHY` (perhaps, or later).",
-        list()
-    )
 }

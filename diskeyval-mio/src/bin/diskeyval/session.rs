@@ -82,10 +82,21 @@ impl Drop for Busy<'_> {
 /// From now on, SIGINT and SIGTERM request an orderly end. The second signal ends the process at once.
 #[cfg(unix)]
 pub(crate) fn heed_signals(session: &Arc<Session>) -> std::io::Result<()> {
-    use signal_hook::consts::{SIGINT, SIGTERM};
-    use signal_hook::iterator::Signals;
+    end_on(&[signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM], session)
+}
 
-    let mut signals = Signals::new([SIGINT, SIGTERM])?;
+/// From now on, closing the terminal requests an orderly end, too.
+pub(crate) fn heed_hangup(session: &Arc<Session>) -> std::io::Result<()> {
+    #[cfg(unix)]
+    end_on(&[signal_hook::consts::SIGHUP], session)?;
+    #[cfg(not(unix))]
+    let _ = session;
+    Ok(())
+}
+
+#[cfg(unix)]
+fn end_on(signals: &[i32], session: &Arc<Session>) -> std::io::Result<()> {
+    let mut signals = signal_hook::iterator::Signals::new(signals)?;
     let session = session.clone();
     std::thread::Builder::new().name("signals".to_owned()).spawn(move || {
         for signal in signals.forever() {
@@ -137,8 +148,19 @@ impl Hangups {
     }
 }
 
-/// On this system, signals end the process.
+/// From now on, Ctrl-C requests an orderly end. The second one ends the process at once. This system only sets a flag.
 #[cfg(not(unix))]
-pub(crate) fn heed_signals(_: &Arc<Session>) -> std::io::Result<()> {
+pub(crate) fn heed_signals(session: &Arc<Session>) -> std::io::Result<()> {
+    use signal_hook::consts::SIGINT;
+
+    let (session, is_pressed) = (session.clone(), Arc::new(AtomicBool::new(false)));
+    signal_hook::flag::register(SIGINT, is_pressed.clone())?;
+    std::thread::Builder::new().name("signals".to_owned()).spawn(move || {
+        while !(is_pressed.swap(false, Ordering::Relaxed) && session.end(Ending::Signal)) {
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        terminal::restore();
+        process::exit(128 + SIGINT);
+    })?;
     Ok(())
 }

@@ -1,11 +1,39 @@
 //! The terminal: its original settings, and output besides the prompt.
 
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, SyncSender};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use rustyline::ExternalPrinter;
+
+use crate::args::When;
+
+static IS_PRETTY: AtomicBool = AtomicBool::new(false);
+
+/// Decides whether answers are printed for people.
+pub(crate) fn set_pretty(when: When) {
+    IS_PRETTY
+        .store(when == When::Always || when == When::Auto && io::stdout().is_terminal(), Ordering::Relaxed);
+}
+
+pub(crate) fn is_pretty() -> bool {
+    IS_PRETTY.load(Ordering::Relaxed)
+}
+
+/// Returns `true` if stdin is `/dev/null`, as that of a service or a scheduled job is.
+pub(crate) fn is_stdin_a_null_device() -> bool {
+    #[cfg(unix)]
+    {
+        use rustix::fs::{FileType, fstat};
+        let is_device =
+            fstat(io::stdin()).is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_char_device());
+        is_device && !io::stdin().is_terminal()
+    }
+    #[cfg(not(unix))]
+    false
+}
 
 /// The largest number of notices that wait for the prompt.
 const MAX_WAITING: usize = 1024;

@@ -11,12 +11,13 @@ use diskeyval_mio::FlightRecording;
 use diskeyval_sim::timeline::Timeline;
 
 use crate::exit::Failure;
+use crate::terminal;
 
 /// Show what happened, from the flight recordings of one or more nodes
 ///
 /// Prints the faults, the elections and the slowest requests, and draws the messages in an HTML page. The recordings are
 /// joined by what the nodes sent each other, so their clocks may differ. `diskeyval ctl record FILE` takes a recording, and
-/// a node writes one to its directory when it halts, loses its leader, or takes over a second for a write.
+/// a node writes one to its directory when it stops, halts, loses its leader, or takes over a second for a write.
 #[derive(Debug, clap::Args)]
 #[command(
     verbatim_doc_comment,
@@ -30,7 +31,7 @@ pub(crate) struct TimelineArgs {
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
-    /// Explain this moment, and draw the messages around it: a second as in the tables, or HH:MM:SS in UTC
+    /// Explain this moment, and draw the messages around it: a second as in the tables, or HH:MM:SS in UTC [default: the longest fault]
     #[arg(long, value_name = "TIME")]
     at: Option<Moment>,
 
@@ -96,9 +97,9 @@ pub(crate) fn run(args: &TimelineArgs) -> Result<(), Failure> {
     };
     let at =
         args.at.map(|at| at.within(timeline.start(), timeline.length()).ok_or_else(outside)).transpose()?;
-    let mut text = timeline.to_string();
+    let mut text = if terminal::is_pretty() { format!("{timeline:#}") } else { timeline.to_string() };
     if let Some(at) = at {
-        text += &format!("\nAt second {:.3}\n{}\n", at.as_secs_f64(), timeline.explain(at));
+        text += &format!("\nAt second {:.3}\n{}\n", at.as_secs_f64(), timeline.describe(at));
     }
     // The page is written even if stdout is closed.
     let _ = io::stdout().write_all(text.as_bytes());

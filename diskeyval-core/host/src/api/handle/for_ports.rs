@@ -179,7 +179,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn members(&self) -> Result<Vec<MemberStatus>, Error> {
-        wait(self.as_ref().require_node()?.members())
+        wait(self.as_ref().members())
     }
 
     fn leader_id(&self) -> Option<NodeId> {
@@ -187,7 +187,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn status(&self) -> Result<Status, Error> {
-        wait(self.as_ref().require_node()?.status())
+        wait(self.as_ref().status())
     }
 
     fn metrics(&self) -> Metrics {

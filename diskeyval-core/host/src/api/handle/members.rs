@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::{
-    Error, MemberChange, MemberStatus, Metrics, NodeId, Part, Read, Recovery, Refusal, Request, Status,
-    StorageFault,
+    Answer, Error, MemberChange, MemberStatus, Metrics, NodeId, Part, Read, Recovery, Refusal, Request,
+    Status, StorageFault,
 };
 
 use super::{Handle, Pending, answered};
@@ -19,9 +19,14 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// # State
 impl Handle {
-    /// Returns the state of this node, and what it knows about its peers.
+    /// Returns the state of this node, and what it knows about its peers. A client gets that of its node.
     pub fn status(&self) -> Pending<Status> {
-        self.ask(Request::Status, answered!(Status, |status: Box<_>| Ok(*status)))
+        self.ask(Request::Status, |answer| match answer {
+            Answer::Status(status) => Some(Ok(*status)),
+            // How a client refuses it.
+            Answer::Snapshot(Err(error)) => Some(Err(error)),
+            _ => None,
+        })
     }
 
     /// Returns the counters since the start. Does not wait.

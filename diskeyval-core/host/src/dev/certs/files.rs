@@ -46,7 +46,23 @@ pub struct Files {
 /// [`CertsError::Exists`] if one of the files exists, [`CertsError::HalfAuthority`] if only one file of the
 /// CA exists. Each error says what to do.
 pub fn write_new(dir: &Path, nodes: &[NodeId], clients: &[String]) -> Result<Written, CertsError> {
-    write(dir, None, nodes, clients)
+    write(dir, None, nodes, clients, &[])
+}
+
+/// Works like [`write_new`], or with a secret like [`write_from_secret`]. The certificates of the nodes also
+/// get these DNS names or IP addresses ([`Authority::issue_node_for_hosts`]).
+///
+/// # Errors
+/// As these functions; [`CertsError::BadHost`].
+#[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
+pub fn write_for_hosts(
+    dir: &Path,
+    secret: Option<&diskeyval_proto::Secret>,
+    nodes: &[NodeId],
+    clients: &[String],
+    hosts: &[String],
+) -> Result<Written, CertsError> {
+    write(dir, secret.map(authority_of).transpose()?, nodes, clients, hosts)
 }
 
 /// Works like [`write_new`], with the CA of a secret. `ca.pem` gets the CAs of all its lines, and no key of a CA is written.
@@ -60,10 +76,15 @@ pub fn write_from_secret(
     nodes: &[NodeId],
     clients: &[String],
 ) -> Result<Written, CertsError> {
+    write_for_hosts(dir, Some(secret), nodes, clients, &[])
+}
+
+#[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
+fn authority_of(secret: &diskeyval_proto::Secret) -> Result<Authority, CertsError> {
     let derived = crate::net::secret::Secrets::read(secret).and_then(|secrets| secrets.authorities());
     let (certs, key) =
         derived.map_err(|error| CertsError::BadAuthority { part: "key", why: error.to_string() })?;
-    write(dir, Some(Authority::from_pem(&certs, &key)?), nodes, clients)
+    Authority::from_pem(&certs, &key)
 }
 
 fn write(
@@ -71,6 +92,7 @@ fn write(
     given: Option<Authority>,
     nodes: &[NodeId],
     clients: &[String],
+    hosts: &[String],
 ) -> Result<Written, CertsError> {
     let (ca_cert, ca_key) = (dir.join("ca.pem"), dir.join("ca-key.pem"));
     let nodes = nodes.iter().map(|id| (Identity::Node(id.clone()), id.to_string()));
@@ -102,7 +124,7 @@ fn write(
         (None, false, true) => return Err(CertsError::HalfAuthority { found: ca_key, missing: ca_cert }),
     };
     let issue = |files: &Files| match &files.identity {
-        Identity::Node(id) => authority.issue_node(id),
+        Identity::Node(id) => authority.issue_node_for_hosts(id, hosts),
         Identity::Client(name) => authority.issue_client(name),
     };
     let issued: Vec<Issued> = wanted.iter().map(issue).collect::<Result<_, _>>()?;

@@ -10,23 +10,24 @@
 //! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
 //!   followed by that many bytes, then the answer to `backup`.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
+//! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
 
 use std::io::{self, BufReader, Write};
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
-use diskeyval_proto::{BackupStream, Error, Refusal};
+use diskeyval_proto::{Error, Refusal};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::wait;
 use crate::command::line::{Line, read_line};
 use crate::command::request::Request;
 use crate::command::{
-    Awaited, COMMAND_LOCK_TTL, Held, Operate, answer_line, error_reply, lock_busy_reply, lock_lost_reply,
-    text, wait_for_start,
+    Awaited, COMMAND_LOCK_TTL, CallerCommand, Held, Operate, Piece, Stream, answer_line, error_reply,
+    lock_busy_reply, lock_lost_reply, text, wait_for_start,
 };
 use crate::ports::connections::Connection;
-use crate::{BackupError, ConnectionKind, check_file_limit};
+use crate::{ConnectionKind, check_file_limit};
 
 /// The interval at which to check whether a lock is about to be lost.
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -64,51 +65,61 @@ impl<'s> Caller<'s> {
 
     /// Carries out a command that needs this connection. The node may end meanwhile.
     fn attached(&mut self, node: impl Operate, command: &[u8], is_connected: Awaited<'_>) -> io::Result<()> {
-        if command.trim_ascii() == b"record" {
-            let recording = node.record();
-            drop(node);
-            return match recording.map(|recording| recording.to_bytes()) {
-                Some(bytes) => {
-                    self.send_chunk(&bytes).and_then(|()| self.send_line(&format!("ok {}", bytes.len())))
-                }
-                None => {
-                    self.send_line("refused: this node has no flight recorder: `limits.flightBytes` is 0")
-                }
+        let timed = command.strip_prefix(b"timed ");
+        if let Ok(Some(request @ Request::Lock { .. })) = Request::parse(timed.unwrap_or(command))
+            && let Request::Lock { name, ttl: wait } = &request
+        {
+            return match wait_for_start(&node, &request, is_connected) {
+                true => self.lock(node, name, *wait, timed.is_some(), is_connected),
+                false => Ok(()),
             };
         }
-        let timed = command.strip_prefix(b"timed ");
-        let request = match Request::parse(timed.unwrap_or(command)) {
-            Ok(Some(request @ (Request::Lock { .. } | Request::Backup { .. }))) => request,
-            Ok(_) => {
-                return self.send_line(&error_reply("only `lock`, `backup` and `record` can be attached"));
+        // Only the caller knows the file of a recording.
+        let command = if command.trim_ascii() == b"record" { b"record -" } else { command };
+        let command = match CallerCommand::parse(command) {
+            Ok(Some(command)) => command,
+            Ok(None) => {
+                let why = Request::parse(timed.unwrap_or(command)).err();
+                return self
+                    .send_line(&error_reply(why.as_deref().unwrap_or("this command cannot be attached")));
             }
             Err(why) => return self.send_line(&error_reply(&why)),
         };
-        if !wait_for_start(&node, &request, is_connected) {
+        // The recording shows why a start takes long.
+        if !matches!(command, CallerCommand::Record { .. })
+            && !wait_for_start(&node, &Request::State, is_connected)
+        {
             return Ok(());
         }
-        let failed = |error: Error| text::one_line(&format!("{error}"));
-        match request {
-            Request::Lock { name, ttl: wait } => {
-                if check_file_limit(self.stream, ConnectionKind::Program).is_ok() {
-                    self.connection.set_holds_lock();
-                }
-                match node.hold(&name, COMMAND_LOCK_TTL, wait, is_connected) {
-                    Ok(Some(lock)) => {
-                        drop(node);
-                        self.hold(&name, lock, timed.is_some())
-                    }
-                    Ok(None) => self.send_line(&lock_busy_reply(&name)),
-                    Err(error) => self.send_line(&failed(error)),
-                }
+        let mut stream = Stream::of_node(&node, &command);
+        drop(node);
+        loop {
+            match stream.next_piece() {
+                Piece::Chunk(bytes) => self.send_chunk(&bytes)?,
+                Piece::Answer(line) => return self.send_line(&line),
             }
-            _ => match node.backup() {
-                Ok(backup) => {
-                    drop(node);
-                    self.send(backup)
-                }
-                Err(error) => self.send_line(&failed(error)),
-            },
+        }
+    }
+
+    /// Waits for a lock, and holds it for the caller.
+    fn lock(
+        &mut self,
+        node: impl Operate,
+        name: &[u8],
+        wait: Duration,
+        is_timed: bool,
+        is_connected: Awaited<'_>,
+    ) -> io::Result<()> {
+        if check_file_limit(self.stream, ConnectionKind::Program).is_ok() {
+            self.connection.set_holds_lock();
+        }
+        match node.hold(name, COMMAND_LOCK_TTL, wait, is_connected) {
+            Ok(Some(lock)) => {
+                drop(node);
+                self.hold(name, lock, is_timed)
+            }
+            Ok(None) => self.send_line(&lock_busy_reply(name)),
+            Err(error) => self.send_line(&text::one_line(&error.to_string())),
         }
     }
 
@@ -154,20 +165,6 @@ impl<'s> Caller<'s> {
             }
         }
         read_line(&mut self.input, self.longest)
-    }
-
-    fn send(&mut self, backup: BackupStream) -> io::Result<()> {
-        let revision = backup.revision();
-        for chunk in backup {
-            match chunk {
-                Ok(bytes) => self.send_chunk(&bytes)?,
-                Err(fault) => {
-                    let why = format!("refused: {}", BackupError::Memory(fault));
-                    return self.send_line(&text::one_line(&why));
-                }
-            }
-        }
-        self.send_line(&format!("ok {revision}"))
     }
 
     fn send_chunk(&mut self, bytes: &[u8]) -> io::Result<()> {

@@ -2,7 +2,9 @@
 
 use std::fmt::Display;
 
-use diskeyval_proto::{CertificateStatus, Finding, MemberStatus, Metrics, Part, Status, explain};
+use diskeyval_proto::{CertificateStatus, MemberStatus, Metrics, Part, Status};
+
+use crate::command::problems;
 
 /// The page, with markers for its title, its content and the certificates. Its script loads the page again and again, and draws
 /// curves from the counters in it.
@@ -18,12 +20,6 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
     };
     let members = status.members.iter().filter(|member| member.part != Part::Stranger);
     let members: String = members.map(|member| self::member(status, member)).collect();
-    let note = match &status.leader {
-        Some(leader) if *leader != status.node_id => {
-            format!("<p class=note>Only the leader knows the lag: see the page of {}.</p>", escape(leader))
-        }
-        _ => String::new(),
-    };
     let content = format!(
         "<main data-writes={writes} data-reads={reads}>\
          <p class=note>diskeyval node {own}</p>\
@@ -31,7 +27,7 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
          <p>Term {term}, {keys} keys, {log} of log</p>\
          {findings}\
          <h2>Members</h2>\
-         <table><tr><th>Node<th>Role<th>Lag</tr>{members}</table>{note}</main>",
+         <table><tr><th>Node<th>Role<th>Version<th>Lag</tr>{members}</table></main>",
         writes = metrics.commits_applied,
         reads = metrics.read_barriers_requested,
         term = status.term,
@@ -63,21 +59,8 @@ fn fill(title: &str, content: &str, certificates: &str) -> String {
 
 /// Lists the problems, or says that there is none.
 fn findings(status: &Status) -> String {
-    let explanation = explain(std::slice::from_ref(status));
-    // The heading names the leader. Under load, a log is always a little ahead of another, and the table shows how much.
-    let is_problem = |finding: &&Finding| {
-        !matches!(
-            finding,
-            Finding::Led { .. }
-                | Finding::NoLeader
-                | Finding::Fine { .. }
-                | Finding::Uncommitted { .. }
-                | Finding::Lags { .. }
-                | Finding::Applies { .. }
-        )
-    };
-    let problems = explanation.findings.iter().filter(is_problem);
-    let problems: String = problems.map(|problem| format!("<li>{}", escape(problem))).collect();
+    let problems: String =
+        problems(status).iter().map(|problem| format!("<li>{}", escape(problem))).collect();
     match (problems.as_str(), &status.leader) {
         ("", Some(_)) => "<ul class=findings><li class=fine>nothing is wrong</ul>".into(),
         _ => format!("<ul class=findings>{problems}</ul>"),
@@ -112,8 +95,9 @@ fn member(status: &Status, member: &MemberStatus) -> String {
     }
     let troubles: String =
         troubles.iter().map(|why| format!("<small class=trouble>{}</small>", escape(why))).collect();
+    let version = escape(&member.version.as_deref().unwrap_or("?"));
     let (name, address) = (escape(&member.node_id), escape(&member.address));
-    format!("<tr><td><b>{name}</b><small>{address}</small>{troubles}<td>{role}<td>{lag}</tr>")
+    format!("<tr><td><b>{name}</b><small>{address}</small>{troubles}<td>{role}<td>{version}<td>{lag}</tr>")
 }
 
 fn certificates(status: &Status) -> String {

@@ -38,6 +38,7 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
             quota_bytes: None,
             version: None,
             lag: None,
+            snapshot_bytes: None,
             matched,
             heard,
         },
@@ -81,6 +82,7 @@ fn some_status() -> impl Strategy<Value = Status> {
             redis_certificates: alloc::vec::Vec::new(),
             discovery: None,
             latencies: Default::default(),
+            revision_ages: Default::default(),
         },
     )
 }

@@ -25,6 +25,7 @@ use crate::types::{ConfigError, NodeId};
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(expecting = "an object such as {\"name\": \"web\", \"prefix\": \"app/\"}")]
 #[non_exhaustive]
 pub struct ClientAccess {
     /// Name in the certificate of the client, or `*` for every client that has one of the cluster's CA.
@@ -114,6 +115,7 @@ fn check_instance(name: &str) -> Result<(), ConfigError> {
 /// ```
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(expecting = "an object with options")]
 #[non_exhaustive]
 pub struct ClientConfig {
     /// Name of the client, as in its certificate.

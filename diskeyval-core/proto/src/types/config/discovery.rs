@@ -12,6 +12,7 @@ use crate::types::ConfigError;
 /// Where the replicas of a cluster are, and how many of them vote.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(expecting = "an object such as {\"names\": [\"app.internal:8050\"]}")]
 #[non_exhaustive]
 pub struct Discovery {
     /// Names or addresses, each with its port. Together they must list every replica, also those that are not ready.

@@ -8,6 +8,7 @@ use crate::types::ConfigError;
 /// dropped silently.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
+#[serde(expecting = "an object such as {\"maxValue\": 1048576}")]
 #[non_exhaustive]
 pub struct Limits {
     /// Longest key in bytes, 1 B to 64 KiB. Default: 4 KiB.

@@ -22,6 +22,7 @@ use crate::types::ConfigError;
 /// ```
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(expecting = "an object such as {\"listen\": \"127.0.0.1:6379\"}")]
 #[non_exhaustive]
 pub struct Redis {
     /// Address to listen on. Port 0 takes a free one.
@@ -57,6 +58,7 @@ pub struct Redis {
 /// the files.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[serde(expecting = "an object: {} for the certificate of the node, or {\"cert\": FILE, \"key\": FILE}")]
 #[non_exhaustive]
 pub struct RedisTls {
     /// PEM file with another certificate, followed by its intermediates.

@@ -75,6 +75,7 @@ impl fmt::Debug for Tls {
 /// stay in use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(expecting = "an object such as {\"cert\": FILE, \"key\": FILE, \"ca\": FILE}")]
 #[non_exhaustive]
 pub struct TlsFiles {
     /// File with the certificate of this node, followed by its intermediates, if any.

@@ -2,19 +2,21 @@
 //!
 //! Each answer of the node counts from when its question was sent, so a late answer promises nothing that is no longer true.
 
-use std::io::{BufRead, BufReader, ErrorKind, Write};
+use std::io::{BufRead, Write};
 use std::mem;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::Duration;
 
 use diskeyval_core::Instant;
+use diskeyval_host::Clock;
 use diskeyval_host::command::{COMMAND_GRACE, lock_lost_reply};
-use diskeyval_host::{Clock, connect};
 
 use super::Connection;
 use super::attached::IS_OLDER;
+use super::liveness::{ask_once, is_timeout};
+use crate::commands::Target;
 use crate::exit::Failure;
 use crate::locked::{Job, Tenure, Validity};
 
@@ -34,8 +36,8 @@ const SHORT_GRACE: Duration = Duration::from_secs(2);
 const PROBE_EVERY: Duration = Duration::from_millis(250);
 
 impl Connection<'_> {
-    /// Runs a command while the node with this control socket holds a lock for it.
-    pub(super) fn with_lock(mut self, job: &Job<'_>, socket: &Path) -> Result<(), Failure> {
+    /// Runs a command while the node holds a lock for it.
+    pub(super) fn with_lock(mut self, job: &Job<'_>) -> Result<(), Failure> {
         let mut ask = |how: &[u8]| self.request(&[how, &job.line].concat()).map_err(Failure::without_lock);
         let mut answer = ask(b"attached timed ")?;
         let is_untimed = answer.starts_with(IS_UNTIMED);
@@ -46,7 +48,8 @@ impl Connection<'_> {
         let text = text.trim_end();
         match text.strip_prefix("ok ").map(str::parse) {
             Some(Ok(token)) => {
-                let signs_of_life = is_untimed.then(|| probe(socket.to_owned())).transpose()?;
+                let signs_of_life = is_untimed.then(|| probe(self.socket.to_owned())).transpose()?;
+                self.answers.get_mut().leave_timeouts_to_caller();
                 let lock = OfNode {
                     node: self,
                     lock_lost_reply: lock_lost_reply(&job.name),
@@ -100,9 +103,7 @@ impl OfNode<'_> {
             Ok(_) if self.line.ends_with(b"\n") => Received::Line(
                 String::from_utf8_lossy(mem::take(&mut self.line).trim_ascii_end()).into_owned(),
             ),
-            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
-                Received::Nothing
-            }
+            Err(error) if is_timeout(&error) => Received::Nothing,
             Ok(_) | Err(_) => Received::End,
         }
     }
@@ -186,13 +187,9 @@ fn probe(socket: PathBuf) -> Result<Receiver<Instant>, Failure> {
     let probe = move || {
         loop {
             let asked = clock.now();
-            // A connection that stayed open would be closed for other callers, or keep them out.
-            let answered = connect(&socket).and_then(|mut stream| {
-                // A node that refuses the connection has sent the reason, which is an answer, too.
-                let _ = stream.write_all(b"leader\n");
-                BufReader::new(stream).skip_until(b'\n')
-            });
-            if answered.is_ok_and(|length| length > 0) && sender.send(asked).is_err() {
+            if ask_once(&socket, "leader").is_ok_and(|answer| !answer.is_empty())
+                && sender.send(asked).is_err()
+            {
                 return;
             }
             thread::sleep(PROBE_EVERY);

@@ -1,0 +1,93 @@
+//! The commands `locks` and `unlock --force`.
+
+use bytes::Bytes;
+use diskeyval_proto::internal::{Age, OpExt, StatusExt};
+use diskeyval_proto::{Error, Expect, KeyRange, LeaseId, Op, Scan, Status, Versioned};
+use serde::Serialize;
+
+use super::answer::{Operate, json};
+use super::text;
+use crate::api::lock_queue::{QUEUES, parse_queue_key, queue_prefix};
+
+/// A process in the queue of a lock.
+struct Place {
+    name: Vec<u8>,
+    key: Bytes,
+    lease: LeaseId,
+    found: Versioned,
+}
+
+/// Returns the places with a prefix, lock by lock, each holder first. The number of leases bounds their number.
+fn places(node: &impl Operate, prefix: &[u8]) -> Result<Vec<Place>, Error> {
+    let (mut places, mut next) = (Vec::new(), Some(Scan::from(KeyRange::prefix(prefix))));
+    while let Some(scan) = next {
+        let page = node.scan(scan)?;
+        places.extend(page.pairs.into_iter().filter_map(|(key, found)| {
+            let (name, lease) = parse_queue_key(&key)?;
+            Some(Place { name: name.into(), lease, key, found })
+        }));
+        next = page.next;
+    }
+    places.sort_by(|one, other| (&one.name, one.found.revision).cmp(&(&other.name, other.found.revision)));
+    Ok(places)
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Process {
+    name: String,
+    token: u64,
+    /// The time since it asked for the lock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    age_seconds: Option<u64>,
+    /// It asked before the node started, so its age is greater.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_older: bool,
+}
+
+impl Process {
+    fn of(place: &Place, status: Option<&Status>) -> Process {
+        let age = status.map(|status| status.age_of(place.found.revision));
+        Process {
+            name: text::name(&place.found.value).into_owned(),
+            token: place.found.revision,
+            age_seconds: age.map(|(Age::About(age) | Age::Over(age))| age.as_secs()),
+            is_older: matches!(age, Some(Age::Over(_))),
+        }
+    }
+}
+
+pub(super) fn list(node: &impl Operate) -> Result<String, Error> {
+    #[derive(Serialize)]
+    struct Queue {
+        lock: String,
+        holder: Process,
+        waiters: Vec<Process>,
+    }
+
+    let places = places(node, QUEUES.as_bytes())?;
+    // An older node tells a client no status, and so no ages.
+    let status = node.status().ok();
+    let process = |place| Process::of(place, status.as_ref());
+    let queues = places.chunk_by(|one, other| one.name == other.name).map(|queue| Queue {
+        lock: text::name(&queue[0].name).into_owned(),
+        holder: process(&queue[0]),
+        waiters: queue[1..].iter().map(process).collect(),
+    });
+    Ok(json(&queues.collect::<Vec<_>>()))
+}
+
+/// Takes a lock from its holder. With a token, only from that holder.
+pub(super) fn force_unlock(node: &impl Operate, name: &[u8], token: Option<u64>) -> Result<String, Error> {
+    let shown = text::escape(name);
+    let Some(Place { key, lease, found, .. }) = places(node, &queue_prefix(name))?.into_iter().next() else {
+        return Ok(format!("refused: nobody holds the lock \"{shown}\": `locks` lists those that are held"));
+    };
+    let held = token.unwrap_or(found.revision);
+    // A client cannot end the lease of another process. The holder watches its key, too.
+    let ops = [Op::check(key.clone(), Expect::Revision(held)), Op::revoke(lease), Op::delete(key)];
+    Ok(match node.batch(ops.into())?.applied {
+        true => format!("ok {held} {}", text::escape(&found.value)),
+        false => format!("refused: the token {held} does not hold the lock \"{shown}\": see `locks`"),
+    })
+}

@@ -1,0 +1,54 @@
+//! Changes of the members, with the checks that keep a typing mistake from succeeding.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_proto::{Error, Member, MemberChange, NodeId, Part, Read};
+
+use super::answer::Operate;
+use crate::log;
+
+/// The time limit: a new member may have to receive a large snapshot.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
+
+pub(super) fn change(node: &impl Operate, change: MemberChange) -> Result<String, Error> {
+    let mistake = match &change {
+        _ if node.is_client() => None,
+        MemberChange::AddLearner { member: Member { node: id, address: None } } => check_addition(node, id),
+        MemberChange::Remove { node: id } => check_removal(node, id),
+        _ => None,
+    };
+    match mistake {
+        Some(why) => Ok(format!("refused: {why}")),
+        None => node.submit_change(change, CHANGE_TIMEOUT).map(|revision| format!("ok {revision}")),
+    }
+}
+
+/// `add K` is `add K BY` without its number more often than it is a member without an address.
+fn check_addition(node: &impl Operate, id: &NodeId) -> Option<String> {
+    let key = || Bytes::copy_from_slice(id.as_str().as_bytes());
+    let found = node.get_with(key(), Read::Linearizable).or_else(|_| node.get_with(key(), Read::Local));
+    let is_known =
+        node.status().is_ok_and(|status| status.members.iter().any(|member| member.node_id == *id));
+    match found {
+        _ if is_known => None,
+        Ok(Some(_)) => {
+            Some(format!("{id} is a key: `add {id} 1` counts, and `add {id}=HOST:PORT` adds a member"))
+        }
+        _ => {
+            tracing::warn!(target: log::HANDLE, node = %node.id(), "{id} is added as a member without an address: `remove {id}` undoes that");
+            None
+        }
+    }
+}
+
+/// The library takes the removal of a stranger for done, which would hide a wrong name.
+fn check_removal(node: &impl Operate, id: &NodeId) -> Option<String> {
+    // After this read the node knows every member that was added before. Without a majority, the change says what is wrong.
+    node.get_with(Bytes::new(), Read::Linearizable).ok()?;
+    let mut members = node.status().ok()?.members;
+    members.retain(|member| member.part != Part::Stranger);
+    let names: Vec<&str> = members.iter().map(|member| member.node_id.as_str()).collect();
+    (!names.contains(&id.as_str()))
+        .then(|| format!("{id} is no member, or was removed before: the members are {}", names.join(", ")))
+}

@@ -1,0 +1,158 @@
+//! Answers that come in chunks: backups, flight recordings, lists of keys, and exports.
+
+use std::fmt::Write;
+
+use bytes::Bytes;
+use diskeyval_proto::internal::{KeyRangeExt, ViewExt};
+use diskeyval_proto::{BackupStream, Error, KeyRange, Read, Scan, View};
+use serde::Serialize;
+
+use super::answer::{Operate, error_reply, json, not_for_clients};
+use super::for_callers::CallerCommand;
+use super::text;
+use crate::BackupError;
+use crate::api::lock_queue::parse_queue_key;
+
+/// A chunk of lines ends at this size, or after this many keys.
+const CHUNK_BYTES: usize = 256 << 10;
+const CHUNK_KEYS: usize = 4096;
+
+/// A part of a long answer.
+#[derive(Debug)]
+pub enum Piece {
+    /// The next bytes.
+    Chunk(Bytes),
+    /// The line after the last chunk. Unless it begins with `ok`, the chunks are incomplete.
+    Answer(String),
+}
+
+/// A long answer. All of it is of one revision.
+pub struct Stream<'n>(Box<dyn FnMut() -> Piece + 'n>);
+
+impl<'n> Stream<'n> {
+    /// Begins the answer of a node, which may end meanwhile.
+    pub fn of_node(node: &impl Operate, command: &CallerCommand) -> Stream<'n> {
+        let list = |prefix: &[u8], form| {
+            node.view_with(Read::Linearizable)
+                .map(|view| Stream::of_view(view, KeyRange::prefix(prefix), form))
+        };
+        let begun = match command {
+            CallerCommand::Keys { prefix } => list(prefix, Form::Keys),
+            CallerCommand::Export { prefix, .. } => list(prefix, Form::Export),
+            CallerCommand::Backup { .. } => node.backup().map(Stream::of_backup),
+            CallerCommand::Record { .. } => Ok(match node.record() {
+                Some(recording) => Stream::of_bytes(recording.to_bytes().into()),
+                None => Stream::of_line(
+                    "refused: this node has no flight recorder: `limits.flightBytes` is 0".into(),
+                ),
+            }),
+            CallerCommand::GetRaw { .. } | CallerCommand::SetFile { .. } | CallerCommand::Import { .. } => {
+                Ok(Stream::of_line(error_reply("this command has no long answer")))
+            }
+        };
+        begun.unwrap_or_else(|error| Stream::of_line(failed(&error)))
+    }
+
+    /// Begins the answer of a client, which reads page by page.
+    pub fn of_client(client: &'n impl Operate, command: &CallerCommand) -> Stream<'n> {
+        let (first, form) = match command {
+            CallerCommand::Keys { prefix } => {
+                (Scan::from(KeyRange::prefix(&prefix[..])).keys_only(), Form::Keys)
+            }
+            CallerCommand::Export { prefix, .. } => (Scan::from(KeyRange::prefix(&prefix[..])), Form::Export),
+            _ => return Stream::of_line(failed(&not_for_clients())),
+        };
+        let (mut next, mut count) = (Some(first), 0_usize);
+        Stream(Box::new(move || match next.take().map(|scan| client.scan(scan)) {
+            None => Piece::Answer(format!("ok {count}")),
+            Some(Err(error)) => Piece::Answer(failed(&error)),
+            Some(Ok(page)) => {
+                let mut lines = String::new();
+                for (key, found) in &page.pairs {
+                    count += usize::from(form.write(&mut lines, key, &found.value, None));
+                }
+                next = page.next;
+                Piece::Chunk(lines.into())
+            }
+        }))
+    }
+
+    /// Returns the next piece. Do not call it after the answer.
+    pub fn next_piece(&mut self) -> Piece {
+        (self.0)()
+    }
+
+    fn of_line(line: String) -> Stream<'n> {
+        Stream(Box::new(move || Piece::Answer(line.clone())))
+    }
+
+    fn of_bytes(bytes: Bytes) -> Stream<'n> {
+        let (length, mut bytes) = (bytes.len(), Some(bytes));
+        Stream(Box::new(move || {
+            bytes.take().map_or_else(|| Piece::Answer(format!("ok {length}")), Piece::Chunk)
+        }))
+    }
+
+    fn of_backup(mut backup: BackupStream) -> Stream<'n> {
+        Stream(Box::new(move || match backup.next() {
+            Some(Ok(bytes)) => Piece::Chunk(bytes),
+            Some(Err(fault)) => {
+                Piece::Answer(text::one_line(&format!("refused: {}", BackupError::Memory(fault))))
+            }
+            None => Piece::Answer(format!("ok {}", backup.revision())),
+        }))
+    }
+
+    fn of_view(view: View, mut range: KeyRange, form: Form) -> Stream<'n> {
+        let mut count = 0_usize;
+        Stream(Box::new(move || {
+            let (mut lines, mut last) = (String::new(), None);
+            for (key, found) in view.range(&range).take(CHUNK_KEYS) {
+                last = Some(key);
+                // A lease cannot be carried to another cluster.
+                if form == Form::Keys || !view.has_lease(key) {
+                    let seconds = view.expires_in(key).map(|left| left.as_millis().max(10) as f64 / 1000.0);
+                    count += usize::from(form.write(&mut lines, key, &found.value, seconds));
+                }
+                if lines.len() >= CHUNK_BYTES {
+                    break;
+                }
+            }
+            let Some(last) = last else { return Piece::Answer(format!("ok {count}")) };
+            range = range.rest(last, false);
+            Piece::Chunk(lines.into())
+        }))
+    }
+}
+
+/// How a key is written.
+#[derive(Clone, Copy, PartialEq)]
+enum Form {
+    Keys,
+    Export,
+}
+
+impl Form {
+    /// Appends the line of a key. Returns `false` if this form leaves the key out.
+    fn write(self, lines: &mut String, key: &[u8], value: &[u8], seconds: Option<f64>) -> bool {
+        #[derive(Serialize)]
+        struct Line<'k> {
+            key: &'k str,
+            value: &'k str,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            seconds: Option<f64>,
+        }
+
+        let line = match self {
+            Form::Keys => text::escape(key),
+            // Without its lease, the lock would be held for ever.
+            Form::Export if parse_queue_key(key).is_some() => return false,
+            Form::Export => json(&Line { key: &text::name(key), value: &text::name(value), seconds }),
+        };
+        writeln!(lines, "{line}").is_ok()
+    }
+}
+
+fn failed(error: &Error) -> String {
+    text::one_line(&error.to_string())
+}

@@ -1,0 +1,121 @@
+//! The binary form of a status, for flight recordings and remote clients. `Status` itself serializes for people, and cannot be read
+//! back. These types are part of both formats, so later fields are skipped here.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::types::{
+    Certificates, ClusterId, Incarnation, Index, Latencies, MemberStatus, NodeId, Part, RevisionAges,
+    RoleName, Standing, Status, Term,
+};
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Status")]
+pub(crate) struct StoredStatus {
+    node_id: NodeId,
+    incarnation: Incarnation,
+    cluster_id: Option<ClusterId>,
+    #[serde(with = "StoredStanding")]
+    standing: Standing,
+    #[serde(with = "StoredRole")]
+    role: RoleName,
+    term: Term,
+    leader: Option<NodeId>,
+    last_index: Index,
+    last_term: Term,
+    commit_index: Index,
+    last_applied: Index,
+    keys: usize,
+    #[serde(skip)]
+    state_bytes: usize,
+    released_index: Index,
+    log_bytes: usize,
+    #[serde(skip)]
+    log_limit: usize,
+    level: u16,
+    state_hash: u128,
+    #[serde(serialize_with = "write_members", deserialize_with = "read_members")]
+    members: Vec<MemberStatus>,
+    trouble: Option<String>,
+    #[serde(skip)]
+    certificates: Option<Certificates>,
+    #[serde(skip)]
+    redis_certificates: Vec<crate::types::CertificateStatus>,
+    #[serde(skip)]
+    discovery: Option<crate::types::DiscoveryStatus>,
+    #[serde(skip)]
+    latencies: Box<Latencies>,
+    #[serde(skip)]
+    revision_ages: RevisionAges,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Standing")]
+enum StoredStanding {
+    Opening,
+    Damaged(String),
+    Founding(String),
+    Waiting(String),
+    Removed(String),
+    Member,
+    Learner,
+    Stopping,
+    Halted(String),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "RoleName")]
+pub(crate) enum StoredRole {
+    Follower,
+    PreCandidate,
+    Candidate,
+    Leader,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Part")]
+enum StoredPart {
+    Voter,
+    Coming,
+    Going,
+    Learner,
+    Stranger,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "MemberStatus")]
+struct StoredMember {
+    node_id: NodeId,
+    #[serde(with = "StoredPart")]
+    part: Part,
+    address: String,
+    seat: Option<Incarnation>,
+    linked: bool,
+    trouble: Option<String>,
+    disk_full: bool,
+    #[serde(skip)]
+    quota_bytes: Option<usize>,
+    matched: Option<Index>,
+    heard: Option<Duration>,
+    #[serde(skip)]
+    version: Option<String>,
+    #[serde(skip)]
+    lag: Option<u64>,
+    #[serde(skip)]
+    snapshot_bytes: Option<u64>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Listed(#[serde(with = "StoredMember")] MemberStatus);
+
+fn write_members<S: Serializer>(members: &[MemberStatus], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(members.iter().cloned().map(Listed))
+}
+
+fn read_members<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<MemberStatus>, D::Error> {
+    Ok(Vec::<Listed>::deserialize(deserializer)?.into_iter().map(|member| member.0).collect())
+}

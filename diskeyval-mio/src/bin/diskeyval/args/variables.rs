@@ -1,0 +1,160 @@
+//! Options from variables of the environment: `DISKEYVAL_DATA` for `--data`.
+//!
+//! Only names of options are read. No option has the name of a variable that Kubernetes makes of a service, or that `lock` sets.
+
+use std::ffi::OsString;
+
+use clap::parser::ValueSource;
+use clap::{Arg, ArgAction, ArgMatches, Command};
+
+use crate::exit::Failure;
+
+/// The subcommands whose options describe a node or the way to it. `demo --data` must not get the directory of a real node.
+const SUBCOMMANDS: [&str; 5] = ["node", "ctl", "client", "restore", "recover"];
+
+/// Each time, somebody has to type these.
+const NEVER: [&str; 3] = ["accept-data-loss", "from", "above"];
+
+/// The options that variables have given, each with its variable.
+pub(super) struct Used(Vec<(String, String)>);
+
+impl Used {
+    /// Adds to an error which of the options in it come from variables.
+    pub(super) fn explain(&self, error: String) -> String {
+        let is_named = |option: &str| error.split([' ', '\'', '=']).any(|word| word == option);
+        let named = self.0.iter().filter(|(option, _)| is_named(option));
+        let sources: String = named.map(|(option, name)| format!("; {option} comes from {name}")).collect();
+        error + &sources
+    }
+}
+
+/// Adds the options from variables to a command line, unless it gives them, or others that exclude them.
+pub(super) fn add(
+    command: &Command,
+    mut words: Vec<OsString>,
+    variable: impl Fn(&str) -> Option<OsString>,
+) -> Result<(Vec<OsString>, Used), Failure> {
+    let mut used = Used(Vec::new());
+    let mut command = command.clone().ignore_errors(true);
+    command.build();
+    let matches = command.clone().try_get_matches_from(&words).unwrap_or_default();
+    let Some((name, given)) = matches.subcommand() else { return Ok((words, used)) };
+    let (Some(subcommand), Some(place)) =
+        (command.find_subcommand(name), words.iter().position(|word| word == name))
+    else {
+        return Ok((words, used));
+    };
+    let mut added = Vec::new();
+    for arg in subcommand.get_arguments().filter(|arg| arg.is_global_set() || SUBCOMMANDS.contains(&name)) {
+        let Some(long) = arg.get_long().filter(|long| !NEVER.contains(long) && *long != "help") else {
+            continue;
+        };
+        let variable_name = format!("DISKEYVAL_{}", long.to_uppercase().replace('-', "_"));
+        let Some(value) =
+            variable(&variable_name).filter(|value| !value.as_encoded_bytes().trim_ascii().is_empty())
+        else {
+            continue;
+        };
+        // The environment of a node has both, and its control socket is then not in its directory.
+        let is_replaced = (name, long) == ("ctl", "data")
+            && variable("DISKEYVAL_CONTROL").is_some_and(|path| !path.is_empty());
+        if !is_replaced && !is_overridden(subcommand, given, arg) {
+            added.extend(
+                options(arg, long, value).map_err(|why| Failure::input(format!("{variable_name} {why}")))?,
+            );
+            used.0.push((format!("--{long}"), variable_name));
+        }
+    }
+    words.splice(place + 1..=place, added);
+    Ok((words, used))
+}
+
+/// Returns `true` if the command line has this option, or one that excludes it.
+fn is_overridden(subcommand: &Command, given: &ArgMatches, arg: &Arg) -> bool {
+    let excludes = |one: &Arg, other: &Arg| {
+        !one.is_global_set() && subcommand.get_arg_conflicts_with(one).contains(&other)
+    };
+    let is_given = |other: &&Arg| {
+        given.ids().any(|id| id == other.get_id())
+            && given.value_source(other.get_id().as_str()) == Some(ValueSource::CommandLine)
+    };
+    subcommand
+        .get_arguments()
+        .filter(is_given)
+        .any(|other| other == arg || excludes(other, arg) || excludes(arg, other))
+}
+
+/// Returns the words that give an option this value.
+fn options(arg: &Arg, long: &str, value: OsString) -> Result<Vec<OsString>, &'static str> {
+    let option = |value: OsString| [format!("--{long}=").into(), value].into_iter().collect::<OsString>();
+    let Some(text) = value.to_str().map(str::trim) else { return Ok(vec![option(value)]) };
+    Ok(match arg.get_action() {
+        ArgAction::SetTrue => match text.to_ascii_lowercase().as_str() {
+            "true" | "1" | "yes" => vec![format!("--{long}").into()],
+            "false" | "0" | "no" => Vec::new(),
+            _ => return Err("is `true` or `false`"),
+        },
+        // As `Config::from_env` has it.
+        _ if (long, text) == ("join", "true") => vec!["--no-founding".into()],
+        ArgAction::Append => {
+            text.split([',', ' ']).filter(|item| !item.is_empty()).map(|item| option(item.into())).collect()
+        }
+        _ => vec![option(text.into())],
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+    use crate::args::Args;
+
+    fn with(variables: &str, line: &str) -> String {
+        let variable = |name: &str| {
+            variables.split(';').find_map(|one| Some(one.strip_prefix(name)?.strip_prefix('=')?.into()))
+        };
+        let words = format!("diskeyval {line}").split(' ').map(OsString::from).collect();
+        match add(&Args::command(), words, variable) {
+            Ok((words, _)) => words[1..].join(" ".as_ref()).to_string_lossy().into_owned(),
+            Err(failure) => format!("{failure:?}"),
+        }
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn the_command_line_overrides_variables() {
+        for (variables, line, expected) in [
+            ("DISKEYVAL_DATA=d", "ctl set --data 1", "ctl --data=d set --data 1"),
+            ("DISKEYVAL_DATA=d", "ctl --data e status", "ctl --data e status"),
+            ("DISKEYVAL_DATA=d", "ctl --control c status", "ctl --control c status"),
+            ("DISKEYVAL_DATA=d;DISKEYVAL_CONTROL=c", "ctl status", "ctl --control=c status"),
+            ("DISKEYVAL_DATA=d;DISKEYVAL_LOG=off", "demo", "demo --log=off"),
+            ("DISKEYVAL_DATA= ;DISKEYVAL_LOG=off", "--log info node", "--log info node"),
+            (
+                "DISKEYVAL_PEER=a=h:1, b=h:2;DISKEYVAL_REDIS_TLS=1",
+                "node",
+                "node --peer=a=h:1 --peer=b=h:2 --redis-tls",
+            ),
+            ("DISKEYVAL_PEER=a=h:1", "node --join b=h:2", "node --join b=h:2"),
+            ("DISKEYVAL_CERTS=c", "client --cert a", "client --cert a"),
+            ("DISKEYVAL_JOIN=true", "node", "node --no-founding"),
+            ("DISKEYVAL_ACCEPT_DATA_LOSS=true", "recover", "recover"),
+        ] {
+            assert_eq!(with(variables, line), expected, "{variables}");
+        }
+        assert!(with("DISKEYVAL_REDIS_TLS=on!", "node").contains("DISKEYVAL_REDIS_TLS is `true` or `false`"));
+    }
+
+    #[test]
+    fn no_option_has_the_name_of_a_variable_that_others_set() {
+        let command = Args::command();
+        let options = SUBCOMMANDS
+            .iter()
+            .filter_map(|name| command.find_subcommand(name))
+            .flat_map(Command::get_arguments);
+        for long in options.filter_map(Arg::get_long) {
+            assert!(!long.split('-').any(|word| ["port", "service", "lock"].contains(&word)), "--{long}");
+        }
+    }
+}

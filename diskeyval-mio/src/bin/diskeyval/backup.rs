@@ -1,0 +1,105 @@
+//! `restore` creates the directory of a node from a backup, and `backup verify` checks one.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
+use std::path::Path;
+use std::time::Duration;
+
+use diskeyval_core::record::utc;
+use diskeyval_host::read_backup_from;
+use diskeyval_mio::{Backup, BackupError, restore_named};
+
+use crate::args::{BackupCommand, RestoreArgs};
+use crate::exit::Failure;
+use crate::progress::{Counter, Progress};
+use crate::table::count;
+
+/// Reads a backup, from stdin if its name is `-`.
+fn read(path: &Path) -> Result<Backup, BackupError> {
+    struct Counted<R>(R, Counter);
+
+    impl<R: Read> Read for Counted<R> {
+        fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+            self.0.read(into).inspect(|read| self.1.add(*read))
+        }
+    }
+
+    let input: Box<dyn Read> = match path == Path::new("-") {
+        true => Box::new(io::stdin()),
+        false => {
+            Box::new(File::open(path).map_err(|source| BackupError::File { path: path.into(), source })?)
+        }
+    };
+    let (bytes, total) =
+        (Counter::default(), fs::metadata(path).map(|found| found.len()).ok().filter(|total| *total > 0));
+    let _progress = Progress::of_bytes("read", &bytes, total);
+    read_backup_from(Counted(input, bytes), path)
+}
+
+pub(crate) fn verify(BackupCommand::Verify { file }: &BackupCommand) -> Result<(), Failure> {
+    let backup = read(file).map_err(|error| match error {
+        BackupError::Damaged { .. } => Failure::failed(error),
+        _ => failure(error),
+    })?;
+    let date = backup.date().map(|date| format!(", made at {}", utc(date))).unwrap_or_default();
+    let keys = count(backup.view().len() as u64, "key", "keys");
+    // Stdout may be closed.
+    let _ = writeln!(
+        io::stdout(),
+        "ok: {keys} of revision {} of cluster {}{date}",
+        backup.revision(),
+        backup.cluster()
+    );
+    Ok(())
+}
+
+pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
+    let RestoreArgs { from, data, id, above, cluster } = args;
+    let backup = read(&from).map_err(failure)?;
+    let (now, date, before) = (since_1970(), backup.date(), backup.view().len());
+    let backup = backup.as_of(now);
+    let keys = backup.view().len();
+    let progress = Progress::start(move || format!("writing {keys} keys"));
+    let restored = restore_named(backup, &data, id, above, &cluster).map_err(failure)?;
+    drop(progress);
+    let text = format!(
+        "{keys} keys of revision {} restored: {} is the only member of cluster {}, from revision {}; start it with --data {}",
+        restored.kept,
+        restored.node,
+        restored.cluster,
+        restored.revision,
+        data.display()
+    );
+    // Stdout may be closed.
+    let _ = writeln!(io::stdout(), "{text}\n{}", age(date, now, before - keys));
+    Ok(())
+}
+
+/// Says when the backup was made, and what the time since has done to its keys.
+fn age(date: Option<Duration>, now: Duration, expired: usize) -> String {
+    let Some(date) = date else {
+        return "the backup has no date, so keys live as long as they had left when it was made".into();
+    };
+    let keys = if expired == 1 { "key has" } else { "keys have" };
+    let text = format!("the backup was made at {}; {expired} {keys} expired since", utc(date));
+    match date > now {
+        true => format!(
+            "{text}. That date is in the future, so no time was counted: check the clocks of both machines"
+        ),
+        false => text,
+    }
+}
+
+#[expect(clippy::disallowed_methods, reason = "the date of a backup is a time of day")]
+fn since_1970() -> Duration {
+    std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default()
+}
+
+fn failure(error: BackupError) -> Failure {
+    match error {
+        BackupError::File { .. } | BackupError::Damaged { .. } | BackupError::Directory(_) => {
+            Failure::input(error)
+        }
+        error => Failure::failed(error),
+    }
+}

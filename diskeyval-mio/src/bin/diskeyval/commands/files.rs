@@ -1,0 +1,189 @@
+//! The commands that read or write files here, or print more than a line. The node may see other files.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, IsTerminal, Read, Write};
+use std::path::{Path, PathBuf};
+
+use diskeyval_host::command::{CallerCommand, Piece, text};
+use diskeyval_host::{io_error_text, save_chunks};
+use diskeyval_mio::{BackupError, Bytes};
+
+use super::import::{self, Pair};
+use super::{Source, Target, outcome, print};
+use crate::exit::Failure;
+use crate::paths;
+use crate::progress::{Counter, Progress};
+
+/// No node takes a larger value, whatever its limits are.
+const LARGEST_VALUE: u64 = 16 << 20;
+
+pub(super) fn run(target: &mut impl Target, command: &CallerCommand, source: Source) -> Result<(), Failure> {
+    let answer = match command {
+        CallerCommand::Keys { .. } => return send(target, command, "-"),
+        CallerCommand::Export { file, .. }
+        | CallerCommand::Backup { file }
+        | CallerCommand::Record { file } => {
+            return send(target, command, file);
+        }
+        CallerCommand::GetRaw { key } => return get_raw(target, key),
+        CallerCommand::SetFile { key, file } => {
+            let value = read_value(open(file, source)?, file)?;
+            import::write(target, &[Pair { key: key.clone(), value, seconds: None }])?
+                .map_or_else(|answer| answer, |revision| format!("ok {revision}\n").into_bytes())
+        }
+        CallerCommand::Import { file } => import::run(target, open(file, source)?, file)?,
+    };
+    print(&answer);
+    outcome(&answer)
+}
+
+/// Prints a value and nothing else. Every other answer goes to stderr.
+fn get_raw(target: &mut impl Target, key: &[u8]) -> Result<(), Failure> {
+    let answer = target.request(format!("quoted get {}", quoted(key)).as_bytes())?;
+    let escaped =
+        str::from_utf8(&answer).ok().and_then(|line| line.strip_prefix("value ")?.strip_suffix('\n'));
+    let Some(value) = escaped.and_then(text::unescape) else { return on_stderr(&answer) };
+    let mut out = io::stdout();
+    let end: &[u8] = if out.is_terminal() && !value.ends_with(b"\n") { b"\n" } else { b"" };
+    out.write_all(&[&value, end].concat()).and_then(|()| out.flush()).map_err(|error| unwritable("-", &error))
+}
+
+/// Returns a key as a JSON string, as commands take it.
+pub(crate) fn quoted(key: &[u8]) -> String {
+    serde_json::Value::from(text::name(key)).to_string()
+}
+
+/// Reports an answer that must not be taken for data.
+fn on_stderr(answer: &[u8]) -> Result<(), Failure> {
+    // Stderr may be closed.
+    let _ = io::stderr().write_all(answer);
+    outcome(answer)
+}
+
+fn open(file: &str, source: Source) -> Result<Box<dyn Read>, Failure> {
+    match (file, source) {
+        ("-", Source::Stdin) => {
+            Err(Failure::input("the commands come from stdin, so `-` cannot: name a file"))
+        }
+        ("-", Source::Arguments) => Ok(Box::new(io::stdin())),
+        _ => match File::open(paths::expand(file.as_ref()).map_err(Failure::input)?) {
+            Ok(opened) => Ok(Box::new(opened)),
+            Err(error) => Err(unreadable(file, &error)),
+        },
+    }
+}
+
+fn read_value(input: impl Read, file: &str) -> Result<Vec<u8>, Failure> {
+    let mut value = Vec::new();
+    match input.take(LARGEST_VALUE + 1).read_to_end(&mut value).map_err(|error| unreadable(file, &error))?
+        as u64
+    {
+        ..=LARGEST_VALUE => Ok(value),
+        _ => Err(Failure::input(format!(
+            "{file} is larger than any value (16 MiB): store it elsewhere, and its name here"
+        ))),
+    }
+}
+
+pub(super) fn unreadable(file: &str, error: &io::Error) -> Failure {
+    Failure::input(format!("cannot read {file}: {}; check the path", io_error_text(error)))
+}
+
+fn unwritable(file: &str, error: &io::Error) -> Failure {
+    let file = if file == "-" { "stdout" } else { file };
+    Failure::failed(format!("cannot write to {file}, so the output is incomplete: {}", io_error_text(error)))
+}
+
+/// Where the chunks of an answer go.
+enum Destination {
+    /// It appears once it is complete.
+    NewFile(PathBuf),
+    /// Stdout, a named pipe or a device.
+    Stream(Box<dyn Write>),
+}
+
+impl Destination {
+    fn of(file: &str, is_text: bool) -> Result<Destination, Failure> {
+        if matches!(file, "-" | "/dev/stdout") {
+            return match io::stdout().is_terminal() && !is_text {
+                true => Err(Failure::input(
+                    "the output is binary, and stdout is a terminal: name a file, or use a pipe",
+                )),
+                false => Ok(Destination::Stream(Box::new(io::stdout()))),
+            };
+        }
+        let path = paths::expand(Path::new(file)).map_err(Failure::input)?;
+        if fs::metadata(&path).is_ok_and(|found| !found.is_file() && !found.is_dir()) {
+            let opened = File::options().write(true).open(&path).map_err(|error| unwritable(file, &error))?;
+            return Ok(Destination::Stream(Box::new(opened)));
+        }
+        match fs::symlink_metadata(&path) {
+            Ok(_) => Err(BackupError::File { path, source: ErrorKind::AlreadyExists.into() }.into()),
+            Err(_) => Ok(Destination::NewFile(path)),
+        }
+    }
+}
+
+/// Writes the chunks of an answer to a file, and prints the line after them.
+fn send(target: &mut impl Target, command: &CallerCommand, file: &str) -> Result<(), Failure> {
+    let is_text = matches!(command, CallerCommand::Keys { .. } | CallerCommand::Export { .. });
+    let destination = Destination::of(file, is_text)?;
+    let is_file = matches!(destination, Destination::NewFile(_));
+    let mut chunks = Chunks { next: Some(Ok(target.begin(command)?)), target, received: Counter::default() };
+    // A reader of text may show it at this terminal.
+    let progress = (is_file || !is_text).then(|| Progress::of_bytes("received", &chunks.received, None));
+    let written = match destination {
+        // Nothing has come, or a node of 0.1.1 has written the file itself.
+        _ if matches!(&chunks.next, Some(Ok(Piece::Answer(line))) if !is_text || !line.starts_with("ok ")) => {
+            Ok(())
+        }
+        Destination::NewFile(path) => save_chunks(&mut chunks, path),
+        Destination::Stream(mut out) => chunks.try_for_each(|chunk| {
+            out.write_all(&chunk?).and_then(|()| out.flush()).map_err(|error| match error.kind() {
+                // As `head` does when it has enough.
+                ErrorKind::BrokenPipe if is_text => Failure::of_command(0),
+                _ => unwritable(file, &error),
+            })
+        }),
+    };
+    drop(progress);
+    // What comes next is the answer to the next command.
+    while let Some(Ok(_)) = chunks.next() {}
+    written?;
+    let Some(Ok(Piece::Answer(answer))) = chunks.next else { return Ok(()) };
+    let answer = format!("{answer}\n").into_bytes();
+    match is_file {
+        true => print(&answer),
+        false if is_text && answer.starts_with(b"ok ") => {}
+        false => return on_stderr(&answer),
+    }
+    outcome(&answer)
+}
+
+/// The chunks of an answer. They end with an error unless they are complete.
+struct Chunks<'t, T> {
+    target: &'t mut T,
+    /// `None` after an error.
+    next: Option<Result<Piece, Failure>>,
+    received: Counter,
+}
+
+impl<T: Target> Iterator for Chunks<'_, T> {
+    type Item = Result<Bytes, Failure>;
+
+    fn next(&mut self) -> Option<Result<Bytes, Failure>> {
+        match self.next.take()? {
+            Ok(Piece::Chunk(bytes)) => {
+                self.received.add(bytes.len());
+                self.next = Some(self.target.next_piece());
+                Some(Ok(bytes))
+            }
+            Ok(Piece::Answer(line)) => {
+                let failure = (!line.starts_with("ok ")).then(|| Err(Failure::failed(&line)));
+                self.next = Some(Ok(Piece::Answer(line)));
+                failure
+            }
+            Err(failure) => Some(Err(failure)),
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! A node or client of this process as the target of commands.
+
+use diskeyval_host::command::line::Line;
+use diskeyval_host::command::{CallerCommand, Operate, Piece, Reply, Stream, reply};
+
+use super::{LONGEST, Target};
+use crate::exit::Failure;
+use crate::log;
+
+pub(crate) struct InProcess<'n, N> {
+    node: &'n N,
+    /// The answer that comes in pieces now.
+    stream: Option<Stream<'n>>,
+}
+
+impl<'n, N> InProcess<'n, N> {
+    pub(crate) fn new(node: &'n N) -> InProcess<'n, N> {
+        InProcess { node, stream: None }
+    }
+}
+
+impl<N: Operate> Target for InProcess<'_, N> {
+    fn request(&mut self, command: &[u8]) -> Result<Vec<u8>, Failure> {
+        Ok(match reply(self.node, &Line::Whole(command.into()), LONGEST) {
+            Reply::Answer(answer) => format!("{answer}\n").into_bytes(),
+            Reply::None | Reply::Quit | Reply::End => Vec::new(),
+        })
+    }
+
+    fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {
+        if self.node.is_client() && matches!(command, CallerCommand::Export { .. }) {
+            log::warning(
+                "a client cannot read TTLs, so no exported key expires: `diskeyval ctl export` keeps them",
+            );
+        }
+        self.stream = Some(match self.node.is_client() {
+            true => Stream::of_client(self.node, command),
+            false => Stream::of_node(self.node, command),
+        });
+        self.next_piece()
+    }
+
+    fn next_piece(&mut self) -> Result<Piece, Failure> {
+        let piece = self.stream.as_mut().map(Stream::next_piece);
+        if let Some(Piece::Answer(_)) = piece {
+            // Its view keeps old values in memory.
+            self.stream = None;
+        }
+        piece.ok_or_else(|| Failure::failed("the answer has ended"))
+    }
+}

@@ -1,0 +1,172 @@
+//! Answers for people. They are made of the JSON that a pipe gets, so those of older nodes lack only some columns.
+
+use diskeyval_host::command::request::Request;
+use diskeyval_host::command::{Command, text};
+use serde_json::Value;
+
+use crate::table::{age, count, size, table};
+
+/// Returns `None` if the answer is best shown as it is.
+pub(super) fn render(command: &[u8], answer: &[u8]) -> Option<String> {
+    let command = Command::parse(command).ok()??;
+    if command == Command::Request(Request::Help) {
+        return Some(format!(
+            "{}  What fails answers `refused: WHY` (certainly no effect), or `unknown: WHY` (perhaps, or later).\n",
+            super::list()
+        ));
+    }
+    let json: Value = serde_json::from_slice(answer).ok()?;
+    let fields = || json.as_object().into_iter().flatten().map(|(name, value)| [name.clone(), cell(value)]);
+    let or =
+        |is_empty: bool, instead: &str, table: String| if is_empty { format!("{instead}\n") } else { table };
+    let is_empty = items(&json).is_empty();
+    Some(match command {
+        Command::Request(Request::Status) => status(&json),
+        Command::Request(Request::Members) => {
+            or(is_empty, "no member is known", members(&json, &Value::Null))
+        }
+        Command::Request(Request::Scan { .. }) => scan(&json),
+        Command::Request(Request::State) => {
+            or(fields().count() == 0, "no keys", table(["KEY", "VALUE"], fields()))
+        }
+        Command::Request(Request::Metrics) => table(["METRIC", "COUNT"], fields()),
+        Command::Locks => or(is_empty, "no lock is held", locks(&json)),
+        Command::Slow => {
+            let row = |one: &Value| {
+                let took = format!("{:.1} ms", one["micros"].as_f64().unwrap_or_default() / 1000.0);
+                [cell(&one["kind"]), took, age(number(&one["secondsAgo"])), cell(&one["key"])]
+            };
+            or(
+                is_empty,
+                "no request in ten minutes",
+                table(["KIND", "TOOK", "AGE", "KEY"], items(&json).iter().map(row)),
+            )
+        }
+        Command::Largest => {
+            let row = |one: &Value| [size(number(&one["bytes"])), cell(&one["key"])];
+            or(is_empty, "no keys", table(["SIZE", "KEY"], items(&json).iter().map(row)))
+        }
+        _ => return None,
+    })
+}
+
+fn status(status: &Value) -> String {
+    let verdict = status.get("health").unwrap_or(&status["explanation"]);
+    let quotas = items(&status["members"]).iter().filter_map(|member| member["quotaBytes"].as_u64());
+    let used = match (status["stateBytes"].as_u64(), quotas.min()) {
+        (Some(used), Some(quota)) => format!(" in {} of {}", size(used), size(quota)),
+        _ => String::new(),
+    };
+    let level = status.get("level").map(|level| format!(", level {level}")).unwrap_or_default();
+    let keys = count(number(&status["keys"]), "key", "keys");
+    let facts = format!(
+        "As {} sees it: {keys}{used}, revision {}{level}.",
+        cell(&status["nodeId"]),
+        status["lastApplied"]
+    );
+    let obstacles =
+        items(&status["discovery"]["obstacles"]).iter().map(|why| format!("Discovery: {}", cell(why)));
+    let notes: String =
+        std::iter::once(facts).chain(obstacles).map(|line| text::one_line(&line) + "\n").collect();
+    format!("{}\n\n{}\n{notes}", text::one_line(&cell(verdict)), members(&status["members"], status))
+}
+
+fn members(members: &Value, status: &Value) -> String {
+    let row = |member: &Value| {
+        let role = match member["part"].as_str() {
+            _ if member["nodeId"] == status["leader"] => "leader",
+            Some("coming") => "new voter",
+            Some("going") => "leaving voter",
+            Some("stranger") => "no member",
+            other => other.unwrap_or_default(),
+        };
+        let of_leader = || Some(status["commitIndex"].as_u64()?.saturating_sub(member["matched"].as_u64()?));
+        let lag = member["lag"].as_u64().or_else(of_leader).map_or("?".to_owned(), |lag| lag.to_string());
+        let version = member.get("version").map_or("?".to_owned(), cell);
+        [
+            cell(&member["nodeId"]),
+            role.to_owned(),
+            version,
+            lag,
+            cell(&member["address"]),
+            trouble(member, status),
+        ]
+    };
+    table(["NODE", "ROLE", "VERSION", "LAG", "ADDRESS", "TROUBLE"], items(members).iter().map(row))
+}
+
+fn trouble(member: &Value, status: &Value) -> String {
+    let troubles = [
+        (member["linked"] == false).then(|| "not connected".to_owned()),
+        member["trouble"].as_str().map(str::to_owned),
+        (member["diskFull"] == true).then(|| "disk full".to_owned()),
+        member["snapshotBytes"].as_u64().map(|bytes| format!("has {} of a snapshot", size(bytes))),
+        status["trouble"].as_str().filter(|_| member["nodeId"] == status["nodeId"]).map(str::to_owned),
+    ];
+    let troubles: Vec<String> = troubles.into_iter().flatten().collect();
+    if troubles.is_empty() { "none".to_owned() } else { troubles.join("; ") }
+}
+
+fn locks(locks: &Value) -> String {
+    let rows = items(locks).iter().flat_map(|lock| {
+        let waiters = items(&lock["waiters"]).iter().map(|waiter| ("waits", waiter));
+        std::iter::once(("holds", &lock["holder"])).chain(waiters).map(|(state, process)| {
+            let over = if process["isOlder"] == true { "over " } else { "" };
+            let age = process["ageSeconds"].as_u64().map(|seconds| format!("{over}{}", age(seconds)));
+            [
+                cell(&lock["lock"]),
+                state.to_owned(),
+                cell(&process["name"]),
+                cell(&process["token"]),
+                age.unwrap_or_default(),
+            ]
+        })
+    });
+    table(["LOCK", "STATE", "PROCESS", "TOKEN", "AGE"], rows)
+}
+
+fn scan(page: &Value) -> String {
+    let pairs = items(&page["pairs"]);
+    let rows = pairs.iter().map(|pair| ["key", "revision", "value"].map(|name| cell(&pair[name])));
+    let more = if page["more"] == true { "There are more: `keys` and `export` list all.\n" } else { "" };
+    if pairs.is_empty() && more.is_empty() {
+        "no keys\n".to_owned()
+    } else {
+        table(["KEY", "REVISION", "VALUE"], rows) + more
+    }
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn number(value: &Value) -> u64 {
+    value.as_u64().unwrap_or_default()
+}
+
+fn cell(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Null => String::new(),
+        other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_status_of_an_older_node_is_a_table_too() {
+        let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,"explanation":"a leader","members":[
+            {"nodeId":"n1","part":"voter","address":"a:1","linked":true,"trouble":null,"matched":9},
+            {"nodeId":"n2","part":"learner","address":"b:1","linked":false,"trouble":"no answer","matched":4}]}"#;
+        let expected = "a leader\n\n\
+            NODE  ROLE     VERSION  LAG  ADDRESS  TROUBLE\n\
+            n1    leader   ?        0    a:1      none\n\
+            n2    learner  ?        5    b:1      not connected; no answer\n\n\
+            As n1 sees it: 1 key, revision 9.\n";
+        assert_eq!(render(b"status", answer).as_deref(), Some(expected));
+        assert_eq!(render(b"status", b"refused: the node stops\n"), None);
+    }
+}
