@@ -18,7 +18,7 @@ use diskeyval_core::{
 use diskeyval_host::{
     Adapter, Answered, Inbox, Link, Loopback, NodeState, Promise, StopReason, Turns, panic_message,
 };
-use tracing::{error, info, warn};
+use tracing::{debug, error, warn};
 
 use crate::disk::Disk;
 use crate::net::Net;
@@ -119,7 +119,7 @@ impl Driving {
             warn!(node = %self.node, "the disk does not answer: its directory stays in use until it does");
         }
         recordings.wait();
-        info!(node = %self.node, ?end, "the node has ended");
+        debug!(node = %self.node, ?end, "the node has ended");
     }
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the processor time in which two builds of `sim` find the same mutants.
 
-    mkdir /tmp/old && git archive 'd35d546d^{commit}' | tar -x -C /tmp/old
+    mkdir /tmp/old && git archive OLD_COMMIT | tar -x -C /tmp/old
     (cd /tmp/old && cargo sim mutants --only help) && cargo sim mutants --only help
     python3 diskeyval-sim/benches/mutants.py /tmp/old target/mutants/sim/sim
 

@@ -79,7 +79,8 @@ pub(crate) fn names_on_the_wire<'s>(
     let (mut names, mut senders) = (BTreeSet::new(), Vec::new());
     let (mut open, mut known) = (vec!["Head".to_owned()], BTreeSet::new());
     while let Some(of) = open.pop() {
-        if !known.insert(of.clone()) || of == "NodeId" {
+        // A status is only shown to people, by a client.
+        if !known.insert(of.clone()) || of == "NodeId" || of == "NodeStatus" {
             continue;
         }
         let Some(body) = definition(&of, sources.clone()) else { continue };

@@ -3,6 +3,7 @@
 // Each of them uses a part.
 #![allow(dead_code)]
 
+pub(crate) mod dev;
 #[cfg(target_os = "linux")]
 pub(crate) mod terminal;
 

@@ -484,7 +484,7 @@ fn at_a_terminal_there_is_a_prompt_and_the_terminal_is_given_back() {
 
     let mut screen = Screen::of(&ours);
     screen.wait_for("solo> ");
-    screen.wait_for("this node leads");
+    screen.wait_for("there is a leader");
     ours.write_all(b"set a b\rget a\rhelp\r").expect("a terminal");
     screen.wait_for("value b");
     screen.wait_for("cas K OLD NEW");
@@ -745,7 +745,7 @@ fn a_client_uses_a_cluster_from_outside() {
     assert_eq!(answer("web", &["get", "app/none"]), ("absent\n".into(), Some(5)));
     let (refused, code) = answer("web", &["set", "k", "1"]);
     assert!(refused.starts_with("refused: ") && refused.contains("app/") && code == Some(1), "{refused}");
-    assert!(answer("web", &["status"]).0.contains("diskeyval ctl"));
+    assert!(answer("web", &["metrics"]).0.contains("diskeyval ctl"));
     // It tries all nodes, and says why none has let it in.
     let done = client(&dir, "guest", &connect, "500", &["get", "app/k"]);
     assert!(text(&done.stdout).contains("--allow-client"), "{}", text(&done.stdout));

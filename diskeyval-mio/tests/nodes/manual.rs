@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use diskeyval_core::host::command::all_commands;
 use diskeyval_mio::{Config, Metrics};
 use serde_json::{Value, json};
 
@@ -143,10 +144,13 @@ fn commands_in_the_manual_have_options_that_exist() {
         };
         if let Some(subcommand) = subcommands.iter().filter(is_of).max_by_key(|found| found.name.len()) {
             seen += 1;
-            // What follows the directory of `ctl` is a command for the node.
-            let own = if subcommand.name == "ctl" { 3 } else { usize::MAX };
-            let options = given.split([' ', '`']).take(own).filter(|word| word.starts_with("--"));
-            let unknown = options.filter(|option| !subcommand.options.contains(*option));
+            let options = given.split([' ', '`']).filter(|word| word.starts_with("--"));
+            // All subcommands have the options of the first, and some commands for a node have options, too.
+            let unknown = options.filter(|option| {
+                !subcommand.options.contains(*option)
+                    && !subcommands[0].options.contains(*option)
+                    && !(subcommand.name == "ctl" && all_commands().any(|[form, ..]| has_word(form, option)))
+            });
             wrong.extend(unknown.map(|option| format!("{option} in {line:?}")));
         }
     }

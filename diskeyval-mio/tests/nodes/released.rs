@@ -1,7 +1,7 @@
 //! What released versions have stored opens whole.
 //!
 //! Each wrote a directory, with a snapshot and a log after it, and a backup. Both versions were given `set kN value number N`
-//! several times, `delete k7`, `snapshot`, `set kN later N`, and a `cas` that did not match. Commit `d35d546d` also stored a
+//! several times, `delete k7`, `snapshot`, `set kN later N`, and a `cas` that did not match. Release 0.1.1 also stored a
 //! counter, keys that expire in ten years, and a write of a client from outside.
 
 use std::fs;

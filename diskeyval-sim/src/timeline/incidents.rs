@@ -193,7 +193,11 @@ fn down(joined: &Joined, place: usize) -> Vec<Incident> {
 
 /// Returns `true` if a link has ended with the goodbye of a node that stops in order.
 fn is_stop(note: &Note) -> bool {
-    matches!(note, Note::LinkDown(_, why) if why.ends_with(&CloseReason::Stopping.to_string()))
+    // The node that stops notes the reason alone, and its peers quote it.
+    let quotes = |why: &str| {
+        why.strip_suffix(&CloseReason::Stopping.to_string()).is_some_and(|before| !before.is_empty())
+    };
+    matches!(note, Note::LinkDown(_, why) if quotes(why))
 }
 
 /// Returns when a node that went down at a time ran again, as its next recording or a new link shows, or else the end.

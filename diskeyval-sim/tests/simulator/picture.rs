@@ -209,8 +209,9 @@ fn look_after(
         verdict: violation.map_or(Verdict::Passed, Verdict::Failed),
     };
     let kept = env::var_os("PICTURES").map(PathBuf::from);
-    let folder =
-        kept.clone().unwrap_or_else(|| env::temp_dir().join(format!("diskeyval-{}", std::process::id())));
+    let folder = kept
+        .clone()
+        .unwrap_or_else(|| env::temp_dir().join(format!("diskeyval-{}-{name}", std::process::id())));
     fs::create_dir_all(&folder).expect("a folder");
     let page = folder.join(format!("{name}.html"));
     fs::write(&page, draw(&title, nodes, notes).replace("</body>", &format!("{script}</body>")))

@@ -133,7 +133,8 @@ fn the_page_has_tables_and_picture_and_loads_nothing() {
     for part in [
         "<h2>Elections</h2>",
         "a one-way cut from n1 to n2, n3",
-        "<h2>At second",
+        "<h1>At 00:00:04.000 UTC: a one-way cut from n1",
+        r#"data-open="4000000000""#,
         r#""kind":"vote-request""#,
         "default-src 'none'",
     ] {

@@ -46,8 +46,8 @@ impl CallerCommand {
             }
             b"import" => (words.file().map(|file| CallerCommand::Import { file }), 4),
             b"record" => (words.file().map(|file| CallerCommand::Record { file }), 5),
-            b"backup" => match Request::parse(line)? {
-                Some(Request::Backup { file }) => return Ok(Some(CallerCommand::Backup { file })),
+            b"backup" => match Request::parse(line) {
+                Ok(Some(Request::Backup { file })) => return Ok(Some(CallerCommand::Backup { file })),
                 _ => return Ok(None),
             },
             _ => return Ok(None),

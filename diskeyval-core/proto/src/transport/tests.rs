@@ -164,7 +164,7 @@ fn only_members_get_a_link() {
 }
 
 /// A lagging node accepts those that have replaced its peers, but no node that knows less than itself.
-/// | a node | was removed | learn that; if it denies it, the same as in the next row |
+/// | a node | was removed | be told so, and be refused; if it claims a newer membership, the next row applies |
 /// | a node | is in no membership that this node knows of | connect, and be refused; stay as a provisional peer, if it says that it belongs to this cluster and knows of a newer membership ([Members](membership.md)) |
 #[test]
 fn an_unknown_node_with_a_newer_membership_becomes_a_provisional_peer() {

@@ -9,7 +9,7 @@ mod words;
 use std::io::{self, BufReader, IsTerminal, Write};
 
 use diskeyval_host::command::line::{Line, read_line};
-use diskeyval_host::command::{CallerCommand, Command, Piece, all_commands, error_reply};
+use diskeyval_host::command::{CallerCommand, Command, Piece, all_commands};
 
 use crate::exit::{Answered, Failure};
 use crate::{lines, terminal};
@@ -48,12 +48,14 @@ pub(crate) enum Source {
 
 /// Carries out a command, and prints its answer.
 pub(crate) fn run(target: &mut impl Target, line: &[u8], source: Source) -> Result<(), Failure> {
-    let answer = match CallerCommand::parse(line) {
-        Ok(Some(command)) => return files::run(target, &command, source),
-        Ok(None) if Command::parse(line) == Ok(None) => return Ok(()),
-        Ok(None) => target.request(line)?,
-        Err(why) => format!("{}\n", error_reply(&why)).into_bytes(),
-    };
+    // The output of these may be taken for data, so their errors go to stderr.
+    if let Some(command) = CallerCommand::parse(line).map_err(Failure::input)? {
+        return files::run(target, &command, source);
+    }
+    if Command::parse(line) == Ok(None) {
+        return Ok(());
+    }
+    let answer = target.request(line)?;
     match terminal::is_pretty().then(|| pretty::render(line, &answer)).flatten() {
         Some(text) => print(text.as_bytes()),
         None => print(&answer),

@@ -152,7 +152,8 @@ fn a_command_inherits_what_it_would_without_a_lock() {
     fs::set_permissions(&script, fs::Permissions::from_mode(0o700)).expect("a file");
     let word = OsStr::new;
     let commands: [&[&OsStr]; 4] = [
-        &[word("grep"), word("^Sig[IB]"), word("/proc/self/status")],
+        // Signals 1 to 32. With the first thread, glibc takes signal 33 for itself.
+        &[word("sed"), word("-nE"), word(r"s/^(Sig[IB]..:).*(.{8})$/\1\2/p"), word("/proc/self/status")],
         &[word("ls"), word("/proc/self/fd")],
         &[word("sh"), word("-c"), word("env | grep -av '^_=\\|^DISKEYVAL_LOCK_TOKEN=' | sort")],
         &[word(&script), OsStr::from_bytes(b"\xff\n"), word(""), word("--help"), word("--")],

@@ -271,3 +271,25 @@ fn keys_are_not_shown() {
         assert!(matches!(Authority::new(bad), Err(CertsError::BadName { .. })), "{bad:?}");
     }
 }
+
+#[test]
+fn host_names_are_verified_by_clients_and_do_not_change_the_identity() {
+    use rustls::client::verify_server_name;
+    use rustls::pki_types::ServerName;
+    use rustls::server::ParsedCertificate;
+
+    let (ca, id) = (Authority::new("test").expect("a CA"), NodeId::new("n1").expect("an id"));
+    let hosts = ["n2", "*.example.com", "10.0.0.4", "[::1]"].map(String::from);
+    let issued = ca.issue_node_for_hosts(&id, &hosts).expect("a certificate");
+    let (_, der) = pem::certificates(&issued.cert_pem).expect("PEM").remove(0);
+    assert_eq!(named(&issued.cert_pem), Identity::Node(id.clone()));
+    let parsed = ParsedCertificate::try_from(&der).expect("a certificate");
+    let is_for = |host| verify_server_name(&parsed, &ServerName::try_from(host).expect("a host")).is_ok();
+    assert!(["n1", "a.example.com", "10.0.0.4", "::1"].into_iter().all(is_for) && !is_for("10.0.0.5"));
+    for host in ["", "a b", "example.com:6379"] {
+        assert!(
+            matches!(ca.issue_node_for_hosts(&id, &[host.into()]), Err(CertsError::BadHost { .. })),
+            "{host}"
+        );
+    }
+}

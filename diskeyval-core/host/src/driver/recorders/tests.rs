@@ -79,10 +79,13 @@ fn a_node_keeps_five_flight_recordings_at_least_an_hour_apart_and_leaves_other_f
 }
 
 #[test]
-fn a_halt_leaves_a_flight_recording_in_a_directory_that_was_opened() {
-    for (end, is_open, files) in
-        [(StopReason::Crashed, true, 1), (StopReason::Crashed, false, 0), (StopReason::Stopped, true, 0)]
-    {
+fn a_halt_or_a_stop_leaves_a_flight_recording_in_a_directory_that_was_opened() {
+    for (end, is_open, why) in [
+        (StopReason::Crashed, true, Some("the node has halted")),
+        (StopReason::Crashed, false, None),
+        (StopReason::Stopped, true, Some("the node has stopped")),
+        (StopReason::Stopped, false, None),
+    ] {
         let dir = tempfile::tempdir().expect("a directory");
         let config = Config::new("n1").expect("a name").persist(dir.path().to_str().expect("text"));
         let mut recorders = Recorders::open(&config, &settings(), &Seed::from_u64(1)).expect("no file");
@@ -94,6 +97,6 @@ fn a_halt_leaves_a_flight_recording_in_a_directory_that_was_opened() {
             .expect("a directory")
             .map(|entry| read(entry).map(|it| it.why().to_string()))
             .collect();
-        assert_eq!(whys, vec![Some("the node has halted".to_string()); files]);
+        assert_eq!(whys, Vec::from_iter(why.map(|why| Some(why.to_string()))));
     }
 }

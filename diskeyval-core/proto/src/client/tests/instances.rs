@@ -53,7 +53,7 @@ fn the_leases_of_a_former_process_live_as_long_as_without_it() {
     assert_eq!(cluster.get("lock"), None);
 }
 
-/// A node of commit `d35d546d` has version 1 of these messages.
+/// A node of 0.1.1 has version 1 of these messages.
 #[test]
 fn an_instance_uses_no_node_of_an_earlier_release() {
     let node = NodeId::new("n1").expect("a good name");

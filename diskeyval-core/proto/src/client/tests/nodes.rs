@@ -39,7 +39,7 @@ fn a_new_client_is_served_beside_a_silent_node() {
     }
 }
 
-/// A client of commit `d35d546d` does not know the message that names changed members.
+/// A client of 0.1.1 does not know the message that names changed members.
 #[test]
 fn a_client_of_an_earlier_release_gets_no_members() {
     let mut cluster = web();
@@ -74,4 +74,24 @@ fn a_client_of_an_earlier_release_gets_no_members() {
         messages.any(|message| matches!(message, Frame::Client(ClientMessage::Members(_))))
     };
     assert!(heard(new) && !heard(old));
+}
+
+#[test]
+fn a_client_gets_the_status_of_its_node_unless_that_is_older() {
+    let mut cluster = web();
+    cluster.batch(Op::set("a", "1")).expect("a write");
+    cluster.run(Duration::from_secs(2));
+    let Answer::Status(told) = cluster.answer(Request::Status) else { panic!("no status") };
+    let own = cluster.status(cluster.link().expect("a connection").1);
+    assert_eq!((&told.node_id, told.keys, told.state_bytes), (&own.node_id, 1, own.state_bytes));
+    assert!(
+        told.members.iter().map(|member| (member.version.is_some(), member.lag)).eq([(true, Some(0)); 3])
+    );
+    assert!(
+        matches!(told.revision_ages.of(told.last_applied.0), crate::types::Age::About(age) if age.as_secs() >= 1)
+    );
+
+    cluster.client.questions.repeat_all(3);
+    let refused = cluster.answer(Request::Status);
+    assert!(matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::NotYet { .. })))), "{refused:?}");
 }

@@ -26,7 +26,7 @@ impl<'de> Deserialize<'de> for Tls {
     /// derived one would quote the string, which may be a private key.
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Tls, D::Error> {
         #[derive(Deserialize)]
-        #[serde(deny_unknown_fields)]
+        #[serde(deny_unknown_fields, expecting = "an object with the texts `cert`, `key` and `ca`")]
         struct Parts {
             cert: String,
             key: String,

@@ -1,0 +1,136 @@
+//! Runs every `console` block of the README and the manual, and compares the output. Each page has a shell and a new `diskeyval dev`.
+//!
+//! Revisions, terms, ports, times and sizes may differ from those on the page; `…` stands for any text.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Instant;
+use std::{env, fs};
+
+use crate::common::dev::Dev;
+use crate::common::{Node, PATIENCE};
+
+/// Follows the output of each command.
+const END: &str = "-- end of output --";
+
+#[test]
+fn the_transcripts_of_the_manual_are_true() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let manual =
+        fs::read_dir(root.join("docs/src")).expect("the manual").map(|entry| entry.expect("an entry").path());
+    let pages: Vec<PathBuf> =
+        manual.filter(|path| path.extension().is_some_and(|ending| ending == "md")).collect();
+    let mut count = 0;
+    for page in pages.iter().chain([&root.join("README.md")]) {
+        let steps = steps(&fs::read_to_string(page).expect("a page"));
+        count += steps.len();
+        if !steps.is_empty() {
+            run(page, &steps);
+        }
+    }
+    assert!(count > 40, "only {count} commands were found");
+}
+
+/// Returns each command with its output.
+fn steps(page: &str) -> Vec<(String, Vec<String>)> {
+    let mut steps: Vec<(String, Vec<String>)> = Vec::new();
+    let blocks = page.split("```console\n").skip(1).map(|rest| rest.split_once("```").expect("an end").0);
+    for line in blocks.flat_map(str::lines) {
+        match line.strip_prefix("$ ") {
+            Some(command) => steps.push((command.to_owned(), Vec::new())),
+            None => steps.last_mut().expect("a command first").1.push(line.to_owned()),
+        }
+    }
+    steps
+}
+
+fn run(page: &Path, steps: &[(String, Vec<String>)]) {
+    let dev = Dev::start(&[]);
+    let programs = Path::new(env!("CARGO_BIN_EXE_diskeyval")).parent().expect("a directory");
+    let path = format!("{}:{}", programs.display(), env::var("PATH").expect("a path"));
+    let mut shell =
+        Node::of(dev.prepare(&mut Command::new("sh")).env("PATH", path).env("DISKEYVAL_PRETTY", "always"));
+    for (command, expected) in steps {
+        // These only look, and what they show takes a moment to come about.
+        let is_repeated =
+            ["ctl status", " health", "ctl locks", "n2\" get"].iter().any(|part| command.contains(part));
+        let end = Instant::now() + PATIENCE;
+        loop {
+            let output =
+                if command == "diskeyval dev" { dev.welcome.clone() } else { output_of(&mut shell, command) };
+            if output.len() == expected.len()
+                && output.iter().zip(expected).all(|(line, expected)| matches(line, expected))
+            {
+                break;
+            }
+            assert!(
+                is_repeated && Instant::now() < end,
+                "{}: `{command}` prints:\n{}",
+                page.display(),
+                output.join("\n")
+            );
+        }
+    }
+}
+
+fn output_of(shell: &mut Node, command: &str) -> Vec<String> {
+    let mut lines = vec![shell.ask(format!("{{ {command}\n}} 2>&1 </dev/null; echo '{END}'"))];
+    while lines.last().is_some_and(|line| line != END) {
+        lines.push(shell.answer());
+    }
+    lines.pop();
+    lines
+}
+
+fn matches(line: &str, expected: &str) -> bool {
+    let (line, expected) = (generalized(line), generalized(expected));
+    match expected.split_once('…') {
+        Some((start, end)) => line.starts_with(start) && line.ends_with(end),
+        None => line == expected,
+    }
+}
+
+/// Returns a line without what differs from run to run, and with single spaces.
+fn generalized(line: &str) -> String {
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let word = |(place, word): (usize, &&str)| {
+        let bare = word.trim_end_matches([',', ':', ';']);
+        let is_exact = matches!(words[0], "value" | "count" | "exit" | "error:")
+            || (words[0], place) == ("ok", 2)
+            || bare.starts_with("0.1.")
+            || matches!(bare, "n1" | "n2" | "n3" | "n4")
+            || words.get(place + 1).is_some_and(|next| next.starts_with("key"));
+        match word.split_once("diskeyval-dev-") {
+            Some((_, name)) => name.trim_start_matches(char::is_alphanumeric).to_owned(),
+            None if is_exact => (*word).to_owned(),
+            None if matches!(bare, "bytes" | "KiB" | "MiB" | "GiB") => "unit".to_owned(),
+            None if bare.len() == 32 && bare.bytes().all(|byte| byte.is_ascii_hexdigit()) => "id".to_owned(),
+            None => {
+                let is_number = |char: char| char.is_ascii_digit() || char == '.';
+                let mut chars: Vec<char> =
+                    word.chars().map(|char| if is_number(char) { '0' } else { char }).collect();
+                chars.dedup_by(|one, other| (*one, *other) == ('0', '0'));
+                chars.into_iter().collect()
+            }
+        }
+    };
+    words.iter().enumerate().map(word).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn only_what_differs_between_runs_is_ignored() {
+    assert!(
+        matches("ok 17 2", "ok 7 2")
+            && matches("a  (any text); b", "a (…); b")
+            && matches("ttl 3599.1", "ttl 3600")
+    );
+    for (line, expected) in [
+        ("ok 7 3", "ok 7 2"),
+        ("count 1", "count 2"),
+        ("n2 leads", "n1 leads"),
+        ("x 0.1.4", "x 0.1.3"),
+        ("ok", "no"),
+    ] {
+        assert!(!matches(line, expected), "{line}");
+    }
+}
