@@ -144,13 +144,17 @@ fn commands_in_the_manual_have_options_that_exist() {
         };
         if let Some(subcommand) = subcommands.iter().filter(is_of).max_by_key(|found| found.name.len()) {
             seen += 1;
-            let options = given.split([' ', '`']).filter(|word| word.starts_with("--"));
+            // A program that runs with a lock has options of its own.
+            let options = given
+                .split([' ', '`'])
+                .take_while(|word| !word.starts_with("./"))
+                .filter(|word| word.starts_with("--"));
             // All subcommands have the options of the first, and some commands for a node have options, too.
-            let unknown = options.filter(|option| {
-                !subcommand.options.contains(*option)
-                    && !subcommands[0].options.contains(*option)
-                    && !(subcommand.name == "ctl" && all_commands().any(|[form, ..]| has_word(form, option)))
-            });
+            let is_known = |option: &str| {
+                [subcommand, &subcommands[0]].iter().any(|one| one.options.contains(option))
+                    || subcommand.name == "ctl" && all_commands().any(|[form, ..]| has_word(form, option))
+            };
+            let unknown = options.filter(|option| !is_known(option));
             wrong.extend(unknown.map(|option| format!("{option} in {line:?}")));
         }
     }

@@ -150,7 +150,9 @@ document.getElementById("first").onclick = toViolation;
 document.getElementById("first").hidden = !violations.length;
 
 // The tables of a timeline lead to their moments.
-const goTo = nanos => choose(Math.min(end, lastBefore(notes, nanos - 1, note => note.at) + 1), "both");
+function goTo(nanos) {
+  if (rows.length) choose(rows[Math.min(rows.length - 1, lastBefore(rows, nanos - 1, at => notes[at].at) + 1)], "both");
+}
 for (const link of document.querySelectorAll("[data-at]")) link.onclick = () => goTo(Number(link.dataset.at));
 
 // So does its strip, which marks the moment that the picture shows.

@@ -51,7 +51,7 @@ impl Timeline {
             format!(" {} was elected {} later.", election.leader, Short(election.at - fault.from))
         });
         format!(
-            "{} at {} UTC, for {}: {}.{}",
+            "{} began at {} UTC and lasted {}: {}.{}",
             if self.incidents.len() == 1 {
                 "One fault".to_owned()
             } else {

@@ -53,6 +53,8 @@ pub(super) fn health(node: &impl Operate) -> String {
     let verdict = match (node.status().map(|status| verdict(&status)), obstacle) {
         (Ok(verdict), None) => verdict,
         (Ok(verdict), Some(_)) if verdict.starts_with("unhealthy") => verdict,
+        // The node of a client is too old to tell.
+        (Err(error), None) if node.is_client() && !error.is_retryable() => error.to_string(),
         (Err(error), _) | (_, Some(error)) => {
             format!("unhealthy: {}", error.to_string().trim_start_matches("refused: "))
         }

@@ -1,6 +1,7 @@
 //! Writes the events of a node to the log.
 
-use diskeyval_proto::{DialError, Event, NodeId};
+use diskeyval_proto::identity::Identity;
+use diskeyval_proto::{CloseReason, DialError, Event, NodeId};
 use tracing::{debug, error, info, warn};
 
 use crate::log;
@@ -11,18 +12,23 @@ pub struct EventLog {
     node: NodeId,
     /// The last error for each unreachable peer.
     unreachable: Vec<(NodeId, DialError)>,
+    /// The peers whose link was last reported as up. A node that is refused again and again reports only the first end.
+    linked: Vec<NodeId>,
 }
 
 impl EventLog {
     /// Creates the event log of a node.
     pub fn new(node: NodeId) -> EventLog {
-        EventLog { node, unreachable: Vec::new() }
+        EventLog { node, unreachable: Vec::new(), linked: Vec::new() }
     }
 
     /// Logs an event, if it is of interest.
     #[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
     pub fn note(&mut self, event: &Event) {
         let node = &self.node;
+        if let Event::LinkDown { peer: Identity::Node(peer), .. } | Event::Unreachable { peer, .. } = event {
+            self.linked.retain(|other| other != peer);
+        }
         match event {
             Event::Change(_) => {}
             Event::Leader { leader, term } => match leader {
@@ -31,7 +37,13 @@ impl EventLog {
             },
             Event::LinkUp { peer } => {
                 self.unreachable.retain(|(other, _)| other != peer);
-                info!(target: log::EVENTS, %node, %peer, "a link is up");
+                if !self.linked.contains(peer) {
+                    self.linked.push(peer.clone());
+                    info!(target: log::EVENTS, %node, %peer, "a link is up");
+                }
+            }
+            Event::LinkDown { peer, why } if is_orderly(why) => {
+                info!(target: log::EVENTS, %node, %peer, %why, "a link is down")
             }
             Event::LinkDown { peer, why } => warn!(target: log::EVENTS, %node, %peer, %why, "a link is down"),
             Event::Unreachable { peer, why } => {
@@ -99,4 +111,10 @@ impl EventLog {
             _ => {}
         }
     }
+}
+
+/// Returns `true` if a link has ended because one of its ends starts or stops. A peer that stays away is reported as out of reach.
+fn is_orderly(why: &CloseReason) -> bool {
+    let is_reason = |reason: &CloseReason| why == reason || *why == CloseReason::Goodbye(reason.to_string());
+    [CloseReason::Starting, CloseReason::Stopping].iter().any(is_reason)
 }

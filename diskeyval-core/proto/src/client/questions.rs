@@ -335,7 +335,10 @@ impl Questions {
             if matches!(question.what, What::Status) && self.version < STATUS {
                 let why =
                     "the node is older than 0.1.3, and tells clients no status: use `diskeyval ctl`".into();
-                requests.answer(question.ticket, Request::Status.refused(Refusal::NotYet { why }));
+                requests.answer(
+                    question.ticket,
+                    Request::Status.refused(Refusal::ByNode { why, is_temporary: false }),
+                );
                 self.take(number);
                 continue;
             }

@@ -105,6 +105,13 @@ impl Target for Connection<'_> {
                 "{node} is a member now, without an address, so it has to connect by itself; if you meant to count, `remove {node}` and `add {node} 1`"
             ));
         }
+        if answer.starts_with(b"error: ")
+            && parsed.is_some_and(|command| !matches!(command, Command::Request(_)))
+        {
+            log::warning(
+                "the node is of an older version, which lacks this command: update it, or ask another node",
+            );
+        }
         Ok(answer)
     }
 

@@ -1,5 +1,7 @@
 //! Errors of the command: one line on stderr, and an exit code.
 
+#![cfg_attr(not(unix), expect(dead_code, reason = "only Unix has `ctl`, and runs commands with locks"))]
+
 use std::fmt::Display;
 use std::io;
 use std::process::ExitCode;
@@ -61,7 +63,6 @@ pub(crate) struct Failure {
     /// `why` is an answer that was printed already.
     is_printed: bool,
     /// This process has to die of SIGINT.
-    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has signals"))]
     is_interrupted: bool,
 }
 

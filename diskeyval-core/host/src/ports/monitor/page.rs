@@ -24,14 +24,15 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
         "<main data-writes={writes} data-reads={reads}>\
          <p class=note>diskeyval node {own}</p>\
          <h1>{leader}</h1>\
-         <p>Term {term}, {keys} keys, {log} of log</p>\
+         <p>Term {term}, {keys}, {log} of log</p>\
          {findings}\
          <h2>Members</h2>\
          <table><tr><th>Node<th>Role<th>Version<th>Lag</tr>{members}</table></main>",
         writes = metrics.commits_applied,
         reads = metrics.read_barriers_requested,
         term = status.term,
-        keys = grouped(status.keys as u64),
+        keys =
+            if status.keys == 1 { "1 key".into() } else { format!("{} keys", grouped(status.keys as u64)) },
         log = size(status.log_bytes as u64),
         findings = findings(status),
     );

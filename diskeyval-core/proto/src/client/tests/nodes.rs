@@ -93,5 +93,5 @@ fn a_client_gets_the_status_of_its_node_unless_that_is_older() {
 
     cluster.client.questions.repeat_all(3);
     let refused = cluster.answer(Request::Status);
-    assert!(matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::NotYet { .. })))), "{refused:?}");
+    assert!(matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::ByNode { .. })))), "{refused:?}");
 }

@@ -81,8 +81,9 @@ impl Read for Answers<'_> {
 /// Asks for the status on a thread. An error counts as an answer: a node that stops closes its socket first.
 fn start_probe(socket: PathBuf) -> io::Result<Receiver<()>> {
     let (sender, answered) = mpsc::channel();
-    thread::Builder::new()
-        .name("probe".to_owned())
-        .spawn(move || sender.send(drop(ask_once(&socket, "status"))))?;
+    thread::Builder::new().name("probe".to_owned()).spawn(move || {
+        let _ = ask_once(&socket, "status");
+        sender.send(())
+    })?;
     Ok(answered)
 }
