@@ -13,6 +13,9 @@ use super::{cuts, micros, span};
 /// A disk operation that takes so many microseconds is a fault.
 const SLOW_DISK: u64 = 100_000;
 
+/// For so many microseconds after its start, a node creates the files of its log.
+const FIRST_SEGMENTS: i64 = 1_000_000;
+
 /// Stalls, or slow operations, that are at most so many microseconds apart are one fault.
 const NEAR: i64 = 1_000_000;
 
@@ -279,6 +282,8 @@ fn slow_disks(joined: &Joined, run: &Run, stalls: &[Incident]) -> Vec<Incident> 
         }
         _ => None,
     });
+    // The next segment of the log is created right after that.
+    let slow = slow.filter(|(_, to)| *to > run.from + FIRST_SEGMENTS);
     // A process that does not run cannot see that its disk is done.
     let slow = slow.filter(|(from, to)| !stalls.iter().any(|stall| covers_most(stall, *from, *to)));
     let incident = |(from, to, parts): (i64, i64, Vec<i64>)| {
