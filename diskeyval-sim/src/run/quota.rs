@@ -86,7 +86,11 @@ fn fill(world: &mut World<'_, '_, '_>, node: usize, quota: usize, bounds: &Bound
     let mut size = LARGEST;
     for key in FIRST_KEY.. {
         let set = Command::Set { key: format!("{LOAD_PREFIX}{key}").into(), value: world.new_value(size) };
+        let term = |world: &World<'_, '_, '_>| world.vitals(node).map(|vitals| vitals.term);
+        let before = term(world);
         match answer(world, node, Request::Write(set), bounds)? {
+            // A preferred leader has taken over between two attempts.
+            Answer::Written(Err(Error::Unknown(_))) if term(world) != before => {}
             Answer::Written(Ok(_)) => {
                 // The checkers compare this number with their model.
                 let bytes = world.engine(node).map_or(0, |engine| engine.status().state_bytes);
