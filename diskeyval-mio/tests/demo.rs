@@ -70,7 +70,7 @@ fn finish(mut process: Child) -> Done {
         stdout.read_to_string(&mut text).expect("text");
         let stderr = reading.join().expect("no panic").expect("text");
         let code = process.wait().expect("an end").code();
-        // Whoever waited may have given up.
+        // The receiver may have given up.
         let _ = sender.send(Done { code, stdout: text, stderr });
     });
     ended.recv_timeout(AGES).unwrap_or_else(|_| {

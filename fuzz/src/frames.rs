@@ -31,7 +31,7 @@ pub fn run(bytes: &[u8]) {
         }
         assert!(wrong || frames.unread() < limit + 4, "it holds what is a whole frame");
     }
-    assert_eq!((found, wrong), expected, "whoever cuts by hand finds other frames");
+    assert_eq!((found, wrong), expected, "the reference parser finds other frames");
 }
 
 /// Returns the frames of a complete stream, and whether one that is too large follows.

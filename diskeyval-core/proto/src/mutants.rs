@@ -408,6 +408,6 @@ pub(crate) fn want_small_batches() -> bool {
 #[cfg(not(feature = "mutants"))]
 const _: () = assert!(!is(Mutant::NoDedupe), "without the feature no code goes wrong");
 #[cfg(not(feature = "mutants"))]
-const _: () = assert!(!is(Mutant::EntryNotDurable), "and whoever drives the core asks only with it");
+const _: () = assert!(!is(Mutant::EntryNotDurable), "nor does a driver of the core");
 #[cfg(not(feature = "mutants"))]
 const _: () = assert!(!is_armed(Mutant::NoDedupe), "and no way is cleared");

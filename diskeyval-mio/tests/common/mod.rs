@@ -276,7 +276,7 @@ pub(crate) fn fails<'a>(args: &[&str], code: i32, said: impl IntoIterator<Item =
     assert!(done.stdout.is_empty(), "{args:?}: {}", text(&done.stdout));
 }
 
-/// Past the capture of the test harness: whoever reads the log has to see it.
+/// Bypasses the capture of the test harness, so that the line is in the log.
 pub(crate) fn skipped(why: &str) {
     let _ = io::stderr().write_all(format!("SKIPPED: {why}\n").as_bytes());
 }

@@ -698,7 +698,7 @@ fn help_and_version_are_no_errors() {
     }
 }
 
-/// In memory there is no directory: whoever is left is told so at its prompt.
+/// In memory there is no directory: the remaining node says so at its prompt.
 #[test]
 fn a_survivor_that_keeps_nothing_on_a_disk_goes_on_alone_when_it_is_told_to() {
     let dir = Scratch::with_certs(&NAMES);

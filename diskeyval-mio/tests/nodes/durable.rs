@@ -553,7 +553,7 @@ fn the_directory_of_another_node_is_refused_by_both_names() {
         [&["node", "--id", "yours", "--listen", "127.0.0.1:0", "--cluster", "x"][..], &more].concat();
     fails(&renamed, 2, ["\"x\"", "\"diskeyval\""]);
 
-    // And whoever was refused has let go of it.
+    // The refused node has released the directory.
     let mut node = Node::start(&dir, "yours", 0, &[], &["--data", &data]);
     assert_eq!(value(&mut node, "k"), "value v");
 }

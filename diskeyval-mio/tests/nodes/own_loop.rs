@@ -78,7 +78,7 @@ fn local_reads_need_no_turn_and_lease_reads_need_none_until_the_lease_ends() {
 }
 
 #[test]
-fn whoever_drops_the_driver_ends_the_node_and_is_not_lied_to() {
+fn dropping_the_driver_ends_the_node_with_truthful_answers() {
     let (node, mut driver) = node(&Authority::new("test").expect("a CA"), Some("n2"));
     let address = node.local_addr();
     let handed_over = set(&node);
@@ -93,7 +93,7 @@ fn whoever_drops_the_driver_ends_the_node_and_is_not_lied_to() {
 }
 
 #[test]
-fn what_is_wrong_with_a_directory_is_told_to_whoever_asks() {
+fn a_fault_of_the_directory_is_reported_to_the_caller() {
     let authority = Authority::new("test").expect("a CA");
     let scratch = std::env::temp_dir().join(format!("diskeyval-own-loop-{}", std::process::id()));
     let start = |name: &str| {

@@ -142,7 +142,7 @@ fn a_ca_is_replaced_in_three_steps_and_every_write_is_acknowledged() {
         assert_eq!(node.json("metrics")["quorumLost"], 0, "no leader was without a majority");
     }
 
-    // Whoever has nothing but its old certificate is refused, and the others go on.
+    // A node that has only its old certificate is refused, and the others go on.
     n3.quits();
     put(&old, "ca.pem", &both);
     let peers = [(NAMES[0], ports[0]), (NAMES[1], ports[1])];

@@ -111,7 +111,7 @@ fn judge(world: &World<'_>, case: &Case) {
     subject.dials(case.dialled);
     if matches!(case.dialled, Verdict::Refused(_)) {
         subject.until("the other end is told", || !lock(&ends).is_empty());
-        assert_ne!(lock(&ends)[0], End::HungUp, "whoever is turned away is told so");
+        assert_ne!(lock(&ends)[0], End::HungUp, "a refused peer gets the refusal");
     }
     drop(listener);
     subject.until("it is gone", || !subject.is_linked(PEER));

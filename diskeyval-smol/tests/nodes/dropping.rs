@@ -414,7 +414,7 @@ fn a_driver_that_was_never_polled_can_be_dropped() {
 }
 
 #[test]
-fn whoever_waits_for_the_end_of_a_driver_that_is_dropped_finds_its_address_free() {
+fn the_address_is_free_once_a_dropped_driver_has_ended() {
     for _ in 0..300 {
         let (listener, config) = members(1, |config| config).remove(0);
         let (node, driver) = block_on(Node::with_driver_on(listener, config)).expect("it starts");

@@ -101,7 +101,7 @@ impl EventLog {
                 warn!(target: log::EVENTS, %node, whose, days_left, "a certificate ends soon: renew it");
             }
             Event::NotAdmitted { why } => warn!(target: log::EVENTS, %node, why, "this node does not serve"),
-            // The default level shows only warnings, and nobody has asked for these changes.
+            // Warnings, since no operator has asked for these changes.
             Event::Decision { what, .. } => warn!(target: log::EVENTS, %node, "this node {what}"),
             Event::Obstacle { why, .. } => warn!(target: log::EVENTS, %node, "{why}"),
             Event::Admitted => info!(target: log::EVENTS, %node, "this node is admitted, and serves"),

@@ -356,7 +356,7 @@ mod tests {
         let refused = looks(&mut renewal).expect_err("it is not");
         assert!(refused.to_string().contains("does not belong"), "{refused}");
         assert_eq!(looks(&mut renewal), Ok(false), "it was told");
-        assert!(renewal.reload().is_err(), "whoever asks is told");
+        assert!(renewal.reload().is_err(), "the caller gets the error");
         put("key", &second.key_pem);
         assert_eq!(looks(&mut renewal), Ok(true));
         assert_eq!(looks(&mut renewal), Ok(false), "it is in force");

@@ -101,7 +101,7 @@ impl Secrets {
     }
 }
 
-/// Refuses what a person has made up. Whoever can connect sees a certificate, and can test guesses against it.
+/// Refuses what a person has made up. Any client that can connect sees a certificate, and can test guesses against it.
 fn decode(word: &str) -> Result<[u8; DIGITS / 2], &'static str> {
     let digits: Option<Vec<u8>> = word.chars().map(|digit| u8::try_from(digit.to_digit(16)?).ok()).collect();
     let digits =

@@ -7,6 +7,7 @@ mod node;
 #[cfg(feature = "inspect")]
 mod simulated;
 mod stream;
+mod wakeup;
 
 use std::fmt;
 use std::future::Future;
@@ -26,9 +27,10 @@ use crate::{AcceptErrors, Clock, Handle, Renewal, StartError, resolve};
 #[cfg(feature = "inspect")]
 pub use diskeyval_redis::LocalRedis;
 pub(crate) use files::RedisFiles;
-use listener::{Listener, Sockets, Wakeup};
+use listener::Sockets;
 #[cfg(feature = "inspect")]
 pub use simulated::SimulatedRedis;
+use wakeup::Wakeup;
 
 /// A node that serves Redis clients. The methods correspond to those of an adapter's `Node`.
 pub trait ServeRedis {
@@ -156,9 +158,9 @@ impl RedisPort {
                 let watcher = thread::Builder::new().name(format!("{}-files", self.name));
                 watcher.spawn(move || files.watch(&stopped)).map_err(cannot_serve)?;
             }
-            let listener = Listener::new(sockets, *server, accept_errors, node);
+            let serve = move || listener::serve(sockets, *server, accept_errors, node);
             let thread = thread::Builder::new().name(self.name.clone()).stack_size(SCRIPT_STACK);
-            *state = State::Serving(thread.spawn(move || listener.run()).map_err(cannot_serve)?, stop);
+            *state = State::Serving(thread.spawn(serve).map_err(cannot_serve)?, stop);
         }
         Ok(())
     }

@@ -378,7 +378,7 @@ proptest! {
         let _ = of_certificate(&with_san(&[bytes]));
     }
 
-    /// Whoever is named can be named again by the URI that he is given.
+    /// The URI of an identity parses to the same identity.
     #[test]
     fn an_identity_and_its_uri_agree(name in "[A-Za-z0-9_.-]{1,63}", client in any::<bool>()) {
         let node = || NodeId::new(&name).ok().map(Identity::Node);

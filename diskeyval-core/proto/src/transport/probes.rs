@@ -33,7 +33,7 @@ impl Transport {
 
     /// Returns what this node says in a probe.
     pub(crate) fn own_probe(&self) -> Probe {
-        // A blank node dials nobody, so whoever links to it has a genesis.
+        // A blank node dials nobody, so a peer that links to it has a genesis.
         let is_blank = |replicas: &Replicas| {
             replicas.may_found
                 && replicas.met.is_none()

@@ -323,7 +323,7 @@ impl Args {
         let parsed = command.try_get_matches_from(words).and_then(|matches| Args::from_arg_matches(&matches));
         parsed.map_err(|error| match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
-                // Whoever closed stdout does not want to read it.
+                // A closed stdout has no reader.
                 let _ = error.print();
                 process::exit(0)
             }

@@ -8,7 +8,7 @@ use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{CertificateStatus, ConfigError, Event, Redis};
 
 use super::credentials::{Loaded, Texts};
-use super::listener::Wakeup;
+use super::wakeup::Wakeup;
 use crate::sync::lock;
 use crate::{ExpiryWarnings, RenewalError, log};
 

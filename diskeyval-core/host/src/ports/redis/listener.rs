@@ -4,19 +4,18 @@ use std::collections::HashMap;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::Shutdown;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, channel};
-use std::sync::{Arc, Mutex};
-use std::task::Wake;
-use std::task::{Context, Poll, Waker};
+use std::sync::{Arc, Mutex, Weak};
+use std::task::{Context, Poll, Wake, Waker};
 use std::thread;
 use std::time::Duration;
 
 use diskeyval_proto::Instant;
 use diskeyval_proto::internal::BuildIdHasher;
 use diskeyval_redis::{Answer, Ask, ClientId, Endpoints, Job, JobResult, RequestId, SCRIPT_STACK, Server};
+use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
-use mio::{Events, Interest, Token};
+use mio::{Events, Interest, Registry, Token};
 use rustls::{ServerConfig, ServerConnection};
 use tracing::warn;
 
@@ -24,6 +23,7 @@ use super::ServeRedis;
 use super::credentials::Credentials;
 use super::node::{Pending, Requests};
 use super::stream::Stream;
+use super::wakeup::Wakeup;
 use crate::driver::clock::since_1970;
 use crate::sync::lock;
 use crate::{AcceptErrors, Clock, ConnectionKind, check_file_limit, io_error_text, log};
@@ -47,46 +47,8 @@ const ACCEPT_RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How many bytes are read and discarded before a connection is closed. With unread input, the close would discard the last reply.
 const MAX_DRAINED_BYTES: usize = 1 << 20;
 
-/// Wakes the thread when the node has answered, when there are other credentials, or when it is to end.
-pub(super) struct Wakeup {
-    waker: mio::Waker,
-    /// Coalesces wake-ups for answers only. A close and new credentials always wake the thread.
-    is_notified: AtomicBool,
-    is_closed: AtomicBool,
-    /// New credentials. The thread applies them before it reads from any client.
-    credentials: Mutex<Option<Credentials>>,
-}
-
-impl Wakeup {
-    /// Reports an answer. One wake-up serves all answers that arrive until the thread polls for them.
-    fn notify(&self) {
-        if !self.is_notified.swap(true, Ordering::AcqRel) {
-            self.wake_thread();
-        }
-    }
-
-    pub(super) fn close(&self) {
-        self.is_closed.store(true, Ordering::Release);
-        self.wake_thread();
-    }
-
-    pub(super) fn renew(&self, credentials: Credentials) {
-        *lock(&self.credentials) = Some(credentials);
-        self.wake_thread();
-    }
-
-    fn wake_thread(&self) {
-        if let Err(error) = self.waker.wake() {
-            warn!(target: log::REDIS, "a Redis client waits longer than necessary: {}", io_error_text(&error));
-        }
-    }
-}
-
-impl Wake for Wakeup {
-    fn wake(self: Arc<Self>) {
-        self.notify();
-    }
-}
+/// The node's thread sends a reply of at most so many bytes itself.
+const MAX_DIRECT_REPLY: usize = 4 << 10;
 
 struct Client {
     stream: Stream,
@@ -98,18 +60,18 @@ struct Client {
     is_gone: bool,
 }
 
-/// Everything that the thread owns.
-pub(super) struct Listener<F> {
-    poll: mio::Poll,
+/// The state of the thread. The thread holds its lock unless it waits.
+struct Listener {
+    itself: Weak<Mutex<Listener>>,
     listeners: Vec<TcpListener>,
     server: Server,
     wakeup: Arc<Wakeup>,
-    /// Returns the node while it runs.
-    node: F,
     requests: Requests,
     clients: HashMap<ClientId, Client, BuildIdHasher>,
     /// The clients that may have sent something.
     readable: Vec<ClientId>,
+    /// The clients that may have something to read.
+    writable: Vec<ClientId>,
     next: u64,
     pending: Vec<(RequestId, Pending)>,
     tls: Option<Arc<ServerConfig>>,
@@ -142,103 +104,138 @@ impl Sockets {
                 Interest::READABLE,
             )?;
         }
-        let wakeup = Wakeup {
-            waker: mio::Waker::new(poll.registry(), WAKER)?,
-            is_notified: AtomicBool::new(false),
-            is_closed: AtomicBool::new(false),
-            credentials: Mutex::default(),
-        };
+        let wakeup = Wakeup::new(mio::Waker::new(poll.registry(), WAKER)?);
         Ok(Sockets { poll, listeners, wakeup: Arc::new(wakeup) })
     }
 }
 
-impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
-    pub(super) fn new(
-        Sockets { poll, listeners, wakeup }: Sockets,
-        server: Server,
-        accept_errors: AcceptErrors,
-        node: F,
-    ) -> Listener<F> {
-        Listener {
-            poll,
-            listeners,
-            server,
-            wakeup,
-            node,
-            requests: Requests::default(),
-            clients: HashMap::default(),
-            readable: Vec::new(),
-            next: FIRST_CLIENT,
-            pending: Vec::new(),
-            tls: None,
-            job: None,
-            clock: Clock::new(),
-            accept_errors,
-            accept_at: None,
+/// The waker of a single write. The node's thread sends the reply, so that the client does not wait until another thread has woken.
+struct DirectReply {
+    request: RequestId,
+    listener: Weak<Mutex<Listener>>,
+    wakeup: Arc<Wakeup>,
+}
+
+impl Wake for DirectReply {
+    fn wake(self: Arc<Self>) {
+        // The node's thread never waits for the lock: a slow command must not delay heartbeats.
+        if let Some(listener) = self.listener.upgrade()
+            && let Ok(mut listener) = listener.try_lock()
+        {
+            listener.reply_directly(self.request);
+        }
+        self.wakeup.notify();
+    }
+}
+
+/// Serves clients until the port is closed or the node ends. `node` returns the node while it runs.
+pub(super) fn serve<N: ServeRedis>(
+    Sockets { mut poll, listeners, wakeup }: Sockets,
+    server: Server,
+    accept_errors: AcceptErrors,
+    node: impl Fn() -> Option<N>,
+) {
+    let listener = Listener::new(listeners, wakeup.clone(), server, accept_errors);
+    let (mut events, mut buffer, mut timeout) =
+        (Events::with_capacity(1024), vec![0; READ_BYTES], Some(Duration::ZERO));
+    loop {
+        match poll.poll(&mut events, timeout) {
+            Err(error) if error.kind() != ErrorKind::Interrupted => {
+                warn!(target: log::REDIS, "Redis clients are not served any more: {}", io_error_text(&error));
+                break;
+            }
+            _ if wakeup.is_closed() => break,
+            _ => timeout = lock(&listener).turn(&events, poll.registry(), &mut buffer, &node),
         }
     }
+    // The node's thread may hold the last reference, and the sockets must be closed when this thread ends.
+    let mut listener = lock(&listener);
+    listener.listeners.clear();
+    listener.clients.clear();
+}
 
-    /// Serves clients until the node ends.
-    pub(super) fn run(mut self) {
-        let mut events = Events::with_capacity(1024);
-        let mut buffer = vec![0; READ_BYTES];
-        loop {
-            let timeout = if self.has_input() || self.server.has_work() {
-                Some(Duration::ZERO)
-            } else {
-                let next = self.accept_at.into_iter().chain(self.server.wakes_at()).min();
-                next.map(|at| self.clock.until(at))
-            };
-            match self.poll.poll(&mut events, timeout) {
-                Err(error) if error.kind() != ErrorKind::Interrupted => {
-                    warn!(target: log::REDIS, "Redis clients are not served any more: {}", io_error_text(&error));
-                    return;
-                }
-                _ => {}
+impl Listener {
+    fn new(
+        listeners: Vec<TcpListener>,
+        wakeup: Arc<Wakeup>,
+        server: Server,
+        accept_errors: AcceptErrors,
+    ) -> Arc<Mutex<Listener>> {
+        Arc::new_cyclic(|itself| {
+            Mutex::new(Listener {
+                itself: itself.clone(),
+                listeners,
+                server,
+                wakeup,
+                requests: Requests::default(),
+                clients: HashMap::default(),
+                readable: Vec::new(),
+                writable: Vec::new(),
+                next: FIRST_CLIENT,
+                pending: Vec::new(),
+                tls: None,
+                job: None,
+                clock: Clock::new(),
+                accept_errors,
+                accept_at: None,
+            })
+        })
+    }
+
+    /// Handles the events of one poll, and returns the timeout of the next.
+    fn turn<N: ServeRedis>(
+        &mut self,
+        events: &Events,
+        registry: &Registry,
+        buffer: &mut [u8],
+        node: impl Fn() -> Option<N>,
+    ) -> Option<Duration> {
+        if let Some(Credentials { users, tls }) = self.wakeup.take_credentials() {
+            self.server.set_users(users);
+            self.tls = tls;
+        }
+        let now = self.clock.now();
+        self.server.set_time(now, since_1970());
+        for event in events {
+            match event.token() {
+                LISTENER => self.accept_at = Some(now),
+                WAKER => {}
+                Token(id) => self.note_event(ClientId(id as u64), event),
             }
-            if self.wakeup.is_closed.load(Ordering::Acquire) {
-                return;
+        }
+        if self.accept_at.is_some_and(|at| at <= now) {
+            self.accept_at = None;
+            (0..self.listeners.len()).for_each(|which| self.accept(which, registry));
+        }
+        self.read(buffer);
+        self.poll_answers();
+        self.send_requests(node);
+        self.writable.extend(self.server.take_answered());
+        self.writable.sort_unstable();
+        self.writable.dedup();
+        // Writing may unblock further requests of a client. They run in the next turn, after other clients were read.
+        for id in std::mem::take(&mut self.writable) {
+            if self.write(id) && self.server.has_ended(id) {
+                self.close(id, buffer);
             }
-            if let Some(Credentials { users, tls }) = lock(&self.wakeup.credentials).take() {
-                self.server.set_users(users);
-                self.tls = tls;
-            }
-            let now = self.clock.now();
-            self.server.set_time(now, since_1970());
-            let mut writable = Vec::new();
-            for event in &events {
-                match event.token() {
-                    LISTENER => self.accept_at = Some(now),
-                    WAKER => {}
-                    Token(id) => {
-                        let id = ClientId(id as u64);
-                        if let Some(client) = self.clients.get_mut(&id) {
-                            client.is_finished |= event.is_read_closed() || event.is_error();
-                            // A handshake reads on only when it has written its part.
-                            let can_read = event.is_readable() || !client.stream.is_short_read_final();
-                            if (can_read || client.is_finished) && !client.is_readable {
-                                client.is_readable = true;
-                                self.readable.push(id);
-                            }
-                        }
-                        if event.is_writable() {
-                            writable.push(id);
-                        }
-                    }
-                }
-            }
-            if self.accept_at.is_some_and(|at| at <= now) {
-                self.accept_at = None;
-                (0..self.listeners.len()).for_each(|which| self.accept(which));
-            }
-            self.read(&mut buffer);
-            self.poll_answers();
-            self.send_requests();
-            writable.extend(self.server.take_answered());
-            writable.sort_unstable();
-            writable.dedup();
-            // Writing may unblock further requests of a client. They run in the next iteration, after other clients were read.
-            writable.into_iter().for_each(|id| self.write(id, &mut buffer));
+        }
+        if self.has_input() || self.server.has_work() {
+            return Some(Duration::ZERO);
+        }
+        self.accept_at.into_iter().chain(self.server.wakes_at()).min().map(|at| self.clock.until(at))
+    }
+
+    fn note_event(&mut self, id: ClientId, event: &Event) {
+        let Some(client) = self.clients.get_mut(&id) else { return };
+        client.is_finished |= event.is_read_closed() || event.is_error();
+        // A handshake reads on only when it has written its part.
+        let can_read = event.is_readable() || !client.stream.is_short_read_final();
+        if (can_read || client.is_finished) && !client.is_readable {
+            client.is_readable = true;
+            self.readable.push(id);
+        }
+        if event.is_writable() {
+            self.writable.push(id);
         }
     }
 
@@ -248,7 +245,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
     }
 
     /// Accepts the clients of the Redis port (0), or of the sentinel port (1).
-    fn accept(&mut self, which: usize) {
+    fn accept(&mut self, which: usize, registry: &Registry) {
         loop {
             let (mut stream, address) = match self.listeners[which].accept() {
                 Ok(accepted) => accepted,
@@ -278,7 +275,7 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
             let id = ClientId(self.next);
             let token = Token(usize::try_from(id.0).unwrap_or(usize::MAX));
             let interest = Interest::READABLE | Interest::WRITABLE;
-            let registered = self.poll.registry().register(&mut stream, token, interest);
+            let registered = registry.register(&mut stream, token, interest);
             if registered.and_then(|()| stream.set_nodelay(true)).is_err() {
                 // The client has disconnected.
                 continue;
@@ -333,9 +330,9 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
         });
     }
 
-    /// Writes the replies of a client, as far as its socket accepts them.
-    fn write(&mut self, id: ClientId, buffer: &mut [u8]) {
-        let Some(client) = self.clients.get_mut(&id) else { return };
+    /// Writes the replies of a client, as far as its socket accepts them. Returns `false` if it has to wait for the socket.
+    fn write(&mut self, id: ClientId) -> bool {
+        let Some(client) = self.clients.get_mut(&id) else { return true };
         loop {
             let unread = self.server.unread(id);
             let written = match unread {
@@ -344,11 +341,11 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                 _ => client.stream.write(unread),
             };
             match written {
-                Ok(0) => break,
+                Ok(0) => return true,
                 // The server has disconnected this client, so its unsent replies are dropped.
-                Err(_) if self.server.was_aborted(id) => break,
+                Err(_) if self.server.was_aborted(id) => return true,
                 Ok(len) => self.server.sent(id, len),
-                Err(error) if error.kind() == ErrorKind::WouldBlock => return,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return false,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 // The read that follows finds the end of the input.
                 Err(_) => {
@@ -359,23 +356,41 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                 }
             }
         }
-        if self.server.has_ended(id) {
-            client.stream.close();
-            let mut left = MAX_DRAINED_BYTES;
-            while let Ok(len @ 1..) = client.stream.socket.read(buffer)
-                && left > len
-            {
-                left -= len;
-            }
-            self.server.disconnect(id);
-            self.clients.remove(&id);
+    }
+
+    fn close(&mut self, id: ClientId, buffer: &mut [u8]) {
+        let Some(mut client) = self.clients.remove(&id) else { return };
+        client.stream.close();
+        let mut left = MAX_DRAINED_BYTES;
+        while let Ok(len @ 1..) = client.stream.socket.read(buffer)
+            && left > len
+        {
+            left -= len;
         }
+        self.server.disconnect(id);
+    }
+
+    /// Takes the result of a batch and sends a short reply. Runs on the node's thread, and so carries out no request.
+    fn reply_directly(&mut self, request: RequestId) {
+        let Some(at) = self.pending.iter().position(|(number, _)| *number == request) else { return };
+        let waker = Waker::from(self.wakeup.clone());
+        let Poll::Ready(answer) = self.pending[at].1.as_mut().poll(&mut Context::from_waker(&waker)) else {
+            return;
+        };
+        drop(self.pending.remove(at));
+        self.server.answered(request, answer);
+        let answered = self.server.take_answered();
+        if let [id] = answered[..]
+            && self.server.unread(id).len() <= MAX_DIRECT_REPLY
+        {
+            self.write(id);
+        }
+        self.writable.extend(answered);
     }
 
     /// Takes the answers of the node that have arrived.
     fn poll_answers(&mut self) {
-        // Cleared first: an answer that arrives from now on wakes the thread again.
-        if !self.wakeup.is_notified.swap(false, Ordering::AcqRel) {
+        if !self.wakeup.take_notification() {
             return;
         }
         let waker = Waker::from(self.wakeup.clone());
@@ -408,14 +423,12 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
     }
 
     /// Sends the next requests to the node.
-    fn send_requests(&mut self) {
-        let waker = Waker::from(self.wakeup.clone());
-        let mut context = Context::from_waker(&waker);
+    fn send_requests<N: ServeRedis>(&mut self, node: impl Fn() -> Option<N>) {
         let asks = self.server.work();
         if asks.is_empty() {
             return;
         }
-        let Some(node) = (self.node)() else {
+        let Some(node) = node() else {
             // The node has ended, so the port closes.
             self.wakeup.close();
             return;
@@ -425,8 +438,16 @@ impl<N: ServeRedis, F: Fn() -> Option<N>> Listener<F> {
                 self.run_job(number, *job);
                 continue;
             }
+            // Only the futures of a handle are known to hold no lock when they wake.
+            let waker = match &ask {
+                Ask::Batch(batch) if batch.len() == 1 && node.redis_handle().is_some() => {
+                    let (listener, wakeup) = (self.itself.clone(), self.wakeup.clone());
+                    Waker::from(Arc::new(DirectReply { request: number, listener, wakeup }))
+                }
+                _ => Waker::from(self.wakeup.clone()),
+            };
             let mut pending = self.requests.send(&node, ask);
-            match pending.as_mut().poll(&mut context) {
+            match pending.as_mut().poll(&mut Context::from_waker(&waker)) {
                 Poll::Ready(answer) => self.server.answered(number, answer),
                 Poll::Pending => self.pending.push((number, pending)),
             }
@@ -444,25 +465,4 @@ fn refuse(mut stream: TcpStream) {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The thread has woken for an answer, has found the port open, and has not looked for the answer yet.
-    #[test]
-    fn closing_wakes_a_thread_that_has_just_woken_for_an_answer() {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let Sockets { mut poll, listeners: _listeners, wakeup } =
-            Sockets::register(listener, None).expect("descriptors");
-        let mut wakes = || {
-            let mut events = Events::with_capacity(4);
-            poll.poll(&mut events, Some(Duration::ZERO)).expect("it does not wait");
-            !events.is_empty()
-        };
-        wakeup.notify();
-        assert!(wakes());
-        wakeup.notify();
-        assert!(!wakes());
-        wakeup.close();
-        assert!(wakes());
-    }
-}
+mod tests;

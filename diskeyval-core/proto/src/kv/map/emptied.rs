@@ -1,7 +1,7 @@
 //! A map that is read once, from its first key to its last, and let go on the way.
 //!
 //! What nobody else holds any more is given back leaf by leaf, not all at once at the end; and what was read already
-//! need not be copied by whoever changes the map that it was cloned from.
+//! need not be copied by the thread that changes the map that it was cloned from.
 
 use alloc::sync::Arc;
 use alloc::vec::{self, Vec};

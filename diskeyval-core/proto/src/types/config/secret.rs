@@ -51,7 +51,7 @@ impl Config {
 }
 
 impl ClientConfig {
-    /// Derives the certificate of this client from the secret of the cluster in this file. Whoever has the secret can act as any
+    /// Derives the certificate of this client from the secret of the cluster in this file. Any holder of the secret can act as any
     /// client, and as a node.
     #[must_use]
     pub fn secret_file(self, path: &str) -> ClientConfig {
