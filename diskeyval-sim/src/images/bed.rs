@@ -135,6 +135,8 @@ impl Trio<Recorder> {
             let superblock = trio.nodes[0].directory.content(FileName::Superblock);
             superblock.unwrap_or_default().chunks(4096).map(<[u8]>::to_vec).collect()
         };
+        // So the last flush of the full segment holds an acknowledged write, and not only a seal.
+        self.write(0, WRITTEN_LATER, 900);
         let before = slots(self);
         let names_next =
             |trio: &Trio<Recorder>| slots(trio).iter().zip(&before).all(|(now, then)| now != then);
