@@ -29,7 +29,7 @@ fn answered_write() -> (Arc<Mutex<Listener>>, Waker, std::net::TcpStream) {
     let bound = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let client = std::net::TcpStream::connect(bound.local_addr().expect("an address")).expect("it listens");
     let Sockets { mut poll, listeners, wakeup } = Sockets::register(bound, None).expect("descriptors");
-    let settings = Settings { max_key: 64, max_value: 64, ..Settings::default() };
+    let settings = Settings { max_key: 64, max_value: 2048, ..Settings::default() };
     let server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
     let errors = AcceptErrors::of("Redis clients", NodeId::new("n1").expect("an id"));
     let shared = Listener::new(listeners, wakeup.clone(), server, errors);
