@@ -364,7 +364,7 @@ fn an_error_names_a_directory_that_is_not_writable() {
     // No user can write there, not even root.
     let refused = Directory::open("/proc/diskeyval").expect_err("no place for directories");
     assert!(refused.to_string().contains("/proc/diskeyval"), "{refused}");
-    let Some(mounted) = Mounted::new("ro,size=64k") else { return };
+    let Some(mounted) = Mounted::new(c"ro,size=64k") else { return };
     let refused = Directory::open(mounted.0.text()).expect_err("read only");
     assert!(refused.to_string().contains("must be possible to write"), "{refused}");
 }
@@ -390,12 +390,18 @@ struct Mounted(Scratch);
 #[cfg(target_os = "linux")]
 impl Mounted {
     /// Returns `None`, with a note, if this process is not allowed to mount.
-    fn new(options: &str) -> Option<Mounted> {
+    fn new(options: &std::ffi::CStr) -> Option<Mounted> {
         let dir = Scratch::new();
-        let mount = std::process::Command::new("mount")
-            .args(["-t", "tmpfs", "-o", options, "diskeyval-test", dir.text()])
-            .output();
-        if mount.is_ok_and(|done| done.status.success()) {
+        // Not by the program `mount`: a child process would keep the files of other tests open until it has started.
+        if rustix::mount::mount(
+            "diskeyval-test",
+            dir.text(),
+            "tmpfs",
+            rustix::mount::MountFlags::empty(),
+            options,
+        )
+        .is_ok()
+        {
             return Some(Mounted(dir));
         }
         skipped("only root can mount a small file system");
@@ -406,14 +412,14 @@ impl Mounted {
 #[cfg(target_os = "linux")]
 impl Drop for Mounted {
     fn drop(&mut self) {
-        let _ = std::process::Command::new("umount").arg(self.0.text()).output();
+        let _ = rustix::mount::unmount(self.0.text(), rustix::mount::UnmountFlags::DETACH);
     }
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn a_file_that_does_not_fit_on_the_disk_is_not_created() {
-    let Some(mounted) = Mounted::new("size=1m") else { return };
+    let Some(mounted) = Mounted::new(c"size=1m") else { return };
     let mut files = mounted.0.files();
     assert_eq!(files.perform(create(SEGMENT, 600 << 10)), DONE);
     assert_eq!(files.perform(create(FileName::Segment(2), 600 << 10)), Err(DiskError::Full));
