@@ -50,15 +50,15 @@ pub struct Store<K> {
 /// The kinds of a [`Store`].
 pub mod kind {
     /// A member of the cluster.
-    #[derive(Clone, Copy, Debug)]
+    #[derive(Clone, Debug)]
     pub enum Node {}
 
     /// A program that uses a cluster without being a member.
-    #[derive(Clone, Copy, Debug)]
+    #[derive(Clone, Debug)]
     pub enum Client {}
 
     /// A member or a client, as a configuration says.
-    #[derive(Clone, Copy, Debug)]
+    #[derive(Clone, Debug)]
     #[non_exhaustive]
     pub enum Any {}
 }
