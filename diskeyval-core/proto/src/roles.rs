@@ -1,7 +1,7 @@
 //! Which membership change the leader makes next, so that the cluster has its voters and every replica is a member.
 //!
 //! 1. Voters that are silent or ending are replaced, and missing ones are added, in one step.
-//! 2. Learners that are silent or ending are removed.
+//! 2. Learners that are silent or ending are removed. A learner that has never joined gives its place to a replica that waits.
 //! 3. A replica that is no member becomes a learner.
 //!
 //! A healthy member is never displaced, and silence never lowers the number of voters.
@@ -41,6 +41,8 @@ pub(crate) struct Observed {
     pub(crate) is_voter: bool,
     pub(crate) health: Health,
     pub(crate) departure: Option<Departure>,
+    /// It has never joined, and no probe finds it. A replica may end between its last probe and its admission.
+    pub(crate) is_absent: bool,
 }
 
 impl Observed {
@@ -68,7 +70,10 @@ pub(crate) struct Roles {
 impl Roles {
     /// Returns the first change that can begin at once, and the decision in words.
     pub(crate) fn next_change(&self) -> Option<(MemberChange, String)> {
-        self.change_voters().or_else(|| self.remove_learner()).or_else(|| self.admit())
+        self.change_voters()
+            .or_else(|| self.remove_learner())
+            .or_else(|| self.make_room())
+            .or_else(|| self.admit())
     }
 
     fn learners(&self) -> impl Iterator<Item = &Observed> {
@@ -132,6 +137,14 @@ impl Roles {
         self.learners().count() < MAX_LEARNERS
     }
 
+    fn make_room(&self) -> Option<(MemberChange, String)> {
+        let (newcomer, _) = self.newcomers.first().filter(|_| !self.has_room())?;
+        let learner = self.learners().find(|learner| learner.is_absent && !is(Mutant::AbsentLearnerStays))?;
+        let decision =
+            format!("removes the learner {} (it has never joined) to admit {newcomer}", learner.id);
+        Some((MemberChange::Remove { node: learner.id.clone() }, decision))
+    }
+
     fn admit(&self) -> Option<(MemberChange, String)> {
         let (id, address) = self.newcomers.first().filter(|_| self.has_room())?;
         let member = Member { node: id.clone(), address: Some(address.clone()) };
@@ -179,19 +192,25 @@ pub(crate) const FULL: &str = "the cluster has 7 learners and takes no more memb
 mod tests {
     use super::*;
 
-    /// Capitals are voters. After the id, `?` is silent, `~` is catching up, `.` is ending and `!` is leaving.
+    /// Capitals are voters. After the id, `?` is silent, `~` is catching up, `-` is absent, `.` is ending and `!` is leaving.
     fn roles(members: &str) -> Roles {
         let observed = |word: &str| {
             let (id, mark) = word.split_at(1);
             let (health, departure) = match mark {
                 "?" => (Health::Silent, None),
-                "~" => (Health::Near, None),
+                "~" | "-" => (Health::Near, None),
                 "." => (Health::Ready, Some(Departure::End)),
                 "!" => (Health::Ready, Some(Departure::Leave)),
                 _ => (Health::Ready, None),
             };
             let is_voter = id.chars().all(char::is_uppercase);
-            Observed { id: NodeId::new(id).expect("a letter"), is_voter, health, departure }
+            Observed {
+                id: NodeId::new(id).expect("a letter"),
+                is_voter,
+                health,
+                departure,
+                is_absent: mark == "-",
+            }
         };
         Roles {
             voters: 3,
@@ -229,6 +248,23 @@ mod tests {
                 "{members}"
             );
         }
+    }
+
+    #[test]
+    fn an_absent_learner_goes_only_if_a_replica_needs_its_place() {
+        let newcomer = (NodeId::new("x").expect("a letter"), "host:1".parse().expect("an address"));
+        let decision = |members: &str, newcomers: &[(NodeId, Address)]| {
+            let roles = Roles { newcomers: newcomers.to_vec(), ..roles(members) };
+            roles.next_change().map(|(_, words)| words).unwrap_or_default()
+        };
+        let waiting = [newcomer];
+        assert_eq!(
+            decision("A B C d e f g h i j-", &waiting),
+            "removes the learner j (it has never joined) to admit x"
+        );
+        assert_eq!(decision("A B C d e f g h i j-", &[]), "");
+        assert_eq!(decision("A B C d e f g h i j~", &waiting), "");
+        assert_eq!(decision("A B C j-", &waiting), "admits x at host:1 as a learner");
     }
 
     #[test]

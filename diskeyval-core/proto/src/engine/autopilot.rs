@@ -199,7 +199,11 @@ impl Engine {
             true => handover.as_ref().and_then(Handover::announced),
             false => departures.get(&id).copied(),
         };
-        Observed { id, is_voter, health, departure }
+        let is_found = |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
+        let is_absent = seat.bound.is_none()
+            && self.raft.linked_incarnation(&id).is_none()
+            && !self.transport.replicas().is_some_and(is_found);
+        Observed { id, is_voter, health, departure, is_absent }
     }
 
     fn is_duplicate(&self, id: &NodeId) -> bool {
