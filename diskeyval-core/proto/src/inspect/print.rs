@@ -10,14 +10,12 @@ use crate::transport::{Frame, Hello, Service};
 use crate::types::{Command, Entry, Expect, Incarnation, NodeId};
 
 pub(super) fn frame(f: &mut Formatter<'_>, frame: &Frame) -> Result {
+    let f = &mut OneLine(f);
     match frame {
         Frame::Hello(hello) => self::hello(f, "hello", hello),
         Frame::Welcome { hello, .. } => self::hello(f, "welcome", hello),
         Frame::Confirm => f.write_str("confirm"),
-        Frame::Goodbye { reason } => {
-            f.write_str("goodbye: ")?;
-            one_line(f, reason)
-        }
+        Frame::Goodbye { reason } => write!(f, "goodbye: {reason}"),
         Frame::Removed { by } => write!(f, "removed by {by}"),
         Frame::Probe(probe) => write!(f, "probe: {:?}", probe.state),
         Frame::Ping => f.write_str("ping"),
@@ -28,18 +26,27 @@ pub(super) fn frame(f: &mut Formatter<'_>, frame: &Frame) -> Result {
     }
 }
 
-/// Writes text from another node without line breaks.
-fn one_line(f: &mut Formatter<'_>, text: &str) -> Result {
-    let mut chars = text.chars();
-    chars.try_for_each(|c| if c.is_control() { write!(f, "{}", c.escape_default()) } else { f.write_char(c) })
+/// Escapes control characters, so that no text from another node can break the line.
+struct OneLine<'f, 'o>(&'f mut Formatter<'o>);
+
+impl Write for OneLine<'_, '_> {
+    fn write_str(&mut self, text: &str) -> Result {
+        if !text.contains(char::is_control) {
+            return self.0.write_str(text);
+        }
+        text.chars().try_for_each(|c| match c.is_control() {
+            true => write!(self.0, "{}", c.escape_default()),
+            false => self.0.write_char(c),
+        })
+    }
 }
 
-fn hello(f: &mut Formatter<'_>, kind: &str, hello: &Hello) -> Result {
+fn hello(f: &mut impl Write, kind: &str, hello: &Hello) -> Result {
     let founded = if hello.cluster.is_some() { " founded" } else { "" };
     write!(f, "{kind}{founded}{}", if hello.damaged { " damaged" } else { "" })
 }
 
-fn directive(f: &mut Formatter<'_>, directive: &Directive, entries: &[Entry]) -> Result {
+fn directive(f: &mut impl Write, directive: &Directive, entries: &[Entry]) -> Result {
     match directive {
         Directive::Append(append) => {
             write!(f, "append t{} prev={} commit={} [", append.term, append.prev, append.commit)?;
@@ -67,7 +74,7 @@ fn directive(f: &mut Formatter<'_>, directive: &Directive, entries: &[Entry]) ->
     }
 }
 
-fn pledge(f: &mut Formatter<'_>, pledge: &Pledge) -> Result {
+fn pledge(f: &mut impl Write, pledge: &Pledge) -> Result {
     match pledge {
         Pledge::VoteRequest(request) => {
             let kind = if request.pre { "pre-vote-request" } else { "vote-request" };
@@ -87,7 +94,7 @@ fn pledge(f: &mut Formatter<'_>, pledge: &Pledge) -> Result {
     }
 }
 
-fn service(f: &mut Formatter<'_>, service: &Service, payload: &Bytes) -> Result {
+fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
     match service {
         Service::OpenSession => f.write_str("open-session"),
         Service::Write { attempt, .. } => {
@@ -134,14 +141,14 @@ fn service(f: &mut Formatter<'_>, service: &Service, payload: &Bytes) -> Result 
     }
 }
 
-fn said(f: &mut Formatter<'_>, bytes: &Bytes) -> Result {
+fn said(f: &mut impl Write, bytes: &Bytes) -> Result {
     match Said::parse(bytes.clone()) {
         Some(said) => write!(f, "{said}"),
         None => f.write_str("?"),
     }
 }
 
-pub(super) fn what(f: &mut Formatter<'_>, what: &What) -> Result {
+pub(super) fn what(f: &mut impl Write, what: &What) -> Result {
     match what {
         What::Genesis { seats, .. } => {
             f.write_str("genesis(")?;
@@ -172,7 +179,7 @@ pub(super) fn what(f: &mut Formatter<'_>, what: &What) -> Result {
 }
 
 /// Writes the members, with a dash before an empty seat.
-fn seats(f: &mut Formatter<'_>, seats: &[(NodeId, Option<Incarnation>)]) -> Result {
+fn seats(f: &mut impl Write, seats: &[(NodeId, Option<Incarnation>)]) -> Result {
     for (at, (id, bound)) in seats.iter().enumerate() {
         f.write_str(if at == 0 { "" } else { " " })?;
         write!(f, "{}{id}", if bound.is_some() { "" } else { "-" })?;
@@ -180,7 +187,7 @@ fn seats(f: &mut Formatter<'_>, seats: &[(NodeId, Option<Incarnation>)]) -> Resu
     f.write_str(")")
 }
 
-fn command(f: &mut Formatter<'_>, command: &Command) -> Result {
+fn command(f: &mut impl Write, command: &Command) -> Result {
     match command {
         Command::Set { key, value } => write!(f, "{}={}", Text(key), Text(value)),
         Command::Delete { key } => write!(f, "delete {}", Text(key)),
@@ -212,8 +219,16 @@ impl core::fmt::Display for Text<'_> {
 mod tests {
     use alloc::string::ToString;
 
-    use crate::inspect::{Ear, forge};
+    use super::*;
+    use crate::inspect::{Ear, Word, forge};
     use crate::types::{ClusterId, Command, EntryId, Term};
+
+    #[test]
+    fn the_reason_of_a_refusal_is_printed_on_one_line() {
+        let service = Service::TooNew { seq: 0, attempt: 1, why: "one\ntwo".into() };
+        let word = Word { frame: Frame::Service(service, Bytes::new()) };
+        assert_eq!(word.to_string(), "too new #0 (attempt 1): one\\ntwo");
+    }
 
     /// Forged messages may contain line breaks or extreme numbers.
     #[test]
