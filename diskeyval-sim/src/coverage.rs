@@ -309,7 +309,9 @@ impl Coverage {
                 rows.push((format!("role: {} to {}", ROLES[from], ROLES[to]), *count));
             }
         }
-        for (kind, name) in Word::KINDS.iter().enumerate() {
+        for (kind, name) in
+            Word::KINDS.iter().enumerate().filter(|(_, name)| !WORDS_OF_DISCOVERY.contains(name))
+        {
             for (role, role_name) in ROLES.iter().enumerate() {
                 if !IMPOSSIBLE_WORDS.contains(&(*name, *role_name)) {
                     let count = self.words.get(kind).map_or(0, |counts| counts[role]);
@@ -346,6 +348,9 @@ const IMPOSSIBLE_TURNS: &[(usize, usize)] = &[
     (3, 2),
 ];
 
+/// Messages of the runs with discovery, whose network does not decode them.
+const WORDS_OF_DISCOVERY: [&str; 3] = ["probe", "ending", "no-successor"];
+
 /// Messages that do not reach a node in that role, or so rarely that they are not required.
 const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     // A term has only one leader, and a deposed leader has no transfer in progress.
@@ -373,7 +378,12 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     ("out-of-memory", "leader"),
     // Only the few runs with a quota send this, on a new link.
     ("limits", "candidate"),
-    // The node that asked for the transfer would have to be elected meanwhile.
+    // Only the leaders of clusters in memory send this, and rarely.
+    ("replicated", "pre-candidate"),
+    ("replicated", "candidate"),
+    ("replicated", "leader"),
+    // The node that asked for the transfer would have to stand for election meanwhile.
+    ("not-transferred", "candidate"),
     ("not-transferred", "leader"),
     // The same holds for a change of the members, and for its answers.
     ("change-members", "candidate"),

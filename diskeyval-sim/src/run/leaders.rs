@@ -94,7 +94,10 @@ fn keeps_leader(
         })?;
         let priority = |leader: Option<(usize, _)>| leader.map(|(node, _)| priority_of(&world.setting, node));
         if priority(world.leader()) <= priority(leader) {
-            return Ok(false);
+            // A transfer to a preferred member fails if its connections break at that moment.
+            let is_preferred = |node: usize| Some(priority_of(&world.setting, node)) > priority(leader);
+            let mut others = (0..world.setting.nodes).filter(|node| !core.contains(node));
+            return Ok(world.setting.rest == Rest::Flapping && others.any(is_preferred));
         }
         world.coverage.count("run: a preferred leader has taken over");
     }

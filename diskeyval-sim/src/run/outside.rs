@@ -2,10 +2,11 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Op, Request};
+use diskeyval_core::{Answer, Doubt, Error, Op, Request};
 
 use super::{Bounds, LONGEST_BUDGET, must};
 use crate::observe::Violation;
+use crate::plan::Rest;
 use crate::procedures;
 use crate::world::{CLIENTS_OF_TESTS, World};
 
@@ -58,11 +59,24 @@ pub(super) fn clients_go_on(
     }
     let within = time_to_be_served(world.setting.nodes - core.len(), bounds);
     for client in clients {
-        let ticket = world.ask_client_now(client, write(client), within * 2);
         let otherwise = format!("c{client} finds no node that serves it");
-        must(world, "C3", within, &otherwise, |world| {
-            matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))))
-        })?;
+        // A node whose connections flap may have a fast clock. As the leader, that node ends sessions early, and one write is unknown.
+        for may_lose_session in [world.setting.rest == Rest::Flapping, false] {
+            let ticket = world.ask_client_now(client, write(client), within * 2);
+            let is_written =
+                |world: &World<'_, '_, '_>| matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))));
+            must(world, "C3", within, &otherwise, |world| {
+                is_written(world)
+                    || may_lose_session && world.own_answer(ticket).is_some_and(has_lost_session)
+            })?;
+            if is_written(world) {
+                break;
+            }
+        }
     }
     Ok(true)
+}
+
+fn has_lost_session(answer: &Answer) -> bool {
+    matches!(answer, Answer::Batched(Err(Error::Unknown(Doubt::SessionEnded))))
 }

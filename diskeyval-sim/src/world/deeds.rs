@@ -8,7 +8,7 @@ use super::clock::PROPER;
 use super::disk::Harm;
 use super::net::{Party, Side};
 use super::process_runs::Death;
-use super::{Due, Time, Undo, World};
+use super::{Due, Node, Time, Undo, World};
 use crate::faults::Fault;
 use crate::notes::{What as Noted, name};
 use crate::observe::Violation;
@@ -440,7 +440,9 @@ impl World<'_, '_, '_> {
         let is_stale = |gone: &Side, left: &Side| {
             !gone.open && left.open && matches!(gone.party, Party::Node(node) if self.nodes[node].is_old)
         };
-        let is_known = self.nodes.iter().all(|this| !this.is_old || this.was_member)
+        // A member that has lost its data is judged by the program of its former incarnation.
+        let has_data = |this: &Node| this.was_member && !this.was_reset && !this.has_damaged_disk;
+        let is_known = self.nodes.iter().all(|this| !this.is_old || has_data(this))
             && !self.conns.iter().flatten().any(|conn| {
                 let [one, other] = &conn.sides;
                 is_stale(one, other) || is_stale(other, one)
