@@ -54,7 +54,7 @@ pub(crate) use revision_ages::RevisionAges;
 pub use status::{
     CertificateStatus, Certificates, DiscoveryStatus, MemberStatus, Metrics, Part, RoleName, Standing, Status,
 };
-#[cfg(feature = "record")]
+#[cfg(any(test, feature = "record"))]
 pub(crate) use stored_status::StoredRole;
 pub(crate) use stored_status::StoredStatus;
 pub(crate) use time::earlier;

@@ -184,6 +184,7 @@ impl FlightRecorder {
     }
 
     /// Notes the answers of this turn before its end.
+    #[cfg(feature = "record")]
     pub(crate) fn note_answers(&mut self) {
         self.rings.note_answers();
     }
