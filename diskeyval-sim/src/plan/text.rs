@@ -248,7 +248,9 @@ impl Plan {
             };
             read.map_err(|why| Misread { line, why })?;
         }
-        plan.setting.core = core.unwrap_or_else(|| (0..plan.setting.nodes).collect());
+        // The number of nodes is not checked yet.
+        let all = 0..plan.setting.nodes.min(diskeyval_core::MAX_MEMBERS);
+        plan.setting.core = core.unwrap_or_else(|| all.collect());
         plan.deeds.sort_by_key(|deed| deed.at);
         let whole = |why| Misread { line: 0, why };
         plan.check().map_err(whole)?;
@@ -558,6 +560,7 @@ mod tests {
         assert!(lines("nodes 3").is_ok());
         assert_eq!(lines("nodes 0"), Err(0));
         assert_eq!(lines("nodes 9"), Err(0));
+        assert_eq!(lines(&format!("nodes {}", usize::MAX)), Err(0));
         assert_eq!(lines("nodes 5\ncore n1 n2"), Err(0), "no majority");
         assert_eq!(lines("nodes 3\nat 1s crash n9 n1 group 0 for 1s strength 0"), Err(0));
         assert_eq!(lines("\n# a word\nat 1s explode"), Err(4));
