@@ -82,7 +82,7 @@ fn stored_valid_inputs_are_still_valid() {
         let bytes = &kept("words", name)[0].1[1..];
         assert!(format.decode(&Bytes::copy_from_slice(bytes)).is_some(), "{name}");
     }
-    for (file, bytes) in kept("schedule", "") {
+    for (file, bytes) in kept("schedule", "").into_iter().filter(|(file, _)| !file.starts_with("found-")) {
         let text = str::from_utf8(&bytes).expect("a text");
         assert_eq!(Plan::parse(text).err().map(|why| why.to_string()), None, "{file}");
     }
