@@ -1,4 +1,4 @@
-//! The driver: the one thread that owns the engine and all sockets.
+//! The driver: the engine and all sockets. One thread at a time runs it (`threads.rs`).
 //!
 //! ```text
 //! wait -> collect what has arrived -> one turn of the engine, which performs its effects here
@@ -18,11 +18,14 @@ use diskeyval_core::{
 use diskeyval_host::{
     Adapter, Answered, Inbox, Link, Loopback, NodeState, Promise, StopReason, Turns, panic_message,
 };
+use mio::Waker;
 use tracing::{debug, error, warn};
 
 use crate::disk::Disk;
+use crate::loan::Loan;
 use crate::net::Net;
 use crate::notifier::Hub;
+use crate::threads::Running;
 use crate::tls::Context;
 
 /// How long pending disk operations may take when the node ends.
@@ -32,9 +35,10 @@ const LAST_OPERATIONS: Duration = Duration::from_secs(5);
 pub(crate) struct Shared {
     pub(crate) link: Arc<Link>,
     pub(crate) hub: Arc<Hub>,
+    pub(crate) loan: Loan<Box<Running>>,
 }
 
-/// A running node. A thread of its own drives it ([`run`](Driving::run)), or a loop of the program, step by step
+/// A running node. Its own threads drive it, or a loop of the program, step by step
 /// ([`Driver`](crate::Driver)).
 pub(crate) struct Driving {
     node: NodeId,
@@ -60,14 +64,9 @@ impl Driving {
         Driving { node, turns, own: Own { net, disk, shared } }
     }
 
-    /// Runs the node on this thread until it ends.
-    pub(crate) fn run(mut self) {
-        loop {
-            let span = self.max_wait();
-            if let Some(end) = self.step(span) {
-                return self.finish(end);
-            }
-        }
+    /// Returns the waker that ends a wait from another thread.
+    pub(crate) fn waker(&self) -> Arc<Waker> {
+        self.own.net.waker()
     }
 
     /// Waits until there is something to do, at most for `span`, and does it. Returns why the node has ended, once it has.

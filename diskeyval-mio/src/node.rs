@@ -138,8 +138,8 @@ impl Node {
     /// [`events`](Node::events).
     ///
     /// All callbacks of a node run on its thread `dkv-<id>-events`, one after the other, so a slow one delays the
-    /// others, but not the node. They can call the node, including [`off`](Node::off). If one panics, the panic is
-    /// logged and its subscription ends.
+    /// others. It delays the node by 2 ms at most ([threads](Node#threads)). Callbacks can call the node, including
+    /// [`off`](Node::off). If one panics, the panic is logged and its subscription ends.
     ///
     /// A callback that holds a handle of its own node keeps the node running until [`end`](Node::end).
     ///

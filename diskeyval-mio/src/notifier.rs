@@ -1,14 +1,15 @@
-//! The thread that runs the callbacks of the embedding program: a callback that is slow, blocks or panics never delays
-//! the driver.
+//! The callbacks of the embedding program, and their queue. They run on a thread of their own, so they may be slow, block or panic.
 
 use std::any::Any;
 use std::mem;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use diskeyval_core::Event;
 use diskeyval_host::{Backlog, Notice, Subscription, panic_message};
+use mio::Waker;
 use tracing::error;
 
 use crate::lock;
@@ -38,10 +39,27 @@ struct Queue {
     jobs: Vec<Arc<dyn Job>>,
     /// How many events were ever put here: a subscription receives only later ones.
     put: u64,
-    asleep: bool,
+    sleep: Option<Sleep>,
+    /// The thread has to wake even without a callback.
+    is_interrupted: bool,
     /// The answers of a turn are being given, and the thread is woken afterwards.
     is_held: bool,
     closed: bool,
+}
+
+/// Where the thread waits.
+enum Sleep {
+    OnCondvar,
+    /// It runs the driver.
+    InPoll(Arc<Waker>),
+}
+
+/// The callbacks that ran until none was left.
+pub(crate) struct Run {
+    pub(crate) began: Instant,
+    pub(crate) took: Duration,
+    /// How many of them took an answer.
+    pub(crate) answers: u32,
 }
 
 struct Function {
@@ -54,6 +72,12 @@ struct Function {
 }
 
 pub(crate) type Callback = Box<dyn FnMut(&Notice) + Send>;
+
+impl Queue {
+    fn is_empty(&self) -> bool {
+        self.notices.is_empty() && self.jobs.is_empty()
+    }
+}
 
 impl Hub {
     /// Calls `call` for everything that happens from now on, and keeps its subscription for as long.
@@ -93,11 +117,13 @@ impl Hub {
             queue.put += events.len() as u64;
         }
         queue.is_held = true;
+        // Only the driver publishes, so its poll has ended.
+        queue.sleep.take_if(|sleep| matches!(sleep, Sleep::InPoll(_)));
         drop(queue);
         answer();
         let mut queue = lock(&self.queue);
         queue.is_held = false;
-        if !(queue.notices.is_empty() && queue.jobs.is_empty()) {
+        if !queue.is_empty() {
             self.wake(queue);
         }
     }
@@ -118,11 +144,28 @@ impl Hub {
 
     /// One system call for a whole batch, and none while the thread is busy.
     fn wake(&self, mut queue: MutexGuard<'_, Queue>) {
-        let asleep = mem::take(&mut queue.asleep);
+        let sleep = queue.sleep.take();
         drop(queue);
-        if asleep {
-            self.arrived.notify_one();
+        match sleep {
+            Some(Sleep::OnCondvar) => self.arrived.notify_one(),
+            // If this fails, the thread finds the callback after the next turn.
+            Some(Sleep::InPoll(waker)) => _ = waker.wake(),
+            None => {}
         }
+    }
+
+    /// Makes the thread begin a run, even without a callback.
+    pub(crate) fn interrupt(&self) {
+        let mut queue = lock(&self.queue);
+        queue.is_interrupted = true;
+        self.wake(queue);
+    }
+
+    /// Marks the thread as waiting in the poll of this waker. Returns `false` if a callback is queued: then it must not wait.
+    pub(crate) fn may_poll(&self, waker: &Arc<Waker>) -> bool {
+        let mut queue = lock(&self.queue);
+        queue.sleep = queue.is_empty().then(|| Sleep::InPoll(waker.clone()));
+        queue.sleep.is_some()
     }
 
     /// Lets the thread run what is queued, and end.
@@ -131,36 +174,47 @@ impl Hub {
         self.arrived.notify_one();
     }
 
-    /// The main loop of the notifier's thread.
-    pub(crate) fn serve(&self) {
+    /// Runs callbacks until the hub is closed. Calls `after` whenever none is left.
+    pub(crate) fn serve(&self, mut after: impl FnMut(Run)) {
         let mut told = 0;
-        while let Some((mut notices, jobs)) = self.next_batch() {
-            while let Some(notice) = notices.pop() {
-                told += if let Notice::Lagged { missed } = notice { missed } else { 1 };
-                self.tell(&notice, told);
-            }
-            for job in jobs {
-                if let Err(panic) = catch_unwind(AssertUnwindSafe(|| job.run())) {
-                    log_panic(&*panic);
+        while self.wait() {
+            let (began, mut answers) = (Instant::now(), 0_u32);
+            while let Some((mut notices, jobs)) = self.next_batch() {
+                while let Some(notice) = notices.pop() {
+                    told += if let Notice::Lagged { missed } = notice { missed } else { 1 };
+                    self.tell(&notice, told);
+                }
+                for job in jobs {
+                    answers = answers.saturating_add(1);
+                    if let Err(panic) = catch_unwind(AssertUnwindSafe(|| job.run())) {
+                        log_panic(&*panic);
+                    }
                 }
             }
+            after(Run { began, took: began.elapsed(), answers });
         }
         // Nothing calls these functions any more, and they may hold handles of this node.
         let functions = mem::take(&mut *lock(&self.functions));
         functions.into_iter().for_each(drop_function);
     }
 
-    fn next_batch(&self) -> Option<(Backlog, Vec<Arc<dyn Job>>)> {
+    /// Waits for a callback or an interruption. Returns `false` at the end.
+    fn wait(&self) -> bool {
         let mut queue = lock(&self.queue);
-        while queue.notices.is_empty() && queue.jobs.is_empty() {
+        while !mem::take(&mut queue.is_interrupted) && queue.is_empty() {
             if queue.closed {
-                return None;
+                return false;
             }
-            queue.asleep = true;
+            queue.sleep = Some(Sleep::OnCondvar);
             queue = self.arrived.wait(queue).unwrap_or_else(PoisonError::into_inner);
         }
-        queue.asleep = false;
-        Some((mem::take(&mut queue.notices), mem::take(&mut queue.jobs)))
+        queue.sleep = None;
+        true
+    }
+
+    fn next_batch(&self) -> Option<(Backlog, Vec<Arc<dyn Job>>)> {
+        let mut queue = lock(&self.queue);
+        (!queue.is_empty()).then(|| (mem::take(&mut queue.notices), mem::take(&mut queue.jobs)))
     }
 
     /// Calls every function that was subscribed before the event with this number.
@@ -211,7 +265,6 @@ fn drop_function(function: Arc<Function>) {
 mod tests {
     use std::sync::mpsc::{self, Receiver, Sender};
     use std::thread;
-    use std::time::Duration;
 
     use diskeyval_core::Term;
 
@@ -234,7 +287,7 @@ mod tests {
     fn served() -> (Arc<Hub>, thread::JoinHandle<()>) {
         let hub = Arc::new(Hub::default());
         let serving = hub.clone();
-        (hub, thread::spawn(move || serving.serve()))
+        (hub, thread::spawn(move || serving.serve(drop)))
     }
 
     fn recorder() -> (Callback, Receiver<Notice>) {

@@ -65,7 +65,8 @@ impl<T> Pending<T> {
         self.call_back(f, false);
     }
 
-    /// Passes the answer to `f` on the thread that runs the node. That saves two switches between threads for each request.
+    /// Passes the answer to `f` on the [thread](crate::Node#threads) that runs the node. That saves up to two switches between threads for
+    /// each request.
     ///
     /// **`f` must be short, and must not block**: meanwhile the node sends no heartbeat and answers nothing. `f` may send further
     /// requests by the calls that return a `Pending`. A call that would wait for a node panics instead; a panic is logged, and harms

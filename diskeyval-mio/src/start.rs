@@ -19,8 +19,10 @@ use tracing::error;
 
 use crate::disk::Disk;
 use crate::driver::{Driving, Shared};
+use crate::loan::Loan;
 use crate::net::Net;
 use crate::store::{Client, Inner, Node};
+use crate::threads::run_callbacks;
 use crate::tls::Context;
 
 /// Creates a node on a listener, and its driver.
@@ -130,10 +132,10 @@ fn assemble(
     };
     let name = about.id.clone();
     let link = Link::new(about, limits, Some(renewal), Blocking, wake).with_flight(turns.flight());
-    let shared = Arc::new(Shared { link: Arc::new(link), hub: Arc::default() });
-    let hub = shared.hub.clone();
+    let shared = Arc::new(Shared { link: Arc::new(link), hub: Arc::default(), loan: Loan::default() });
+    let served = shared.clone();
     let notifier = thread::Builder::new().name(format!("dkv-{name}-events"));
-    let notifier = notifier.spawn(move || hub.serve()).map_err(no_thread)?;
+    let notifier = notifier.spawn(move || run_callbacks(&served)).map_err(no_thread)?;
     let watcher = watch_files(&shared.link).map_err(|source| {
         shared.hub.close();
         no_thread(source)

@@ -23,6 +23,7 @@ use diskeyval_host::{
 use crate::driver::{Driving, Shared};
 use crate::lock;
 use crate::pending::Pending;
+use crate::threads::run_node;
 use crate::typed::Typed;
 use crate::watcher::Watcher;
 pub use any::AnyStore;
@@ -79,8 +80,10 @@ pub mod kind {
 /// # Threads
 ///
 /// - `dkv-<id>-io` runs the protocol and all sockets, unless an event loop of yours does
-///   ([`with_driver`](Node::with_driver)). It also runs the callbacks of [`Pending::on_complete_inline`].
-/// - `dkv-<id>-events` runs callbacks: the functions given to [`on`](Node::on) and [`Pending::on_complete`].
+///   ([`with_driver`](Node::with_driver)).
+/// - `dkv-<id>-events` runs callbacks: the functions given to [`on`](Node::on) and [`Pending::on_complete`]. While callbacks of
+///   answers are short and frequent, it runs the protocol between them, in place of the first thread. That thread takes over again
+///   after 2 ms if a callback is slow or blocks.
 /// - `dkv-<id>-disk` reads and writes files, if the node has a directory (`persistence`).
 /// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). `dkv-<id>-redis-files` watches its files.
 /// - `dkv-<id>-certs` checks for renewed certificates, if the node has certificate files (`tls_files`).
@@ -150,7 +153,8 @@ impl<K> Store<K> {
     pub(crate) fn drive(&self, driving: Driving) -> Result<(), StartError> {
         let thread = thread::Builder::new().name(format!("dkv-{}-io", self.handle.id()));
         // If there is no thread, `driving` is dropped, which stops the node.
-        let thread = thread.spawn(move || driving.run());
+        let shared = self.inner.shared.clone();
+        let thread = thread.spawn(move || run_node(driving, &shared));
         lock(&self.inner.threads).push(thread.map_err(|source| StartError::io("start a thread", source))?);
         Ok(())
     }

@@ -1,13 +1,15 @@
 //! What is of this adapter alone, functions that a node calls first of all, and what compiles. What the async adapter has as well is
 //! tested by the suite.
 
+use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, Mutex, mpsc};
+use std::task::{Context, Wake, Waker};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use diskeyval_mio::{
-    Bytes, Cluster, Command, Doubt, Error, Expect, KeyRange, Read, Refusal, Typed, WatchEvent,
+    Bytes, Cluster, Command, Doubt, Error, Expect, KeyRange, Node, Read, Refusal, Typed, WatchEvent,
 };
 
 /// How long anything may take on a busy machine. No test waits for it to pass.
@@ -130,6 +132,67 @@ fn a_function_may_end_its_node() {
         sender.send(outcome).expect("the test still listens");
     });
     receiver.recv_timeout(AGES).expect("it was called").expect("committed");
+}
+
+/// Notes whether the last answer was given by the thread of callbacks.
+#[derive(Default)]
+struct Witness(AtomicBool);
+
+impl Wake for Witness {
+    fn wake(self: Arc<Self>) {
+        self.0
+            .store(thread::current().name().is_some_and(|name| name.ends_with("-events")), Ordering::SeqCst);
+    }
+}
+
+/// Writes with short callbacks until their thread runs the node, and calls `function` in the next one.
+fn while_callbacks_run_the_node<T: Send + 'static>(
+    node: &Node,
+    function: impl FnOnce(&Node) -> T + Send + 'static,
+) -> T {
+    let (sender, result) = mpsc::channel();
+    let (once, began) = (Arc::new(Mutex::new(Some((function, sender)))), Instant::now());
+    while once.lock().expect("no panic").is_some() {
+        assert!(began.elapsed() < AGES, "the thread of callbacks never runs the node");
+        let witness = Arc::new(Witness::default());
+        let mut first = node.submit(Command::set("k", "v"));
+        let _ = Pin::new(&mut first).poll(&mut Context::from_waker(&Waker::from(witness.clone())));
+        for _ in 0..8 {
+            let (witness, once, handle) = (witness.clone(), once.clone(), node.clone());
+            node.submit(Command::set("k", "v")).on_complete(move |_| {
+                let taken = once.lock().expect("no panic").take_if(|_| witness.0.load(Ordering::SeqCst));
+                if let Some((function, sender)) = taken {
+                    sender.send(function(&handle)).expect("the test still listens");
+                }
+            });
+        }
+        // This fails if the function has ended the node.
+        let _ = node.set("k", "v");
+    }
+    result.recv_timeout(AGES).expect("the function returns")
+}
+
+#[test]
+fn a_function_may_block_while_its_thread_runs_the_node() {
+    let cluster = cluster(1);
+    for round in 0..10_u8 {
+        let write = move |node: &Node| node.set("round", [round]).and_then(|_| node.get("round"));
+        assert_eq!(while_callbacks_run_the_node(cluster.node(0), write), Ok(Some(vec![round].into())));
+    }
+    while_callbacks_run_the_node(cluster.node(0), Node::end);
+    assert_eq!(cluster.node(0).set("k", "v"), Err(Error::Refused(Refusal::Stopped)));
+}
+
+#[test]
+fn a_node_goes_on_and_ends_after_the_thread_of_callbacks_has_run_it() {
+    let cluster = cluster(1);
+    let node = cluster.node(0);
+    while_callbacks_run_the_node(node, |_| ());
+    let (sender, receiver) = mpsc::channel();
+    node.submit_get("k", Read::Local).on_complete(move |found| _ = sender.send(found));
+    assert!(receiver.recv_timeout(AGES).expect("it was called").expect("read").is_some());
+    while_callbacks_run_the_node(node, Node::stop);
+    cluster.end();
 }
 
 /// Even one whose request comes in the very last turn: on the thread that drives the node it would wait for itself.
