@@ -22,10 +22,9 @@ use mio::Waker;
 use tracing::{debug, error, warn};
 
 use crate::disk::Disk;
-use crate::loan::Loan;
 use crate::net::Net;
 use crate::notifier::Hub;
-use crate::threads::Running;
+use crate::threads::Loans;
 use crate::tls::Context;
 
 /// How long pending disk operations may take when the node ends.
@@ -35,7 +34,7 @@ const LAST_OPERATIONS: Duration = Duration::from_secs(5);
 pub(crate) struct Shared {
     pub(crate) link: Arc<Link>,
     pub(crate) hub: Arc<Hub>,
-    pub(crate) loan: Loan<Box<Running>>,
+    pub(crate) loans: Loans,
 }
 
 /// A running node. Its own threads drive it, or a loop of the program, step by step
@@ -64,6 +63,11 @@ impl Driving {
         Driving { node, turns, own: Own { net, disk, shared } }
     }
 
+    /// Returns what the driver shares with the handles.
+    pub(crate) fn shared(&self) -> Arc<Shared> {
+        self.own.shared.clone()
+    }
+
     /// Returns the waker that ends a wait from another thread.
     pub(crate) fn waker(&self) -> Arc<Waker> {
         self.own.net.waker()
@@ -83,6 +87,12 @@ impl Driving {
             error!(node = %self.node, %error, "the operating system no longer reports socket events: the node stops");
             return Some(StopReason::Crashed);
         }
+        // The caller has work first, and the engine has none.
+        #[cfg(target_os = "linux")]
+        if span != Some(Duration::ZERO) && net.woke_for_other_poll() {
+            self.own.shared.link.inbox.end_wait();
+            return None;
+        }
         net.collect();
         if let Some(disk) = disk {
             disk.take(&mut net.inputs);
@@ -94,6 +104,18 @@ impl Driving {
     #[cfg(unix)]
     pub(crate) fn as_raw_fd(&self) -> RawFd {
         self.own.net.as_raw_fd()
+    }
+
+    /// Lets the events of another poll end a wait, too.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn watch_poll(&mut self, other: &mio::Registry) -> std::io::Result<()> {
+        self.own.net.watch_poll(other)
+    }
+
+    /// Undoes [`watch_poll`](Driving::watch_poll).
+    #[cfg(target_os = "linux")]
+    pub(crate) fn unwatch_poll(&mut self) {
+        self.own.net.unwatch_poll();
     }
 
     /// Returns how long the driver may wait. `None` means without limit. From now on, a request ends the wait.

@@ -58,8 +58,8 @@ impl Node {
     /// ```no_run
     /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
     /// # let config = diskeyval_mio::Config::new("node-1")?;
-    /// let (node, mut driver) = diskeyval_mio::Node::with_driver(config)?;
-    /// std::thread::spawn(move || while driver.turn_within(std::time::Duration::MAX).is_continue() {});
+    /// let (node, driver) = diskeyval_mio::Node::with_driver(config)?;
+    /// std::thread::spawn(move || driver.run());
     /// let starting = node.clone(); // another thread can call `starting.stop()`
     /// node.wait_open().map_err(diskeyval_mio::StartError::from)?;
     /// # Ok(())

@@ -7,6 +7,7 @@ use std::time::Duration;
 use diskeyval_host::StopReason;
 
 use crate::driver::Driving;
+use crate::threads::run_node;
 
 /// Runs a node in an event loop of yours instead of a thread ([`Node::with_driver`](crate::Node::with_driver)): the
 /// loop calls [`turn`](Driver::turn) whenever there is something to do.
@@ -79,6 +80,12 @@ impl Driver {
     pub fn turn_within(&mut self, span: Duration) -> ControlFlow<()> {
         let own = self.timeout();
         self.step(Some(own.map_or(span, |own| own.min(span))))
+    }
+
+    /// Runs the node until it has stopped. The calling thread takes the place of `dkv-<id>-io`, so other
+    /// [threads](crate::Node#threads) of the node may take turns, too.
+    pub fn run(mut self) {
+        self.driving.take().into_iter().for_each(run_node);
     }
 
     fn step(&mut self, span: Option<Duration>) -> ControlFlow<()> {

@@ -19,10 +19,9 @@ use tracing::error;
 
 use crate::disk::Disk;
 use crate::driver::{Driving, Shared};
-use crate::loan::Loan;
 use crate::net::Net;
 use crate::store::{Client, Inner, Node};
-use crate::threads::run_callbacks;
+use crate::threads::{Loans, run_callbacks};
 use crate::tls::Context;
 
 /// Creates a node on a listener, and its driver.
@@ -132,7 +131,7 @@ fn assemble(
     };
     let name = about.id.clone();
     let link = Link::new(about, limits, Some(renewal), Blocking, wake).with_flight(turns.flight());
-    let shared = Arc::new(Shared { link: Arc::new(link), hub: Arc::default(), loan: Loan::default() });
+    let shared = Arc::new(Shared { link: Arc::new(link), hub: Arc::default(), loans: Loans::default() });
     let served = shared.clone();
     let notifier = thread::Builder::new().name(format!("dkv-{name}-events"));
     let notifier = notifier.spawn(move || run_callbacks(&served)).map_err(no_thread)?;

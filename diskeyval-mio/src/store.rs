@@ -23,7 +23,7 @@ use diskeyval_host::{
 use crate::driver::{Driving, Shared};
 use crate::lock;
 use crate::pending::Pending;
-use crate::threads::run_node;
+use crate::threads::{run_node, wait_of_port};
 use crate::typed::Typed;
 use crate::watcher::Watcher;
 pub use any::AnyStore;
@@ -85,7 +85,8 @@ pub mod kind {
 ///   answers are short and frequent, it runs the protocol between them, in place of the first thread. That thread takes over again
 ///   after 2 ms if a callback is slow or blocks.
 /// - `dkv-<id>-disk` reads and writes files, if the node has a directory (`persistence`).
-/// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). `dkv-<id>-redis-files` watches its files.
+/// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). On Linux, it runs the protocol in the same
+///   way while frequent requests come one at a time. `dkv-<id>-redis-files` watches the files of the port.
 /// - `dkv-<id>-certs` checks for renewed certificates, if the node has certificate files (`tls_files`).
 pub type Node = Store<kind::Node>;
 
@@ -144,7 +145,9 @@ impl<K> Store<K> {
         inner.redis.iter().for_each(|redis| redis.reload_with(&handle));
         let node = move || Some(handle.clone());
         inner.control.as_ref().map_or(Ok(()), |control| control.serve(node.clone()))?;
-        inner.redis.as_ref().map_or(Ok(()), |redis| redis.serve(node.clone()))?;
+        if let Some(redis) = &inner.redis {
+            redis.serve_with(node.clone(), wait_of_port(inner.shared.clone()))?;
+        }
         inner.monitor.as_ref().map_or(Ok(()), |monitor| monitor.serve(node))?;
         Ok(store)
     }
@@ -153,8 +156,7 @@ impl<K> Store<K> {
     pub(crate) fn drive(&self, driving: Driving) -> Result<(), StartError> {
         let thread = thread::Builder::new().name(format!("dkv-{}-io", self.handle.id()));
         // If there is no thread, `driving` is dropped, which stops the node.
-        let shared = self.inner.shared.clone();
-        let thread = thread.spawn(move || run_node(driving, &shared));
+        let thread = thread.spawn(move || run_node(driving));
         lock(&self.inner.threads).push(thread.map_err(|source| StartError::io("start a thread", source))?);
         Ok(())
     }

@@ -1,15 +1,21 @@
-//! The two threads of a node, and which of them runs the driver.
+//! The threads of a node, and which of them runs the driver.
 //!
 //! The io thread owns the driver, and the events thread runs the callbacks. Each answer for a callback would wake the events thread, and
 //! the next request the io thread. So while callbacks are short and frequent, the events thread borrows the driver, and takes turns
 //! between callbacks. It puts the driver down before each callback: if one is slow or blocks, the io thread takes the driver back.
+//! On Linux, the thread of the Redis port borrows the driver, too (`threads/redis.rs`).
 
+#[cfg(target_os = "linux")]
+mod redis;
+
+use std::io;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use diskeyval_host::StopReason;
+use diskeyval_host::{PortWait, StopReason};
 
 use crate::driver::{Driving, Shared};
-use crate::loan::PATIENCE;
+use crate::loan::{Loan, PATIENCE};
 use crate::notifier::Run;
 
 /// What a loan saves for a run of callbacks: two switches between threads.
@@ -19,20 +25,33 @@ const SAVED_PER_RUN: Duration = Duration::from_micros(50);
 const SAVED_PER_ANSWER: Duration = Duration::from_micros(4);
 
 /// The driver, with the reason why the node has ended, once it has.
-pub(crate) struct Running {
+struct Running {
     driving: Driving,
     end: Option<StopReason>,
 }
 
+/// The loans of the driver. The io thread grants one at a time.
+#[derive(Default)]
+pub(crate) struct Loans {
+    callbacks: Loan<Box<Running>>,
+    #[cfg(target_os = "linux")]
+    port: redis::PortLoan,
+}
+
 /// The main loop of the io thread: runs the node until it ends.
-pub(crate) fn run_node(driving: Driving, shared: &Shared) {
+pub(crate) fn run_node(driving: Driving) {
+    let shared = driving.shared();
     let mut running = Box::new(Running { driving, end: None });
     loop {
         if let Some(end) = running.end.take() {
             return running.driving.finish(end);
         }
-        if shared.loan.take_request() {
-            running = shared.loan.lend(running, || shared.hub.interrupt());
+        if shared.loans.callbacks.take_request() {
+            running = shared.loans.callbacks.lend(running, || shared.hub.interrupt());
+        }
+        #[cfg(target_os = "linux")]
+        if running.end.is_none() {
+            running = shared.loans.port.lend_on_request(running);
         }
         if running.end.is_none() {
             running.end = running.driving.step(running.driving.max_wait());
@@ -42,7 +61,7 @@ pub(crate) fn run_node(driving: Driving, shared: &Shared) {
 
 /// The main loop of the events thread.
 pub(crate) fn run_callbacks(shared: &Shared) {
-    let Shared { hub, loan, .. } = shared;
+    let (hub, loan) = (&shared.hub, &shared.loans.callbacks);
     let mut balance = Balance::default();
     hub.serve(|run| {
         let pays = balance.add(&run);
@@ -70,6 +89,17 @@ pub(crate) fn run_callbacks(shared: &Shared) {
             }
         }
     });
+}
+
+/// Returns the function with which the thread of the Redis port waits.
+pub(crate) fn wait_of_port(shared: Arc<Shared>) -> impl FnMut(&mut PortWait) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    return redis::wait_of_port(shared);
+    #[cfg(not(target_os = "linux"))]
+    {
+        drop(shared);
+        PortWait::block
+    }
 }
 
 /// Whether recent callbacks took less time than a loan saves. Longer ones are better run beside the driver.

@@ -62,4 +62,4 @@ pub use ports::control::connect;
 pub use ports::monitor::{Monitor, Observe, openmetrics};
 #[cfg(feature = "inspect")]
 pub use ports::redis::{LocalRedis, SimulatedRedis};
-pub use ports::redis::{RedisPort, ServeRedis};
+pub use ports::redis::{PortWait, RedisPort, ServeRedis};

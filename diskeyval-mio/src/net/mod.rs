@@ -11,6 +11,8 @@
 mod accept;
 mod dial;
 mod names;
+#[cfg(target_os = "linux")]
+mod other_poll;
 mod renewal;
 mod socket;
 #[cfg(all(test, any(feature = "ring", feature = "aws-lc-rs")))]
@@ -45,7 +47,9 @@ const WAKER: Token = Token(0);
 const LISTENER: Token = Token(1);
 #[cfg(target_os = "linux")]
 const TIMER: Token = Token(2);
-const FIRST: usize = 3;
+#[cfg(target_os = "linux")]
+const OTHER_POLL: Token = Token(3);
+const FIRST: usize = 4;
 
 /// The largest number of events per poll.
 const EVENTS: usize = 256;
@@ -63,6 +67,9 @@ pub(crate) struct Net {
     poll: Poll,
     #[cfg(target_os = "linux")]
     timer: timer::Timer,
+    /// The poll whose events end a wait, too.
+    #[cfg(target_os = "linux")]
+    other_poll: Option<mio::Registry>,
     events: Events,
     /// The last poll may have had more events than `EVENTS`.
     has_more: bool,
@@ -119,6 +126,8 @@ impl Net {
             door: Door::new(listener, node.clone()),
             #[cfg(target_os = "linux")]
             timer: timer::Timer::new(poll.registry(), TIMER)?,
+            #[cfg(target_os = "linux")]
+            other_poll: None,
             poll,
             events: Events::with_capacity(EVENTS),
             has_more: false,
@@ -181,6 +190,8 @@ impl Net {
                 WAKER => {}
                 #[cfg(target_os = "linux")]
                 TIMER => self.timer.fired(),
+                #[cfg(target_os = "linux")]
+                OTHER_POLL => {}
                 LISTENER => self.door.knocked(),
                 Token(id) => {
                     if let Some(socket) = self.sockets.get_mut(&id) {

@@ -202,8 +202,7 @@ fn a_node_that_waits_for_room_can_be_stopped() {
         let (listener, config) = members(1, &scratch).remove(0);
         let (node, driving) =
             make_with(listener, config, |directory| Full(Files::new(directory))).expect("it can be made");
-        let shared = node.inner.shared.clone();
-        let driver = thread::spawn(move || crate::threads::run_node(driving, &shared));
+        let driver = thread::spawn(move || crate::threads::run_node(driving));
         until("it says that it waits for room", || {
             let status = node.status().expect("it runs");
             assert_eq!(status.standing, Standing::Opening);

@@ -1,5 +1,8 @@
 //! The Redis port of real processes. `redis/run.py` tries it with the libraries of other languages.
 
+#[cfg(target_os = "linux")]
+mod loan;
+
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::TcpStream;

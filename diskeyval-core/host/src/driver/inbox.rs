@@ -201,6 +201,12 @@ impl<R: Requester> Inbox<R> {
         state.asleep
     }
 
+    /// Marks the driver as awake, without a turn. It must call [`may_wait`](Inbox::may_wait) before its next wait.
+    #[doc(hidden)]
+    pub fn end_wait(&self) {
+        self.lock().asleep = false;
+    }
+
     /// Records the arrival time of messages from now on.
     pub(crate) fn set_clock(&self, clock: Clock) {
         self.lock().clock = Some(clock);

@@ -7,6 +7,7 @@ mod node;
 #[cfg(feature = "inspect")]
 mod simulated;
 mod stream;
+mod wait;
 mod wakeup;
 
 use std::fmt;
@@ -30,6 +31,7 @@ pub(crate) use files::RedisFiles;
 use listener::Sockets;
 #[cfg(feature = "inspect")]
 pub use simulated::SimulatedRedis;
+pub use wait::PortWait;
 use wakeup::Wakeup;
 
 /// A node that serves Redis clients. The methods correspond to those of an adapter's `Node`.
@@ -150,6 +152,16 @@ impl RedisPort {
         &self,
         node: impl Fn() -> Option<N> + Send + 'static,
     ) -> Result<(), StartError> {
+        self.serve_with(node, PortWait::block)
+    }
+
+    /// The same, but between two turns the thread calls `wait`, which polls for the events of the next turn.
+    #[doc(hidden)]
+    pub fn serve_with<N: ServeRedis>(
+        &self,
+        node: impl Fn() -> Option<N> + Send + 'static,
+        wait: impl FnMut(&mut PortWait) -> std::io::Result<()> + Send + 'static,
+    ) -> Result<(), StartError> {
         let mut state = lock(&self.state);
         if let State::Bound { sockets, server, accept_errors } = std::mem::replace(&mut *state, State::Closed)
         {
@@ -158,7 +170,7 @@ impl RedisPort {
                 let watcher = thread::Builder::new().name(format!("{}-files", self.name));
                 watcher.spawn(move || files.watch(&stopped)).map_err(cannot_serve)?;
             }
-            let serve = move || listener::serve(sockets, *server, accept_errors, node);
+            let serve = move || listener::serve(sockets, *server, accept_errors, node, wait);
             let thread = thread::Builder::new().name(self.name.clone()).stack_size(SCRIPT_STACK);
             *state = State::Serving(thread.spawn(serve).map_err(cannot_serve)?, stop);
         }

@@ -165,9 +165,9 @@ pub(crate) fn make(mut config: Config) -> Result<(Node, Driver), StartError> {
 }
 
 /// Runs a node on a thread of its own.
-pub(crate) fn drive(node: &Node, mut driver: Driver) -> Result<(), Failure> {
+pub(crate) fn drive(node: &Node, driver: Driver) -> Result<(), Failure> {
     let driving = thread::Builder::new().name(format!("dkv-{}-io", node.id()));
-    let started = driving.spawn(move || while driver.turn_within(Duration::MAX).is_continue() {});
+    let started = driving.spawn(move || driver.run());
     started.map(drop).map_err(|error| cannot("start a thread", &error))
 }
 

@@ -37,6 +37,7 @@ pub const ALONE: &[(&str, &str, &str)] = &[
         "Driver::turn",
         "a loop of the program's takes turns; the async driver is a future, which is polled",
     ),
+    ("mio", "Driver::run", "as `Driver::turn`"),
     ("mio", "Driver::turn_within", "as `Driver::turn`"),
     ("mio", "Driver::timeout", "as `Driver::turn`"),
 ];

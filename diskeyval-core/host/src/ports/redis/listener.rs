@@ -15,7 +15,7 @@ use diskeyval_proto::internal::BuildIdHasher;
 use diskeyval_redis::{Answer, Ask, ClientId, Endpoints, Job, JobResult, RequestId, SCRIPT_STACK, Server};
 use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
-use mio::{Events, Interest, Registry, Token};
+use mio::{Interest, Registry, Token};
 use rustls::{ServerConfig, ServerConnection};
 use tracing::warn;
 
@@ -23,6 +23,7 @@ use super::ServeRedis;
 use super::credentials::Credentials;
 use super::node::{Pending, Requests};
 use super::stream::Stream;
+use super::wait::PortWait;
 use super::wakeup::Wakeup;
 use crate::driver::clock::since_1970;
 use crate::sync::lock;
@@ -130,22 +131,22 @@ impl Wake for DirectReply {
 
 /// Serves clients until the port is closed or the node ends. `node` returns the node while it runs.
 pub(super) fn serve<N: ServeRedis>(
-    Sockets { mut poll, listeners, wakeup }: Sockets,
+    Sockets { poll, listeners, wakeup }: Sockets,
     server: Server,
     accept_errors: AcceptErrors,
     node: impl Fn() -> Option<N>,
+    mut wait_for_events: impl FnMut(&mut PortWait) -> io::Result<()>,
 ) {
     let listener = Listener::new(listeners, wakeup.clone(), server, accept_errors);
-    let (mut events, mut buffer, mut timeout) =
-        (Events::with_capacity(1024), vec![0; READ_BYTES], Some(Duration::ZERO));
+    let (mut wait, mut buffer) = (PortWait::new(poll, wakeup.clone()), vec![0; READ_BYTES]);
     loop {
-        match poll.poll(&mut events, timeout) {
-            Err(error) if error.kind() != ErrorKind::Interrupted => {
+        match wait_for_events(&mut wait) {
+            Err(error) => {
                 warn!(target: log::REDIS, "Redis clients are not served any more: {}", io_error_text(&error));
                 break;
             }
-            _ if wakeup.is_closed() => break,
-            _ => timeout = lock(&listener).turn(&events, poll.registry(), &mut buffer, &node),
+            Ok(()) if wakeup.is_closed() => break,
+            Ok(()) => lock(&listener).turn(&mut wait, &mut buffer, &node),
         }
     }
     // The node's thread may hold the last reference, and the sockets must be closed when this thread ends.
@@ -182,21 +183,15 @@ impl Listener {
         })
     }
 
-    /// Handles the events of one poll, and returns the timeout of the next.
-    fn turn<N: ServeRedis>(
-        &mut self,
-        events: &Events,
-        registry: &Registry,
-        buffer: &mut [u8],
-        node: impl Fn() -> Option<N>,
-    ) -> Option<Duration> {
+    /// Handles the events of one poll, and prepares the next wait.
+    fn turn<N: ServeRedis>(&mut self, wait: &mut PortWait, buffer: &mut [u8], node: impl Fn() -> Option<N>) {
         if let Some(Credentials { users, tls }) = self.wakeup.take_credentials() {
             self.server.set_users(users);
             self.tls = tls;
         }
         let now = self.clock.now();
         self.server.set_time(now, since_1970());
-        for event in events {
+        for event in &wait.events {
             match event.token() {
                 LISTENER => self.accept_at = Some(now),
                 WAKER => {}
@@ -205,11 +200,12 @@ impl Listener {
         }
         if self.accept_at.is_some_and(|at| at <= now) {
             self.accept_at = None;
-            (0..self.listeners.len()).for_each(|which| self.accept(which, registry));
+            (0..self.listeners.len()).for_each(|which| self.accept(which, wait.registry()));
         }
+        wait.clients = self.readable.len();
         self.read(buffer);
         self.poll_answers();
-        self.send_requests(node);
+        wait.requests = self.send_requests(node);
         self.writable.extend(self.server.take_answered());
         self.writable.sort_unstable();
         self.writable.dedup();
@@ -219,6 +215,11 @@ impl Listener {
                 self.close(id, buffer);
             }
         }
+        wait.timeout = self.timeout();
+    }
+
+    /// Returns how long the thread may wait for events.
+    fn timeout(&self) -> Option<Duration> {
         if self.has_input() || self.server.has_work() {
             return Some(Duration::ZERO);
         }
@@ -422,17 +423,18 @@ impl Listener {
         }
     }
 
-    /// Sends the next requests to the node.
-    fn send_requests<N: ServeRedis>(&mut self, node: impl Fn() -> Option<N>) {
+    /// Sends the next requests to the node. Returns how many wait for its driver.
+    fn send_requests<N: ServeRedis>(&mut self, node: impl Fn() -> Option<N>) -> usize {
         let asks = self.server.work();
         if asks.is_empty() {
-            return;
+            return 0;
         }
         let Some(node) = node() else {
             // The node has ended, so the port closes.
             self.wakeup.close();
-            return;
+            return 0;
         };
+        let mut waiting = 0;
         for (number, ask) in asks {
             if let Ask::Run(job) = ask {
                 self.run_job(number, *job);
@@ -446,12 +448,17 @@ impl Listener {
                 }
                 _ => Waker::from(self.wakeup.clone()),
             };
+            let requests = if let Ask::Batch(batch) = &ask { batch.len() } else { 1 };
             let mut pending = self.requests.send(&node, ask);
             match pending.as_mut().poll(&mut Context::from_waker(&waker)) {
                 Poll::Ready(answer) => self.server.answered(number, answer),
-                Poll::Pending => self.pending.push((number, pending)),
+                Poll::Pending => {
+                    waiting += requests;
+                    self.pending.push((number, pending));
+                }
             }
         }
+        waiting
     }
 }
 

@@ -2,6 +2,7 @@ use std::future::ready;
 
 use diskeyval_proto::{Error, NodeId, Refusal};
 use diskeyval_redis::Settings;
+use mio::Events;
 
 use super::*;
 
