@@ -47,7 +47,7 @@ impl PortWait {
         self.poll(Some(Duration::ZERO)).map(|()| !self.events.is_empty())
     }
 
-    /// Returns `true` if the last poll may have left events behind.
+    /// Returns `true` if there may be more events than the last poll has reported.
     pub fn has_more(&self) -> bool {
         self.events.iter().count() == EVENTS
     }
