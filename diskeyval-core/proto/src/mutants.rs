@@ -197,6 +197,7 @@ mutants! {
     PendingBytesLeak, "pending-bytes-leak", "21b", "A failed write still counts towards the pending bytes.";
     PendingUnbounded, "pending-unbounded", "80d", "The number of pending writes has no limit.";
     UncommittedUnbounded, "uncommitted-unbounded", "80d", "The uncommitted part of the log has no limit.";
+    DiskQueueUnbounded, "disk-queue-unbounded", "80d", "The entries that wait for the disk of a leader have no limit.";
     LongLogIsLeft, "long-log-is-left", "80d", "A long log does not trigger a snapshot.";
     ReleasedEntriesStay, "released-entries-stay", "80e", "Released log entries stay in memory until 1024 of them are released.";
     LogReleasedUnderCatchUp, "log-released-under-catch-up", "80e", "A leader releases the log that a follower needs after its snapshot.";

@@ -495,7 +495,10 @@ pub(super) fn check_reserve(raft: &Raft, limits: &Limits, payload: usize) -> Res
 fn check_room(raft: &Raft, limits: &Limits, payload: usize) -> Result<(), WriteRejection> {
     let (log, size) = (raft.log(), payload + OVERHEAD);
     let is_log_full = log.bytes() + size > limits.log_bytes - limits.log_bytes / 64;
-    let is_behind = log.untaken_bytes() + size > limits.max_uncommitted;
+    // Followers can commit entries faster than the disk of the leader takes them.
+    let unfinished = log.untaken_bytes().max(raft.store().queued_bytes());
+    mutate!(unfinished, DiskQueueUnbounded => log.untaken_bytes());
+    let is_behind = unfinished + size > limits.max_uncommitted;
     let exceeded = (is_log_full, is_behind);
     mutate!(exceeded, LogUnbounded => (false, is_behind), UncommittedUnbounded => (is_log_full, false));
     match exceeded {

@@ -19,6 +19,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
 use super::Record;
 use crate::mutants::{Mutant, is};
+use crate::types::entry::OVERHEAD;
 use crate::types::{EntryId, Incarnation, Index, NodeId, Term, compact};
 
 /// Flushes begin at multiples of this, so that a durable sector is never written again.
@@ -255,6 +256,11 @@ impl Written {
             Written::Head(_) | Written::Ballot { .. } => 160,
             Written::Truncate { .. } | Written::Seal | Written::Base { .. } => 32,
         }
+    }
+
+    /// Returns the size of an entry as the log in memory counts it; zero for other records.
+    pub(super) fn entry_size(&self) -> usize {
+        if let Written::Entry { bytes, .. } = self { bytes.len() + OVERHEAD } else { 0 }
     }
 }
 

@@ -195,6 +195,11 @@ impl Store {
         self.wal.as_ref()?.busy_since()
     }
 
+    /// Returns the size of the entries that wait for the disk. They stay in memory even if the log has released them.
+    pub(crate) fn queued_bytes(&self) -> usize {
+        self.wal.as_ref().map_or(0, |wal| wal.queued_bytes())
+    }
+
     /// Returns whether the disk is full, so that no new client write may begin.
     pub(crate) fn is_full(&self) -> bool {
         self.wal.as_ref().is_some_and(|wal| wal.is_full())

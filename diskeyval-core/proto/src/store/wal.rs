@@ -88,6 +88,8 @@ struct Superblock {
 #[derive(Clone, Debug, Hash)]
 struct Queue {
     fresh: VecDeque<Written>,
+    /// The size of the entries in `fresh`.
+    entry_bytes: usize,
     /// The number of all records so far.
     recorded: u64,
     durable: u64,
@@ -272,6 +274,7 @@ impl Wal {
                 next_number: found.next_number,
             },
             queue: Queue {
+                entry_bytes: found.repeat.iter().map(Written::entry_size).sum(),
                 fresh: found.repeat.into(),
                 recorded: 1,
                 durable: 0,
@@ -306,7 +309,13 @@ impl Wal {
             self.queue.ballot = (*term, vote.clone());
         }
         self.queue.recorded = number;
+        self.queue.entry_bytes += record.entry_size();
         self.queue.fresh.push_back(record);
+    }
+
+    /// Returns the size of the entries that wait for a flush.
+    pub(super) fn queued_bytes(&self) -> usize {
+        self.queue.entry_bytes
     }
 
     /// Returns the number of the last durable record.
@@ -445,6 +454,7 @@ impl Wal {
         for record in &records {
             match record {
                 Written::Entry { index, .. } => {
+                    self.queue.entry_bytes -= record.entry_size();
                     self.queue.log_end = *index;
                     segment.highest = segment.highest.max(*index);
                 }

@@ -228,6 +228,7 @@ impl Wal {
         let base = self.durable_snapshot().index;
         let entry = |(index, bytes)| Written::Entry { index: Index(index), bytes };
         self.queue.fresh = (base.0 + 1..).zip(entries).map(entry).collect();
+        self.queue.entry_bytes = self.queue.fresh.iter().map(Written::entry_size).sum();
         self.queue.log_end = base;
         // A pending vote is not among the entries, but may be acknowledged with the first flush.
         self.queue.ballot_before = self.queue.ballot.clone();

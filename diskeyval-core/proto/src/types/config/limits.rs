@@ -21,7 +21,7 @@ pub struct Limits {
     pub max_write_bytes: usize,
     /// Pending reads of this node, 1 to 16,777,216. Default: 65,536.
     pub max_reads: usize,
-    /// Bytes of uncommitted log entries on a leader, at most 1 GiB. Default: 64 MiB.
+    /// Bytes of uncommitted log entries on a leader, and of entries that wait for its disk; at most 1 GiB. Default: 64 MiB.
     pub max_uncommitted: usize,
     /// Bytes of the whole log, at least 64 KiB. At this size writes are refused, and reads continue. At half
     /// of it the node writes a snapshot to shorten the log. Default: 1 GiB.
