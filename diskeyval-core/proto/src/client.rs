@@ -336,6 +336,7 @@ impl ClientEngine {
             Ok(result) if result.results.is_empty() => {
                 // This attempt had no effect, but others may have had one before the session ended. If the client itself has
                 // ended the write, that is the reason, and the session goes on.
+                self.requests.end_if_skipped(seq);
                 let is_pending = self.requests.refused_with(seq, attempt, None);
                 if is_pending || is(Mutant::EndedNumberEndsSession) {
                     self.lose_session();

@@ -323,6 +323,8 @@ mutants! {
     EndsWithoutHandover, "ends-without-handover", "A2", "A replica stops without handing its role over.";
     ReadyBeforeRepair, "ready-before-repair", "A2", "A new learner is ready although a voter is missing.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";
+    ReleaseOvertakes, "release-overtakes", "90a", "The release of a lock passes the earlier writes of its holder.";
+    DroppedWritesSwap, "dropped-writes-swap", "90a", "A dropped write can take effect after a later one that was dropped, too.";
 }
 
 #[cfg(feature = "mutants")]

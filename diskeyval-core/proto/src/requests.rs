@@ -52,6 +52,8 @@ pub(crate) struct PendingRequests {
     floor: u64,
     /// The numbers of the program's writes, from `floor` on, that have ended as unknown or were dropped.
     unsettled: BTreeSet<u64>,
+    /// No write was sent with a low-water mark above both this and `floor`.
+    highest_mark: u64,
     kept_results: KeptResults,
     pending_writes: usize,
     pending_bytes: usize,
@@ -147,6 +149,7 @@ impl PendingRequests {
             writes: VecDeque::new(),
             floor: 1,
             unsettled: BTreeSet::new(),
+            highest_mark: 0,
             kept_results: KeptResults::default(),
             pending_writes: 0,
             pending_bytes: 0,
@@ -190,15 +193,9 @@ impl PendingRequests {
             self.pending_writes += 1;
             self.pending_bytes += content.payload();
         }
-        if !purpose.is_limited() || self.window.is_full() && content.renews_leases() {
-            // Leases end if this waits for the writes of the program.
-            self.to_send.next.push_front(seq);
-        } else {
-            self.to_send.next.push_back(seq);
-        }
         self.kept_results.add(seq, &content);
         self.note_deadline(deadline);
-        self.writes.push_back(Some(PendingWrite {
+        let write = PendingWrite {
             purpose,
             content,
             deadline,
@@ -207,7 +204,9 @@ impl PendingRequests {
             attempt: 0,
             sent: false,
             in_doubt: false,
-        }));
+        };
+        self.to_send.insert(seq, &write);
+        self.writes.push_back(Some(write));
     }
 
     fn admit(&self, content: &Content, deadline: Instant) -> Result<(), Refusal> {
@@ -254,13 +253,12 @@ impl PendingRequests {
     fn change_route(&mut self, route: Option<Route>) {
         self.route = route;
         self.to_send.clear();
-        self.to_send.end_pause();
         self.window.open(self.now);
         for (seq, write) in (self.floor..).zip(&mut self.writes) {
             if let Some(write) = write {
                 write.in_doubt |= write.sent && !is(Mutant::InDoubtForgotten);
                 write.sent = false;
-                self.to_send.next.push_back(seq);
+                self.to_send.insert(seq, write);
             }
         }
         if let Session::Wanted { asked } = &mut self.session {
@@ -275,7 +273,7 @@ impl PendingRequests {
 
     /// Returns `true` if there is no write, read or session request to send to the leader now.
     pub(crate) fn has_nothing_to_send(&self) -> bool {
-        self.to_send.next.is_empty()
+        self.to_send.first().is_none()
             && self.session != Session::Wanted { asked: false }
             && !self.reads.are_waiting()
     }
@@ -284,16 +282,12 @@ impl PendingRequests {
     pub(crate) fn next_to_send(&mut self) -> Option<(Write, u32)> {
         let Session::Open(session) = self.session else { return None };
         loop {
-            let seq = *self.to_send.next.front()?;
-            if self.comes_too_early(seq) {
-                self.to_send.next.pop_front();
-                self.to_send.reject(seq, self.now);
-                continue;
-            }
-            let floor = if self.floor < seq && is(Mutant::FloorTooHigh) { seq } else { self.floor };
+            let seq = self.to_send.first()?;
+            let floor = self.low_water_mark(seq)?;
+            let floor = if floor < seq && is(Mutant::FloorTooHigh) { seq } else { floor };
             let is_full = self.window.is_full();
             let Some(write) = self.pending(seq) else {
-                self.to_send.next.pop_front();
+                self.to_send.pop();
                 continue;
             };
             if is_full && !write.is_urgent() {
@@ -305,7 +299,7 @@ impl PendingRequests {
 
     /// Marks the write that `next_to_send` returned as sent.
     pub(crate) fn was_sent(&mut self) {
-        let Some(seq) = self.to_send.next.pop_front() else { return };
+        let Some(seq) = self.to_send.pop() else { return };
         if let Some(write) = find(&mut self.writes, self.floor, seq) {
             if !write.sent {
                 self.window.sent(write, self.now);
@@ -320,7 +314,7 @@ impl PendingRequests {
 
     /// The write that `next_to_send` returned was rejected before it was in any log.
     pub(crate) fn was_rejected(&mut self, why: WriteRejection) {
-        if let Some(seq) = self.to_send.next.pop_front() {
+        if let Some(seq) = self.to_send.pop() {
             self.reject(seq, why);
         }
     }
@@ -332,7 +326,7 @@ impl PendingRequests {
 
     /// The write that `next_to_send` returned was refused before it was in any log.
     pub(crate) fn was_refused(&mut self, refusal: Refusal) {
-        if let Some(seq) = self.to_send.next.pop_front() {
+        if let Some(seq) = self.to_send.pop() {
             self.reject_with(seq, Some(refusal));
         }
     }
@@ -403,7 +397,7 @@ impl PendingRequests {
     /// This attempt is in no log. The write ends with the refusal. Without one, it is sent again after a
     /// pause, and also if an earlier attempt may take effect and the reason concerns all writes.
     fn reject_with(&mut self, seq: u64, refusal: Option<Refusal>) {
-        let Some(write) = self.pending(seq) else { return };
+        let Some(write) = find(&mut self.writes, self.floor, seq) else { return };
         let error = match refusal {
             Some(refusal) if !write.in_doubt => Error::Refused(refusal),
             // It must not wait while later writes are taken: they would run out of sequence numbers.
@@ -411,8 +405,9 @@ impl PendingRequests {
                 Error::Unknown(Doubt::RetryRefused { why: refusal.to_string() })
             }
             refusal => {
-                refusal.into_iter().for_each(|refusal| self.refuse_later_writes(&refusal));
-                return self.to_send.reject(seq, self.now);
+                self.to_send.insert(seq, write);
+                refusal.into_iter().for_each(|refusal| self.refuse_writes_after(seq, &refusal));
+                return self.pause();
             }
         };
         self.end_write(seq, Err(error));
@@ -452,6 +447,8 @@ impl PendingRequests {
                     {
                         let result = kv.for_sender(&write.content, result);
                         self.end_write(seq, Ok(result));
+                    } else if sessions.is_stale(id, seq) {
+                        self.end_if_skipped(seq);
                     }
                 }
             }
@@ -477,7 +474,10 @@ impl PendingRequests {
                 self.metrics.duplicates_skipped += 1;
                 self.end_write(seq, Ok(result));
             }
-            Decision::Stale => self.metrics.duplicates_skipped += 1,
+            Decision::Stale => {
+                self.metrics.duplicates_skipped += 1;
+                self.end_if_skipped(seq);
+            }
             Decision::NoSession => {
                 let Some(write) = self.pending(seq) else { return };
                 let error = if write.in_doubt {
@@ -522,7 +522,10 @@ impl PendingRequests {
         // Without a leader, nothing else removes completed writes from the queue.
         self.to_send.skip_below(self.floor);
         match &result {
-            Ok(_) => self.metrics.proposals_committed += 1,
+            Ok(_) => {
+                self.metrics.proposals_committed += 1;
+                self.window.last_success = Some(self.now);
+            }
             Err(Error::Refused(_)) => self.metrics.writes_refused += 1,
             Err(Error::Unknown(_)) => self.metrics.writes_unknown += 1,
         }

@@ -5,8 +5,8 @@ use core::pin::pin;
 use core::task::Poll;
 use core::time::Duration;
 
-use diskeyval_core::host::Handle;
-use diskeyval_core::{Error, Op, Refusal};
+use diskeyval_core::host::{Handle, Pending};
+use diskeyval_core::{BatchResult, Error, Op, Read, Refusal};
 
 use super::programs::{Shared, span};
 use crate::choice::Choices;
@@ -28,6 +28,7 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     let choices = |program: u64| Choices::from_seed(seed.wrapping_add(program));
     process.spawn(drop_writes(handle.clone(), place, choices(20), book.clone()));
     process.spawn(drop_locks(handle.clone(), place, choices(21), book.clone()));
+    process.spawn(cancel_holders(handle.clone(), place, choices(22), book.clone()));
 }
 
 /// Runs a future, and drops it at one of its first await points or after a while. Returns its result if it has ended before.
@@ -103,6 +104,58 @@ async fn drop_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
                 .blame("H9", format!("{place} has dropped the lock {name}, and still holds it")),
             Ok(None) => book.borrow_mut().complete("dropped lock"),
             Err(_) => {}
+        }
+    }
+}
+
+/// Sends batches that fill the send window, and change nothing.
+fn long_queue(handle: &Handle, choices: &mut Choices<'_>) -> Vec<Pending<BatchResult>> {
+    (0..*choices.pick(&[0, 0, 2, 4])).map(|_| handle.batch(vec![Op::delete("none"); 100])).collect()
+}
+
+/// Drops several writes and then their lock, after a long queue. The writes have to take effect in order and under the lock, or never.
+async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
+    /// No fault lasts until this lock expires.
+    const TTL: Duration = Duration::from_secs(600);
+    while !book.borrow().is_calm {
+        handle.sleep(span(&mut choices, 1_000)).await;
+        let name = format!("c{}", book.borrow_mut().unique());
+        let Ok(Some(lock)) = handle.try_lock(&name, TTL).await else { continue };
+        let value = || format!("v{}", book.borrow_mut().unique());
+        let ([late, keys @ ..], others) =
+            ([0, 1, 2, 3].map(|nth| format!("{name}/{nth}")), long_queue(&handle, &mut choices));
+        for key in &keys {
+            // A new leader takes plain writes sooner than batches.
+            let write = if choices.chance(1, 2) {
+                handle.set(key, value())
+            } else {
+                handle.set_with(key, value(), TTL)
+            };
+            if choices.chance(1, 3) {
+                interrupt(&handle, &mut choices, write).await;
+            }
+        }
+        drop(handle.batch([Op::check_none(format!("lock/{}/{name}/", name.len())), Op::set(&late, value())]));
+        let was_held = !lock.lease().is_lost() && book.borrow().has_even_clocks;
+        drop(lock);
+        for other in others {
+            _ = other.await;
+        }
+        _ = handle.set("contact", value()).await;
+
+        let mut revisions = Vec::new();
+        for read in keys.map(|key| handle.get_with(key, Read::Local)) {
+            revisions.extend(read.await.ok().flatten().map(|found| found.revision));
+        }
+        if !revisions.is_sorted() {
+            book.borrow_mut()
+                .blame("H8", format!("{place} has dropped writes, which get the revisions {revisions:?}"));
+        }
+        if was_held && matches!(handle.get_with(late, Read::Local).await, Ok(Some(_))) {
+            book.borrow_mut().blame(
+                "H8",
+                format!("{place} has dropped a write, which takes effect after its release of {name}"),
+            );
         }
     }
 }

@@ -75,6 +75,11 @@ impl Sessions {
         self.open.get(&id)?.answers.get(seq).cloned()
     }
 
+    /// Returns `true` if a write lies below the low-water mark of its session.
+    pub(crate) fn is_stale(&self, id: SessionId, seq: u64) -> bool {
+        self.open.get(&id).is_some_and(|session| seq < session.answers.floor())
+    }
+
     /// Returns the open session of an owner.
     pub(crate) fn of(&self, owner: &Owner) -> Option<SessionId> {
         self.open.iter().find(|(_, session)| session.owner == *owner).map(|(id, _)| *id)

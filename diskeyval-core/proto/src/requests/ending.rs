@@ -15,6 +15,7 @@ impl PendingRequests {
     /// Ends all expired requests. `refusal` gives the reason.
     pub(crate) fn expire(&mut self, refusal: &Refusal) {
         let now = self.now;
+        self.extend_waiting_releases();
         if let Some(overloaded) = self.queue_refusal() {
             for seq in self.sequence_numbers() {
                 if self

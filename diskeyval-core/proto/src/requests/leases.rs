@@ -210,6 +210,27 @@ impl PendingRequests {
         }
     }
 
+    /// Gives more time to the ends of leases that are still in a moving queue. At the back of the queue, they would be late again.
+    pub(super) fn extend_waiting_releases(&mut self) {
+        let is_moving = |write: &PendingWrite| self.window.last_success > Some(write.since);
+        for write in
+            self.writes.iter_mut().flatten().filter(|write| write.deadline <= self.now && write.attempt == 0)
+        {
+            if is_moving(write)
+                && !self.leases.is_stopping
+                && let Purpose::Lease(lease_write) = &mut write.purpose
+                && let LeaseWrite::Revoke { ended } = &mut **lease_write
+            {
+                (write.since, write.deadline) = (self.now, self.now + ONE_ATTEMPT);
+                for asker in ended.iter_mut().filter_map(|ended| ended.asker.take()) {
+                    let why = "the release follows earlier writes of this program".into();
+                    self.answers
+                        .push_back((asker, Answer::LeaseEnded(Err(Error::Unknown(Doubt::Deadline { why })))));
+                }
+            }
+        }
+    }
+
     fn has_number_for_leases(&self) -> bool {
         self.writes.len() < window(&self.limits) + FOR_LEASES
     }
@@ -346,7 +367,7 @@ fn handles_until(times: &BTreeSet<(Instant, u64)>, now: Instant, most: usize) ->
 }
 
 impl PendingWrite {
-    fn ends_leases(&self) -> bool {
+    pub(super) fn ends_leases(&self) -> bool {
         matches!(&self.purpose, Purpose::Lease(write) if matches!(**write, LeaseWrite::Revoke { .. }))
     }
 }
@@ -490,7 +511,8 @@ mod tests {
     }
 
     fn sent_last(requests: &mut PendingRequests) -> (u64, Vec<LeaseAction>) {
-        requests.to_send.next = [requests.floor].into();
+        requests.to_send.clear();
+        requests.to_send.insert(requests.floor, requests.writes[0].as_ref().expect("a write"));
         sent(requests)
     }
 }

@@ -6,7 +6,7 @@
 //!    or more than an election timeout, and grows when writes are fast.
 //! 2. A write that has waited for half of its time is refused.
 //! 3. From then on until the queue is empty, a new write is refused at once if the queue already takes a quarter of its time.
-//! 4. Renewals of leases do not wait.
+//! 4. Renewals of leases do not wait. The end of a lease waits for its turn, and is never refused.
 
 use core::time::Duration;
 
@@ -32,6 +32,8 @@ pub(super) struct SendWindow {
     open_since: Instant,
     /// A write was refused for its wait since the queue was last empty.
     is_overloaded: bool,
+    /// When a write last succeeded with this leader and session.
+    pub(super) last_success: Option<Instant>,
 }
 
 impl SendWindow {
@@ -51,7 +53,16 @@ impl SendWindow {
     pub(super) fn unlimited() -> SendWindow {
         let (size, least, most) = (usize::MAX, usize::MAX, usize::MAX);
         let (longest, open_since) = (Duration::MAX, Instant::ZERO);
-        SendWindow { in_flight: 0, size, least, most, longest, open_since, is_overloaded: false }
+        SendWindow {
+            in_flight: 0,
+            size,
+            least,
+            most,
+            longest,
+            open_since,
+            is_overloaded: false,
+            last_success: None,
+        }
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -60,7 +71,7 @@ impl SendWindow {
 
     /// Notes a new route or session. No write has been sent on it.
     pub(super) fn open(&mut self, now: Instant) {
-        (self.in_flight, self.open_since) = (0, now);
+        (self.in_flight, self.open_since, self.last_success) = (0, now, None);
     }
 
     pub(super) fn sent(&mut self, write: &mut PendingWrite, now: Instant) {
@@ -112,7 +123,7 @@ impl PendingRequests {
     /// Returns the next write to send, with its number, if there is a leader and a session for it.
     fn first_waiting(&self) -> Option<(u64, &PendingWrite)> {
         let (Some(_), Session::Open(_)) = (&self.route, self.session) else { return None };
-        let seq = *self.to_send.next.front()?;
+        let seq = self.to_send.first()?;
         let place = usize::try_from(seq.checked_sub(self.floor)?).ok()?;
         Some((seq, self.writes.get(place)?.as_ref()?))
     }
@@ -133,11 +144,15 @@ impl PendingRequests {
             if !is_late || first.in_doubt || first.is_urgent() {
                 return;
             }
+            // A write that waits for the lost answer to a dropped one is in an outage, and keeps its whole time.
+            if self.window.last_success <= Some(first.since) && self.low_water_mark(seq).is_none() {
+                return;
+            }
             self.window.is_overloaded = true;
-            self.to_send.next.pop_front();
+            self.to_send.pop();
             self.end_write(seq, Err(TOO_LATE.into()));
         }
-        self.window.is_overloaded &= !self.to_send.next.is_empty();
+        self.window.is_overloaded &= self.to_send.first().is_some();
     }
 
     /// Returns why a write that was never sent has run out of time, if that is the queue.

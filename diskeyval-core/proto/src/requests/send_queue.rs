@@ -1,47 +1,68 @@
-//! The writes that have to be sent to the leader, and the pause after a leader has rejected one.
+//! The writes that have to be sent to the leader.
+//!
+//! Writes leave in the order of their numbers. A rejected write returns to its place, and the queue pauses. The one exception to
+//! the order is the renewal of a lease: a renewal changes no key, and the lease would end if the renewal waited.
 
 use alloc::collections::VecDeque;
-use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::PendingWrite;
+use crate::mutants::{Mutant, is};
 use crate::types::Instant;
 
 /// Writes are identified by their numbers.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct SendQueue {
-    /// Those to be sent now, in order.
-    pub(super) next: VecDeque<u64>,
-    /// Those that a leader has rejected. They are sent again after a pause.
-    pub(super) rejected: Vec<u64>,
+    renewals: VecDeque<u64>,
+    writes: VecDeque<u64>,
     pause_until: Option<Instant>,
     pub(super) pause: Duration,
 }
 
 impl SendQueue {
     pub(super) fn new(pause: Duration) -> SendQueue {
-        SendQueue { next: VecDeque::new(), rejected: Vec::new(), pause_until: None, pause }
+        SendQueue { renewals: VecDeque::new(), writes: VecDeque::new(), pause_until: None, pause }
     }
 
-    /// Removes all writes. The caller adds those that have to be sent again.
+    /// Puts a write at its place.
+    #[inline]
+    pub(super) fn insert(&mut self, seq: u64, write: &PendingWrite) {
+        let passes = write.content.renews_leases() || write.ends_leases() && is(Mutant::ReleaseOvertakes);
+        let queue = if passes { &mut self.renewals } else { &mut self.writes };
+        if queue.back().is_none_or(|last| *last < seq) {
+            queue.push_back(seq);
+        } else if let Err(place) = queue.binary_search(&seq) {
+            queue.insert(place, seq);
+        }
+    }
+
+    /// Returns the next write, unless the queue pauses. The write may have ended meanwhile.
+    #[inline]
+    pub(super) fn first(&self) -> Option<u64> {
+        self.renewals.front().or_else(|| self.writes.front()).copied().filter(|_| self.pause_until.is_none())
+    }
+
+    /// Removes and returns the next write.
+    #[inline]
+    pub(super) fn pop(&mut self) -> Option<u64> {
+        self.renewals.pop_front().or_else(|| self.writes.pop_front())
+    }
+
+    /// Returns the writes that wait for an earlier one.
+    pub(super) fn after(&self, seq: u64) -> impl Iterator<Item = u64> {
+        self.writes.range(self.writes.partition_point(|other| *other <= seq)..).copied()
+    }
+
+    /// Removes all writes, and ends the pause. The caller adds the writes that have to be sent again.
     pub(super) fn clear(&mut self) {
-        self.next.clear();
-        self.rejected.clear();
-    }
-
-    /// There is another leader, which need not be spared.
-    pub(super) fn end_pause(&mut self) {
+        self.renewals.clear();
+        self.writes.clear();
         self.pause_until = None;
     }
 
     /// Lets the pause end now, if there is one.
     pub(super) fn shorten_pause(&mut self, now: Instant) {
         self.pause_until = self.pause_until.map(|_| now);
-    }
-
-    /// Sends a write again after a pause.
-    pub(super) fn reject(&mut self, seq: u64, now: Instant) {
-        self.rejected.push(seq);
-        self.begin_pause(now);
     }
 
     pub(super) fn begin_pause(&mut self, now: Instant) {
@@ -53,22 +74,15 @@ impl SendQueue {
         self.pause_until
     }
 
-    /// Returns `true` if the pause ends now. Then the rejected writes are next.
+    /// Returns `true` if the pause ends now.
     pub(super) fn resume(&mut self, now: Instant) -> bool {
-        let is_over = self.pause_until.take_if(|until| now >= *until).is_some();
-        if is_over {
-            self.next.extend(self.rejected.drain(..));
-        }
-        is_over
-    }
-
-    /// Makes the rejected writes next, before the end of the pause.
-    pub(super) fn resume_now(&mut self) {
-        self.next.extend(self.rejected.drain(..));
+        self.pause_until.take_if(|until| now >= *until).is_some()
     }
 
     /// Removes the first writes if they have ended: all with numbers below `floor`.
+    #[inline]
     pub(super) fn skip_below(&mut self, floor: u64) {
-        while self.next.pop_front_if(|seq| *seq < floor).is_some() {}
+        while self.renewals.pop_front_if(|seq| *seq < floor).is_some() {}
+        while self.writes.pop_front_if(|seq| *seq < floor).is_some() {}
     }
 }

@@ -78,13 +78,15 @@ impl PendingRequests {
         if is(Mutant::EndedSessionKept) {
             return;
         }
+        // The next session knows nothing of the low-water marks in this one.
+        (self.floor..self.highest_mark).for_each(|seq| self.end_if_skipped(seq));
         self.session = Session::Closed;
         self.to_send.clear();
         self.window.open(self.now);
         for (seq, write) in (self.floor..).zip(&mut self.writes) {
             if let Some(write) = write {
                 write.sent = false;
-                self.to_send.next.push_back(seq);
+                self.to_send.insert(seq, write);
             }
         }
     }

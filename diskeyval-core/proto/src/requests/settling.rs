@@ -1,22 +1,28 @@
-//! A later write settles those of unknown outcome.
+//! A write that was dropped, or has ended as unknown, never takes effect after a later write or release of the program.
 //!
-//! Once a write of the program is acknowledged, those that had ended as unknown before it was requested have taken effect, or
-//! never will: its low-water mark is above their numbers, so a late copy of them has no effect. An older write that is still
-//! pending, for example the renewal of a lease, holds the mark. Then the later one is sent only after that has ended.
+//! Sending in order is not enough, since a copy of such an *unsettled* write can still be on its way to a former leader. But each
+//! write carries a low-water mark, and once the write is applied, no number below the mark has any effect.
 //!
-//! A write that the program has dropped counts as unknown at once. It stays pending, and so holds the mark itself.
+//! 1. A write is sent only when each earlier unsettled write has got its result, or lies below the mark.
+//! 2. The mark is the first pending write. A dropped write stays pending, so the next write waits for its result.
+//! 3. Dropped writes in a row do not wait for each other while the leader takes writes: the mark of each lies above the ones before.
+//!    If a later one is applied first, the earlier one is skipped.
 
 use alloc::vec::Vec;
 
 use super::{PendingRequests, PendingWrite, Purpose};
-use crate::mutants::{Mutant, is};
-use crate::types::{Asker, Error, Refusal, Ticket, WriteResult};
+use crate::mutants::{Mutant, is, mutate};
+use crate::types::{Asker, Doubt, Error, Refusal, Ticket, WriteResult};
 
 impl PendingWrite {
-    /// Returns `true` if the program relies on the order of this write and others. The clients of a node keep the order of
-    /// their own writes.
-    fn settles(&self) -> bool {
+    /// Returns `true` for a write of the program. The clients of a node keep the order of their own writes.
+    fn is_of_program(&self) -> bool {
         matches!(self.purpose, Purpose::Asked(Asker::Program(_)))
+    }
+
+    /// Returns `true` if no earlier unsettled write may take effect after this one.
+    fn settles(&self) -> bool {
+        self.is_of_program() || self.ends_leases() && !is(Mutant::ReleaseOvertakes)
     }
 }
 
@@ -32,11 +38,10 @@ impl PendingRequests {
 
     /// Notes the end of a write. The low-water mark has moved on already.
     pub(super) fn note_end(&mut self, seq: u64, write: &PendingWrite, result: &Result<WriteResult, Error>) {
-        if !self.unsettled.is_empty() && self.unsettled.remove(&seq) {
-            // The later writes have only waited for this dropped one.
-            self.to_send.resume_now();
+        if !self.unsettled.is_empty() {
+            self.unsettled.remove(&seq);
         }
-        if write.settles() && matches!(result, Err(Error::Unknown(_))) {
+        if write.is_of_program() && matches!(result, Err(Error::Unknown(_))) {
             self.unsettled.insert(seq);
         }
         while self.unsettled.first().is_some_and(|first| *first < self.floor) {
@@ -44,20 +49,44 @@ impl PendingRequests {
         }
     }
 
-    /// Returns `true` if a write must not be sent yet, since it would not settle an earlier one. If it was sent before, it was
-    /// requested before the end of those that are unknown now. If it was dropped, nobody relies on it.
-    pub(super) fn comes_too_early(&mut self, seq: u64) -> bool {
-        self.unsettled.first().is_some_and(|first| *first < seq)
-            && !self.unsettled.contains(&seq)
-            && self.pending(seq).is_some_and(|write| write.settles() && write.attempt == 0)
-            && !is(Mutant::EndedWriteTakesEffect)
+    /// Returns the low-water mark for the first write of the queue, or `None` if the write has to wait.
+    #[inline]
+    pub(super) fn low_water_mark(&mut self, seq: u64) -> Option<u64> {
+        if self.unsettled.is_empty() { Some(self.floor) } else { self.mark_above_unsettled(seq) }
     }
 
-    /// The leader takes no writes, not even an older one that has to be sent again. The later ones that wait for it are refused
-    /// as if they had been sent.
-    pub(super) fn refuse_later_writes(&mut self, refusal: &Refusal) {
-        let mut waiting: Vec<u64> = self.to_send.rejected.clone();
-        waiting.retain(|seq| self.comes_too_early(*seq));
+    #[cold]
+    fn mark_above_unsettled(&mut self, seq: u64) -> Option<u64> {
+        let (mut mark, is_dropped) = (self.floor, self.unsettled.contains(&seq));
+        if is_dropped && is(Mutant::DroppedWritesSwap) {
+            return Some(mark);
+        }
+        if is_dropped && self.window.last_success.is_some() {
+            mark = mark.max(self.highest_mark).min(seq);
+            while mark < seq && (self.unsettled.contains(&mark) || self.pending(mark).is_none()) {
+                mark += 1;
+            }
+            self.highest_mark = self.highest_mark.max(mark);
+        }
+        let waits = self.pending(seq).is_some_and(|write| write.settles())
+            && self.unsettled.range(mark..seq).next().is_some();
+        mutate!(waits, EndedWriteTakesEffect => false);
+        (!waits).then_some(mark)
+    }
+
+    /// Ends a dropped write if the mark of a later write lies above it. The cluster keeps no result for such a write.
+    pub(crate) fn end_if_skipped(&mut self, seq: u64) {
+        if seq < self.highest_mark {
+            let why = "the write was dropped, and a later one has been sent".into();
+            self.end_write(seq, Err(Error::Unknown(Doubt::RetryRefused { why })));
+        }
+    }
+
+    /// The leader takes no writes, not even this one, which has to be sent again. The writes that wait for it are refused as if
+    /// they had been sent.
+    pub(super) fn refuse_writes_after(&mut self, seq: u64, refusal: &Refusal) {
+        let mut waiting: Vec<u64> = self.to_send.after(seq).collect();
+        waiting.retain(|seq| self.pending(*seq).is_some_and(|write| !write.in_doubt));
         for seq in waiting {
             self.end_write(seq, Err(refusal.clone().into()));
         }
@@ -103,15 +132,47 @@ mod tests {
         assert_eq!(sent(&mut requests), Some((3, 3)), "a late copy of the write 2 is below its mark");
     }
 
-    #[test]
-    fn a_write_waits_for_dropped_ones_which_wait_for_nothing() {
+    fn apply(requests: &mut PendingRequests, seq: u64) {
+        requests.decided(1, seq, Decision::First(WriteResult::Command(Outcome::Set { revision: seq })));
+    }
+
+    /// Returns four writes that are not sent yet.
+    fn with_dropped(dropped: &[u64]) -> PendingRequests {
         let mut requests = requests();
-        (1..=3).for_each(|ticket| requests.write(Ticket(ticket), Command::set("k", "v"), at(9)));
-        requests.dropped(Ticket(1));
-        requests.dropped(Ticket(3));
-        assert_eq!([(); 3].map(|()| sent(&mut requests)), [Some((1, 1)), Some((3, 1)), None]);
-        requests.decided(1, 1, Decision::First(WriteResult::Command(Outcome::Set { revision: 5 })));
-        assert_eq!(sent(&mut requests), Some((2, 2)), "it needs no pause");
+        (1..=4).for_each(|ticket| requests.write(Ticket(ticket), Command::set("k", "v"), at(9)));
+        dropped.iter().for_each(|ticket| requests.dropped(Ticket(*ticket)));
+        requests
+    }
+
+    #[test]
+    fn no_write_passes_one_that_waits_for_a_dropped_write() {
+        let mut requests = with_dropped(&[1, 3]);
+        assert_eq!([(); 2].map(|()| sent(&mut requests)), [Some((1, 1)), None]);
+        apply(&mut requests, 1);
+        assert_eq!([(); 3].map(|()| sent(&mut requests)), [Some((2, 2)), Some((3, 2)), None]);
+    }
+
+    #[test]
+    fn dropped_writes_travel_together_and_a_skipped_one_stays_in_its_session() {
+        let mut requests = with_dropped(&[1, 2, 3, 4]);
+        assert_eq!([(); 2].map(|()| sent(&mut requests)), [Some((1, 1)), None]);
+        apply(&mut requests, 1);
+        assert_eq!([(); 3].map(|()| sent(&mut requests)), [Some((2, 2)), Some((3, 3)), Some((4, 4))]);
+        requests.refused(2, 1, WriteRejection::NotLeader);
+        apply(&mut requests, 3);
+        requests.session_ended();
+        requests.session_opened(Some(2));
+        assert_eq!([(); 2].map(|()| sent(&mut requests)), [Some((4, 4)), None]);
+    }
+
+    #[test]
+    fn a_rejected_write_keeps_its_place() {
+        let mut requests = with_dropped(&[]);
+        assert_eq!(sent(&mut requests), Some((1, 1)));
+        requests.refused(1, 1, WriteRejection::NotLeader);
+        assert_eq!(sent(&mut requests), None);
+        requests.wake(at(1));
+        assert_eq!([(); 2].map(|()| sent(&mut requests)), [Some((1, 1)), Some((2, 1))]);
     }
 
     #[test]

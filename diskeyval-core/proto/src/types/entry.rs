@@ -112,9 +112,11 @@ impl Content {
     }
 
     /// Returns `true` for the batches that renew the leases of a node.
+    #[inline]
     pub(crate) fn renews_leases(&self) -> bool {
         let Content::Batch(operations) = self else { return false };
-        operations.iter().all(|op| matches!(op.action, Action::Lease(LeaseAction::Renew(_))))
+        operations.first_key().is_empty()
+            && operations.iter().all(|op| matches!(op.action, Action::Lease(LeaseAction::Renew(_))))
     }
 
     /// Returns the level of an entry with this content.
