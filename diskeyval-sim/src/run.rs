@@ -8,6 +8,7 @@ mod failover;
 mod leaders;
 mod leases;
 mod mass_expiry;
+mod narrow_links;
 pub(crate) mod outside;
 mod quota;
 mod ranges;
@@ -305,6 +306,7 @@ fn work_under_load(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bound
             ExtraSetting::MassExpiry { keys } => {
                 mass_expiry::a_lock_does_not_wait_for_other_keys(world, core, bounds, keys)?;
             }
+            ExtraSetting::NarrowLinks { rate } => narrow_links::the_leader_stays(world, core, bounds, rate)?,
             ExtraSetting::Quota { .. } | ExtraSetting::NoLease { .. } => {}
         }
     }

@@ -176,7 +176,7 @@ impl ClientEngine {
     /// Returns what it expects from its node.
     fn waiting(&self) -> Waiting {
         match self.requests.has_writes() || self.questions.has_reads() {
-            true => Waiting::ToBeServed,
+            true => Waiting::ToBeServed { bytes: self.requests.oldest_write_bytes() },
             false if self.questions.is_empty() => Waiting::ForNothing,
             false => Waiting::ForNews,
         }

@@ -323,8 +323,10 @@ mutants! {
     EndsWithoutHandover, "ends-without-handover", "A2", "A replica stops without handing its role over.";
     ReadyBeforeRepair, "ready-before-repair", "A2", "A new learner is ready although a voter is missing.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";
-    ReleaseOvertakes, "release-overtakes", "90a", "The release of a lock passes the earlier writes of its holder.";
-    DroppedWritesSwap, "dropped-writes-swap", "90a", "A dropped write can take effect after a later one that was dropped, too.";
+    ReleaseOvertakes, "release-overtakes", "58b", "The release of a lock passes the earlier writes of its holder.";
+    DroppedWritesSwap, "dropped-writes-swap", "58b", "A dropped write can take effect after a later one that was dropped, too.";
+    GivesWayForAHeartbeat, "gives-way-for-a-heartbeat", "F1", "A voter that has granted a pre-vote asks for its own again before a round trip is over.";
+    TrafficIsNoContact, "traffic-is-no-contact", "F2", "Only whole messages of consensus count as contact between a leader and a follower.";
 }
 
 #[cfg(feature = "mutants")]

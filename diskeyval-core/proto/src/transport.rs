@@ -188,6 +188,8 @@ pub(crate) enum Delivery {
         /// The peer is no member, as far as this node knows.
         by_provisional: bool,
     },
+    /// A part of a long message has arrived.
+    Receiving(NodeId),
     Raft(NodeId, Received),
     Service(NodeId, Service, Bytes),
     /// A request of a client.
@@ -414,6 +416,9 @@ impl Transport {
         // A frame may close or replace the link.
         while let Some(link) = self.links.get_mut(&conn) {
             let result = match link.next_frame(self.now) {
+                Ok(None) if link.is_receiving() => {
+                    return self.delivered.push_back(Delivery::Receiving(link.who.clone()));
+                }
                 Ok(None) => return,
                 Ok(Some(frame)) => self.receive_frame(conn, frame),
                 Err(why) => Err(why),

@@ -24,6 +24,7 @@ const LEAST_QUOTA: u32 = 50_000;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Theme {
     Overload,
+    Regions,
     CatchUp,
     Quota,
     Burst,
@@ -33,7 +34,8 @@ enum Theme {
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     // Runs with masses of keys cost several times as much as the others.
     let (theme, nodes) = match choices.below(16) {
-        0..=5 => (Theme::Overload, *choices.pick(&[3, 3, 3, 3, 5, 4, 2, 1])),
+        0..=3 => (Theme::Overload, *choices.pick(&[3, 3, 3, 3, 5, 4, 2, 1])),
+        4 | 5 => (Theme::Regions, *choices.pick(&[3, 3, 5])),
         6..=9 => (Theme::CatchUp, *choices.pick(&[3, 3, 3, 5])),
         10..=13 => (Theme::Quota, *choices.pick(&[3, 3, 3, 5, 4, 1])),
         14 => (Theme::Burst, 3),
@@ -52,6 +54,15 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
             setting.log_bytes = *choices.pick(&[1 << 30, 1 << 20, 200_000]);
             let keys = *choices.pick(&[1, 1, 4, 16]);
             draw_overload(choices, wishes, &setting, keys, &mut deeds);
+        }
+        Theme::Regions => {
+            keep_all_nodes(&mut setting);
+            // A round trip takes several heartbeats, and a tenth of the election timeout at most.
+            let (Setting { log_bytes, disk, .. }, longest) = (Setting::plain(nodes), millis(choices, 15, 49));
+            let (election_timeout, heartbeat) = (Duration::from_secs(1), millis(choices, 15, 50));
+            let delay = (longest * between(choices, 5, 10) / 10, longest);
+            setting = Setting { election_timeout, heartbeat, delay, disk, log_bytes, ..setting };
+            deeds.push(ExtraSetting::NarrowLinks { rate: between(choices, 12_000, 30_000) }.deed());
         }
         Theme::CatchUp => {
             keep_all_nodes(&mut setting);

@@ -55,6 +55,8 @@ kinds! {
         Quota = "quota" { group: Group, bytes: u32 [1 << 10..=16 << 20] },
         /// The nodes of the group use no lease reads, although the others do.
         NoLease = "no-lease" { group: Group },
+        /// In the recovery phase, the links of the leader carry `rate` bytes a second, and the largest values are written.
+        NarrowLinks = "narrow-links" { rate: u32 [12_000..=u32::MAX] },
     }
 }
 

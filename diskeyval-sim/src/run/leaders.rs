@@ -126,6 +126,6 @@ fn has_preferred_leader(world: &World<'_, '_, '_>, core: &[usize]) -> Result<(),
     }
 }
 
-fn has_preferences(world: &World<'_, '_, '_>) -> bool {
+pub(super) fn has_preferences(world: &World<'_, '_, '_>) -> bool {
     (0..world.setting.nodes).any(|node| priority_of(&world.setting, node) > 0)
 }

@@ -163,6 +163,11 @@ impl Routes {
         core::mem::replace(&mut self.far[node], far).is_some()
     }
 
+    /// Returns how many bytes arrive together: on a far link, about those of 20 ms.
+    pub(super) fn burst(&self, from: usize, to: usize) -> usize {
+        self.far_ends(from, to).map(|far| (far.rate as usize / 50).max(1024)).min().unwrap_or(usize::MAX)
+    }
+
     /// Queues bytes in a direction. Returns how long it takes until the last of them has left.
     pub(super) fn transmit(&mut self, from: usize, to: usize, now: Time, bytes: usize) -> Duration {
         let Some(rate) = self.far_ends(from, to).map(|far| far.rate).min() else { return Duration::ZERO };

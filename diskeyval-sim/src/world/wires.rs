@@ -213,6 +213,11 @@ impl World<'_, '_, '_> {
     ) {
         let mut rest = bytes;
         let slower = self.routes.slower(from, to);
+        let burst = self.routes.burst(from, to);
+        while rest.len() > burst {
+            let takes = self.setting.delay.0 + slower + self.routes.transmit(from, to, self.now, burst);
+            self.put_piece(conn, side, takes, rest.split_to(burst), Vec::new());
+        }
         while rest.len() > 1 && self.setting.torn > 0 && self.noise.chance(self.setting.torn, 1000) {
             let at = 1 + self.noise.place(rest.len() - 1);
             let torn = rest.split_to(at);

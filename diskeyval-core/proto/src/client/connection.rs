@@ -19,6 +19,9 @@ const PATIENCE: [(Duration, Duration); 2] =
 /// A node that answers pings, but has served nothing for this long, may not reach the others. Another one may.
 const SERVES_WITHIN: Duration = Duration::from_secs(2);
 
+/// A write may take longer, since it has to cross links of so many bytes a second, which the client cannot see.
+const SLOWEST: u64 = 64 << 10;
+
 /// As many bytes are on their way to the node at once, and one more message.
 const CREDIT: usize = 256 << 10;
 
@@ -56,8 +59,18 @@ pub(super) struct Open {
 pub(super) enum Waiting {
     ForNothing,
     ForNews,
-    /// Reads or writes are under way.
-    ToBeServed,
+    /// Reads or writes are under way. The oldest write has this size.
+    ToBeServed {
+        bytes: usize,
+    },
+}
+
+impl Waiting {
+    /// Returns for how long a node may serve nothing.
+    fn serves_within(self) -> Duration {
+        let bytes = if let Waiting::ToBeServed { bytes } = self { bytes as u64 } else { 0 };
+        SERVES_WITHIN + Duration::from_secs(bytes / SLOWEST)
+    }
 }
 
 impl Connection {
@@ -100,7 +113,7 @@ impl Open {
     pub(super) fn deadline(&self, waiting: Waiting) -> Instant {
         let (ping, silence) = Open::patience(waiting);
         let ping = self.last_sent.max(self.last_received) + ping;
-        let unserved = self.unserved_since.map(|since| since + SERVES_WITHIN);
+        let unserved = self.unserved_since.map(|since| since + waiting.serves_within());
         ping.min(self.last_received + silence).min(unserved.unwrap_or(ping))
     }
 
@@ -113,10 +126,10 @@ impl Open {
     /// Asks the node for a word if it was silent. Returns an error if it was silent for too long, or does not serve.
     pub(super) fn tick(&mut self, waiting: Waiting, now: Instant) -> Result<(), CloseReason> {
         match waiting {
-            Waiting::ToBeServed => _ = self.unserved_since.get_or_insert(now),
+            Waiting::ToBeServed { .. } => _ = self.unserved_since.get_or_insert(now),
             Waiting::ForNothing | Waiting::ForNews => self.unserved_since = None,
         }
-        if self.unserved_since.is_some_and(|since| now.since(since) >= SERVES_WITHIN) {
+        if self.unserved_since.is_some_and(|since| now.since(since) >= waiting.serves_within()) {
             return Err(CloseReason::NotServing);
         }
         let is_waiting = !matches!(waiting, Waiting::ForNothing);
@@ -147,6 +160,9 @@ impl Open {
 
     pub(super) fn received(&mut self, bytes: Bytes, now: Instant) {
         self.last_received = now;
+        if self.decoder.is_in_long_frame() {
+            self.unserved_since = self.unserved_since.and(Some(now));
+        }
         self.decoder.push(bytes);
     }
 

@@ -71,6 +71,7 @@ impl Engine {
                     self.effects.push_back(Effect::Event(Event::Removed));
                 }
             }
+            Delivery::Receiving(from) => self.raft.note_traffic(&from),
             Delivery::Raft(from, message) => {
                 if let Received::Pledge(pledge) = &message {
                     // With a reference to the pledge, the compiler would copy each whole message.

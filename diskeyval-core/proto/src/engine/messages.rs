@@ -75,6 +75,9 @@ impl Engine {
                 }
             }
             Service::Write { seq, attempt } => {
+                if self.raft.is_leader() {
+                    self.raft.note_traffic(from);
+                }
                 let appended = match Entry::parse(payload).map(|entry| entry.payload) {
                     Ok(Payload::Write(write)) if write.seq == seq => self.append_write(from, write),
                     Ok(_) | Err(_) => return self.transport.cut(from, CloseReason::Malformed),

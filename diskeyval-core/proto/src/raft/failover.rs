@@ -134,9 +134,16 @@ impl Raft {
     /// the first in the order of turns goes on, since both would split the vote.
     pub(super) fn give_way(&mut self, to: &NodeId, request: &VoteRequest) {
         let (Some(turns), common) = (&mut self.turns, &self.common) else { return };
-        turns.next_at = common.now + common.settings.heartbeat;
         if request.last != common.log.last() || common.rank(to) < common.rank(&common.id) {
             turns.pre_vote = None;
         }
+        // The vote request of the other node takes a round trip. Only the election timeout is known to be longer than that.
+        let pause = if turns.pre_vote.is_some() {
+            common.settings.heartbeat
+        } else {
+            common.settings.election_timeout / 3
+        };
+        mutate!(pause, GivesWayForAHeartbeat => common.settings.heartbeat);
+        turns.next_at = common.now + pause;
     }
 }

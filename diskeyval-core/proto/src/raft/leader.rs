@@ -14,6 +14,7 @@ use crate::raft::commit_message::{CommitMessages, is_awaited};
 use crate::raft::common::Common;
 use crate::raft::lease::Lease;
 use crate::raft::message::{Append, Directive, Heartbeat, Outgoing, Pledge};
+use crate::raft::narrow_links::RECEIVING;
 use crate::raft::pacing::Pacing;
 use crate::raft::progress::{InFlight, Progress, Replication};
 use crate::raft::quorum::{nearly_reached, reached};
@@ -375,7 +376,7 @@ impl Leader {
         if !follower.linked || progress.incarnation != incarnation {
             return Ok(());
         }
-        progress.last_contact = Some(common.now);
+        (progress.last_contact, progress.is_forwarding) = (Some(common.now), false);
         match *pledge {
             Pledge::Appended { matched, .. } => {
                 // A follower cannot hold more of our log than exists.
@@ -401,6 +402,9 @@ impl Leader {
                     common.metrics.append_entries_failed += 1;
                     common.metrics.append_entries_retries += 1;
                 }
+            }
+            Pledge::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
+                self.moved_at = common.now
             }
             Pledge::Confirmed { round, compared, .. } => {
                 if round <= progress.asked_round {

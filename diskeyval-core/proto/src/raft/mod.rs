@@ -20,6 +20,7 @@ mod lease;
 mod levels;
 mod log;
 mod message;
+mod narrow_links;
 mod pacing;
 mod progress;
 mod quorum;

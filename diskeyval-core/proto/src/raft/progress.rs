@@ -24,6 +24,8 @@ pub(crate) struct Progress {
     pub(super) held_until: Option<Instant>,
     /// The last answer in our term.
     pub(crate) last_contact: Option<Instant>,
+    /// The last contact was a forwarded write, and no answer (`narrow_links.rs`).
+    pub(super) is_forwarding: bool,
     /// The highest round that was sent on this link.
     pub(crate) asked_round: u64,
     /// The highest round that the follower has confirmed on this link.
@@ -79,6 +81,7 @@ impl Progress {
             is_spare: false,
             held_until: None,
             last_contact: None,
+            is_forwarding: false,
             asked_round: 0,
             confirmed_round: 0,
             received: None,

@@ -40,6 +40,11 @@ impl PendingRequests {
         !self.writes.is_empty()
     }
 
+    /// Returns the size of the first pending write, or 0.
+    pub(crate) fn oldest_write_bytes(&self) -> usize {
+        self.writes.front().and_then(Option::as_ref).map_or(0, |write| write.content.payload())
+    }
+
     /// Returns the deadline of a write.
     pub(crate) fn deadline_of(&mut self, seq: u64) -> Option<Instant> {
         self.pending(seq).map(|write| write.deadline)

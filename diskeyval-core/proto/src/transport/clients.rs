@@ -26,6 +26,9 @@ const SILENCE: Duration = Duration::from_secs(60);
 /// A client that reads nothing for this long is disconnected.
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// A client whose long message is still arriving gets a sign of life so often.
+const PING_EVERY: Duration = Duration::from_secs(1);
+
 /// As many bytes of answers are on their way to a client at once, and one more answer.
 const MOST_UNSENT: usize = 1 << 20;
 
@@ -232,7 +235,17 @@ impl Transport {
         link.decoder.push(bytes);
         while let Some(link) = self.clients.links.get_mut(&conn) {
             let frame = match link.decoder.next() {
-                Ok(None) => return,
+                Ok(None) => {
+                    // The pings of the client wait for its long message.
+                    if link.decoder.is_in_long_frame()
+                        && link.key.is_some()
+                        && self.now.since(link.last_read) >= PING_EVERY
+                        && link.unsent + link.out.len() == 0
+                    {
+                        wire::write_ping(&mut link.out);
+                    }
+                    return;
+                }
                 Ok(Some(body)) => Frame::parse(&body).map_err(|_| CloseReason::Malformed),
                 Err(TooLarge { size, limit }) => Err(CloseReason::FrameTooLarge { size, limit }),
             };

@@ -11,6 +11,9 @@ use crate::mutants::{Mutant, is};
 /// The size of the length field.
 pub(crate) const LENGTH: usize = 4;
 
+/// A shorter frame fits into a packet, and delays nothing.
+const LONG: usize = 1024;
+
 /// Joins the pieces of a stream and splits it into frames.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct FrameDecoder {
@@ -48,6 +51,11 @@ impl FrameDecoder {
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn unread(&self) -> usize {
         self.partial.len() + self.pieces.iter().map(Bytes::len).sum::<usize>()
+    }
+
+    /// Returns `true` if a long frame has begun to arrive. Call this after all complete frames were taken.
+    pub(crate) fn is_in_long_frame(&self) -> bool {
+        self.partial.len() >= LONG
     }
 
     /// Returns the body of the next frame, if it is complete. Nothing is allocated for a frame beyond the

@@ -5,6 +5,7 @@ use core::time::Duration;
 use bytes::{Bytes, BytesMut};
 
 use crate::mutants::{Mutant, is, mutate};
+use crate::raft::{Pledge, Received};
 use crate::transport::frame::{FrameDecoder, TooLarge};
 use crate::transport::wire::{Frame, Hello};
 use crate::types::{
@@ -208,6 +209,11 @@ impl Link {
         self.cutter.unread()
     }
 
+    /// Returns `true` if a long message is arriving over an established link.
+    pub(super) fn is_receiving(&self) -> bool {
+        self.cutter.is_in_long_frame() && self.partner().is_some()
+    }
+
     /// Returns the next frame, if it is complete.
     pub(super) fn next_frame(&mut self, now: Instant) -> Result<Option<Frame>, CloseReason> {
         match self.cutter.next() {
@@ -216,7 +222,14 @@ impl Link {
                 if self.partner().is_some() {
                     self.note_received(now);
                 }
-                Frame::parse(&body).map(Some).map_err(|_| CloseReason::Malformed)
+                let frame = Frame::parse(&body).map(Some).map_err(|_| CloseReason::Malformed);
+                // The socket may take no bytes for seconds while the peer reads what the system has buffered.
+                if self.unsent > 0
+                    && matches!(&frame, Ok(Some(Frame::Raft(Received::Pledge(pledge)))) if !matches!(pledge, Pledge::VoteRequest(_)))
+                {
+                    self.has_moved(now);
+                }
+                frame
             }
             Err(TooLarge { size, limit }) => Err(CloseReason::FrameTooLarge { size, limit }),
         }

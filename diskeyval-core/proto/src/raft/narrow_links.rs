@@ -1,0 +1,53 @@
+//! Narrow links: a leader stays while bytes flow.
+//!
+//! Heartbeats and their answers wait for the bytes that were sent before them, and one entry can take longer than an election timeout.
+//!
+//! 1. A part of a message of the leader counts as contact. The follower reports that with the round [`RECEIVING`].
+//! 2. The writes that a follower forwards count as contact, whole or in part.
+//!
+//! Contact only prevents elections. Reads and leases rely on the rounds that the leader has asked for, and on nothing else.
+
+use super::message::Pledge;
+use super::{Raft, Role};
+use crate::mutants::{Mutant, is};
+use crate::types::{Instant, NodeId};
+
+/// No leader asks for this round, so a leader of any release takes its confirmation for contact alone.
+pub(super) const RECEIVING: u64 = u64::MAX;
+
+impl Raft {
+    /// Notes bytes of a peer that may delay its heartbeats or answers.
+    pub(crate) fn note_traffic(&mut self, from: &NodeId) {
+        let common = &mut self.common;
+        let is_due = |contact: Option<Instant>| {
+            contact.is_some_and(|at| common.now.since(at) >= common.settings.heartbeat)
+                && !is(Mutant::TrafficIsNoContact)
+        };
+        match &mut self.role {
+            Role::Follower
+                if common.leader.as_ref() == Some(from) && is_due(common.election.leader_contact) =>
+            {
+                self.turns = None;
+                common.hears_leader(from);
+                common.rearm_election();
+                common.pledge_with_ballot(
+                    from,
+                    Pledge::Confirmed { term: common.term, round: RECEIVING, compared: None },
+                );
+            }
+            Role::Leader(leader) => {
+                if let Some(follower) = leader.followers.get_mut(from)
+                    && follower.linked
+                    && is_due(follower.progress.last_contact)
+                {
+                    // A follower that answers heartbeats has no acknowledgement waiting.
+                    if core::mem::replace(&mut follower.progress.is_forwarding, true) {
+                        leader.moved_at = common.now;
+                    }
+                    follower.progress.last_contact = Some(common.now);
+                }
+            }
+            Role::Follower | Role::Candidate(_) => {}
+        }
+    }
+}
