@@ -8,7 +8,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use diskeyval_core::Event;
-use diskeyval_host::{Backlog, Notice, Subscription, panic_message};
+use diskeyval_host::{Backlog, Notice, Subscription, fit_backlog, panic_message};
 use mio::Waker;
 use tracing::error;
 
@@ -27,6 +27,7 @@ pub(crate) trait Job: Send + Sync {
 /// The callbacks of a node, and the queue of the thread that runs them.
 #[derive(Default)]
 pub(crate) struct Hub {
+    limits: crate::Limits,
     last_id: AtomicU64,
     queue: Mutex<Queue>,
     arrived: Condvar,
@@ -80,6 +81,11 @@ impl Queue {
 }
 
 impl Hub {
+    pub(crate) fn new(limits: &crate::Limits) -> Hub {
+        let queue = Queue { notices: fit_backlog(Backlog::default(), limits), ..Queue::default() };
+        Hub { limits: limits.clone(), queue: Mutex::new(queue), ..Hub::default() }
+    }
+
     /// Calls `call` for everything that happens from now on, and keeps its subscription for as long.
     pub(crate) fn add_function(&self, call: Callback, subscription: Option<Subscription>) -> SubscriptionId {
         let id = SubscriptionId(self.last_id.fetch_add(1, Ordering::Relaxed) + 1);
@@ -214,7 +220,12 @@ impl Hub {
 
     fn next_batch(&self) -> Option<(Backlog, Vec<Arc<dyn Job>>)> {
         let mut queue = lock(&self.queue);
-        (!queue.is_empty()).then(|| (mem::take(&mut queue.notices), mem::take(&mut queue.jobs)))
+        (!queue.is_empty()).then(|| {
+            (
+                mem::replace(&mut queue.notices, fit_backlog(Backlog::default(), &self.limits)),
+                mem::take(&mut queue.jobs),
+            )
+        })
     }
 
     /// Calls every function that was subscribed before the event with this number.

@@ -131,7 +131,11 @@ fn assemble(
     };
     let name = about.id.clone();
     let link = Link::new(about, limits, Some(renewal), Blocking, wake).with_flight(turns.flight());
-    let shared = Arc::new(Shared { link: Arc::new(link), hub: Arc::default(), loans: Loans::default() });
+    let shared = Arc::new(Shared {
+        link: Arc::new(link),
+        hub: Arc::new(crate::notifier::Hub::new(limits)),
+        loans: Loans::default(),
+    });
     let served = shared.clone();
     let notifier = thread::Builder::new().name(format!("dkv-{name}-events"));
     let notifier = notifier.spawn(move || run_callbacks(&served)).map_err(no_thread)?;

@@ -315,6 +315,12 @@ impl Invariants {
         }
     }
 
+    /// Also checks the bytes that each turn produces (M1).
+    pub(crate) fn with_bounded_turns(mut self, are_bounded: bool) -> Invariants {
+        self.memory.has_bounded_turns = are_bounded;
+        self
+    }
+
     fn check_clients(&mut self, turn: &Turn<'_>) {
         let Invariants { clusters, findings, expiry, .. } = self;
         let Cluster { facts, clients, .. } = clusters.of(turn.node);

@@ -13,6 +13,7 @@ pub(crate) mod outside;
 mod quota;
 mod ranges;
 mod room;
+mod small_changes;
 
 use core::fmt;
 use core::time::Duration;
@@ -32,7 +33,7 @@ use crate::plan::extra::ExtraSetting;
 use crate::plan::{Plan, Rest, Setting};
 use crate::procedures::{self, Procedures};
 use crate::program::Program;
-use crate::world::{DRIFT, Watchers, World, limits};
+use crate::world::{DRIFT, Watchers, World, applies_later, limits};
 
 /// The result of a run.
 #[derive(Debug)]
@@ -112,6 +113,7 @@ pub(crate) fn invariants(plan: &Plan) -> Invariants {
         (0..setting.nodes).map(|node| ExtraSetting::quota_of(&plan.deeds, node)).collect();
     let invariants = Invariants::new(&names, setting.founders(), limits(setting.log_bytes))
         .with_quota(quotas.and_then(|quotas| quotas.into_iter().max()))
+        .with_bounded_turns(applies_later(setting))
         .with_expiry(setting.election_timeout, plan.has_even_clocks());
     match setting.lease && plan.has_even_clocks() {
         true => invariants.with_leases(setting.election_timeout * (1000 - DRIFT) / 1000).without_leases_of(
@@ -307,6 +309,9 @@ fn work_under_load(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bound
                 mass_expiry::a_lock_does_not_wait_for_other_keys(world, core, bounds, keys)?;
             }
             ExtraSetting::NarrowLinks { rate } => narrow_links::the_leader_stays(world, core, bounds, rate)?,
+            ExtraSetting::SmallChanges { writes } => {
+                small_changes::make_a_snapshot_due(world, core, bounds, writes)?
+            }
             ExtraSetting::Quota { .. } | ExtraSetting::NoLease { .. } => {}
         }
     }

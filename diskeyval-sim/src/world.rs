@@ -53,7 +53,7 @@ use disks::Log;
 use load::Load;
 pub(crate) use load::{KEYS_OF_A_BATCH, LOAD_PREFIX};
 use net::{Conn, Routes, node_id};
-pub(crate) use options::{DRIFT, limits, priority_of};
+pub(crate) use options::{DRIFT, applies_later, limits, priority_of};
 use options::{host_of, settings};
 use process_runs::Wakes;
 pub(crate) use saved::Saved;

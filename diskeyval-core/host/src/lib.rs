@@ -21,7 +21,7 @@ pub use api::handle::{
     wait, within, without_waiting,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
-pub use api::notice::{Backlog, Notice, TooManyWatchers};
+pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
 pub use api::results::{Added, Commit, Deleted, Swap, decode, decode_found, encode};
 pub use api::store_config::StoreConfig;
 pub use api::typed::{Encoding, TypedPage, TypedUpdate};

@@ -179,7 +179,7 @@ impl Engine {
         // Consensus has to check its timers before it handles messages that arrived while this process may
         // have been suspended.
         self.raft.wake(self.now);
-        self.applying.begin_turn(&self.raft, self.state.kv.applied());
+        self.applying.begin_turn(&self.raft, &self.state.kv);
         self.transport.set_leader(self.raft.has_living_leader(), self.raft.is_leader());
         Turn::of(self)
     }
@@ -241,7 +241,9 @@ impl Engine {
     /// restart can continue with the next node. With discovery, the node must also have been a voter, or linked to all voters.
     pub fn is_ready(&self) -> bool {
         let is_joint = self.state.kv.members().is_some_and(Membership::is_joint);
+        let is_replaying = self.state.kv.applied() < self.raft.recalled().min(self.raft.commit());
         self.seat.admitted
+            && !is_replaying
             && self.autopilot.has_settled
             && !is_joint
             && self.raft.configuration().entry().index <= self.state.kv.applied()
@@ -585,7 +587,9 @@ impl Engine {
         self.report_resync();
         let mut touched = 0;
         let limit = self.applying.limit(&self.raft, self.state.kv.applied());
-        while let Some((index, mut payload)) = self.raft.take_committed(limit) {
+        while self.applying.has_budget(&self.raft, &self.state.kv)
+            && let Some((index, mut payload)) = self.raft.take_committed(limit)
+        {
             // Alone, an entry would only be looked up twice.
             if touched == 0 && self.raft.next_committed().next().is_some() {
                 touched = self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));

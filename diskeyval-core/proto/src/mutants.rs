@@ -327,6 +327,8 @@ mutants! {
     DroppedWritesSwap, "dropped-writes-swap", "58b", "A dropped write can take effect after a later one that was dropped, too.";
     GivesWayForAHeartbeat, "gives-way-for-a-heartbeat", "F1", "A voter that has granted a pre-vote asks for its own again before a round trip is over.";
     TrafficIsNoContact, "traffic-is-no-contact", "F2", "Only whole messages of consensus count as contact between a leader and a follower.";
+    TurnUnbounded, "turn-unbounded", "80e", "A turn applies all committed entries, however many bytes they touch.";
+    ReplayUnbounded, "replay-unbounded", "80e", "Small entries that change large values make no snapshot due.";
 }
 
 #[cfg(feature = "mutants")]

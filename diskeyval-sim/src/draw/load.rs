@@ -63,6 +63,7 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
             let delay = (longest * between(choices, 5, 10) / 10, longest);
             setting = Setting { election_timeout, heartbeat, delay, disk, log_bytes, ..setting };
             deeds.push(ExtraSetting::NarrowLinks { rate: between(choices, 12_000, 30_000) }.deed());
+            deeds.push(ExtraSetting::SmallChanges { writes: between(choices, 30, 60) }.deed());
         }
         Theme::CatchUp => {
             keep_all_nodes(&mut setting);

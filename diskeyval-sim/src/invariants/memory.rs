@@ -7,7 +7,7 @@
 use core::hash::{Hash, Hasher};
 
 use diskeyval_core::inspect::Vitals;
-use diskeyval_core::{Engine, Limits, Request, RoleName};
+use diskeyval_core::{Engine, Event, Limits, Request, RoleName};
 
 use super::findings::Findings;
 use super::store::Sizes;
@@ -24,6 +24,7 @@ const SMALL_THINGS: usize = 32 << 10;
 pub(super) struct Memory {
     /// The number of scans that clients outside the cluster have asked for. Each may keep a former state alive, and its answer.
     scans: usize,
+    pub(super) has_bounded_turns: bool,
 }
 
 impl Memory {
@@ -31,7 +32,7 @@ impl Memory {
         self.scans += usize::from(matches!(request, Request::Scan { .. } | Request::ViewWith { .. }));
     }
 
-    /// Checks a node now and then. `before` is its state before the turn.
+    /// Checks the events of each turn, and the whole node now and then. `before` is its state before the turn.
     pub(super) fn check(
         &self,
         turn: &Turn<'_>,
@@ -40,6 +41,22 @@ impl Memory {
         limits: &Limits,
         findings: &mut Findings,
     ) {
+        let value_bytes = |event: &Event| match event {
+            Event::Change(change) => change.value.as_ref().map_or(0, |value| value.len()),
+            _ => 0,
+        };
+        let (produced, most) = (
+            turn.events.iter().map(value_bytes).sum::<usize>(),
+            2 * limits.append_window + sizes.largest_entry,
+        );
+        if self.has_bounded_turns && produced > most {
+            findings.broken("M1", || {
+                format!(
+                    "one turn of {} has events of {produced} bytes, but the limit is {most}",
+                    name(turn.node)
+                )
+            });
+        }
         let steps = |vitals: &Vitals| (vitals.last.index.0 / EVERY, vitals.applied.0 / EVERY);
         if steps(before) == steps(&turn.vitals) {
             return;

@@ -57,6 +57,8 @@ kinds! {
         NoLease = "no-lease" { group: Group },
         /// In the recovery phase, the links of the leader carry `rate` bytes a second, and the largest values are written.
         NarrowLinks = "narrow-links" { rate: u32 [12_000..=u32::MAX] },
+        /// In the recovery phase, so many small writes change one large value at once.
+        SmallChanges = "small-changes" { writes: u32 [1..=60] },
     }
 }
 

@@ -43,6 +43,11 @@ pub(crate) fn priority_of(setting: &Setting, node: usize) -> u8 {
     }
 }
 
+/// Returns whether nodes leave entries for their next turn, as adapters do. A program that drives an engine by hand does not.
+pub(crate) fn applies_later(setting: &Setting) -> bool {
+    !setting.variant().is_multiple_of(7)
+}
+
 pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: &[Deed]) -> Settings {
     let founders = setting.founders();
     let own = node_id(setting.namesake(node));
@@ -66,8 +71,7 @@ pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: 
     persistence.compact_every = setting.compact_every;
     config.persistence = Some(persistence).filter(|_| !setting.memory);
     let mut settings = config.validate().expect("a setting that was checked");
-    // As adapters do. A program that drives an engine by hand does not.
-    if !setting.variant().is_multiple_of(7) {
+    if applies_later(setting) {
         settings.apply_later();
     }
     settings

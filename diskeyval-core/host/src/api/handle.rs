@@ -167,7 +167,7 @@ impl Link {
         Link {
             inbox: Inbox::new(limits, wake),
             published,
-            subscribers: Subscribers::new(limits.max_watchers),
+            subscribers: Subscribers::new(limits),
             about,
             clock: runtime.clock(),
             runtime: Box::new(runtime),

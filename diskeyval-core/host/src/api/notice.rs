@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-use diskeyval_proto::{Change, Damage, Event};
+use diskeyval_proto::{Change, Damage, Event, Limits};
 
 /// The largest number of events in the queue of a subscriber.
 const MAX_WAITING: usize = 16_384;
@@ -88,6 +88,14 @@ pub struct Backlog {
     waiting: VecDeque<Notice>,
     bytes: usize,
     leaves_out_changes: bool,
+    /// The limit of a node with little memory.
+    most_bytes: Option<usize>,
+}
+
+/// Lowers the bytes that a backlog holds to the `bufferBytes` of a node. The events of two turns always fit.
+pub fn fit_backlog(backlog: Backlog, limits: &Limits) -> Backlog {
+    let most = limits.buffer_bytes.max(limits.append_window.saturating_mul(4));
+    Backlog { most_bytes: Some(most.min(MAX_WAITING_BYTES)), ..backlog }
 }
 
 impl Backlog {
@@ -110,7 +118,9 @@ impl Backlog {
     /// Appends an event, or counts it as dropped if the queue is full.
     pub fn push(&mut self, event: &Event) {
         let size = size_of_event(event);
-        if self.waiting.len() < MAX_WAITING && self.bytes.saturating_add(size) <= MAX_WAITING_BYTES {
+        if self.waiting.len() < MAX_WAITING
+            && self.bytes.saturating_add(size) <= self.most_bytes.unwrap_or(MAX_WAITING_BYTES)
+        {
             self.bytes += size;
             self.waiting.push_back(event.clone().into());
         } else if let Some(Notice::Lagged { missed }) = self.waiting.back_mut() {

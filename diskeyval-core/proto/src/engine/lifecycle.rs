@@ -94,7 +94,7 @@ impl Engine {
             effects: VecDeque::new(),
             peer_facts: Default::default(),
             revision_ages: Default::default(),
-            applying: super::Applying::new(settings.applies_later),
+            applying: super::Applying::new(settings),
         }
     }
 

@@ -41,6 +41,8 @@ pub(crate) struct Machine {
     pair_bytes: usize,
     /// The memory that changes have replaced in this process. A view keeps no more alive than has been added since it was taken.
     replaced: u64,
+    /// The bytes of all keys and values that changes have written, replaced or deleted in this process.
+    touched: u64,
     /// Shared, so that a view is small.
     expiries: Arc<Expiries>,
     deletions: Deletions,
@@ -224,7 +226,9 @@ impl Machine {
     fn put(&mut self, key: &Bytes, value: Bytes, revision: u64) -> Option<Versioned> {
         let versioned = Versioned { value, revision };
         self.map_hash = self.map_hash.wrapping_add(pair_hash(key, &versioned));
-        self.pair_bytes += state_bytes::of_pair(key.len(), versioned.value.len());
+        let bytes = state_bytes::of_pair(key.len(), versioned.value.len());
+        self.pair_bytes += bytes;
+        self.touched += bytes as u64;
         self.replaced += COPIED_BY_CHANGE;
         let former = self.map.insert(key.clone(), versioned)?;
         self.subtract(key, &former);
@@ -238,6 +242,7 @@ impl Machine {
         self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, former));
         self.pair_bytes -= bytes;
         self.replaced += bytes as u64;
+        self.touched += bytes as u64;
     }
 
     /// Deletes a key, if it exists.
@@ -296,9 +301,14 @@ impl Machine {
         self.replaced.saturating_sub(view.replaced)
     }
 
+    /// Returns the work of applying so far, in bytes. A small entry can change large values.
+    pub(crate) fn touched(&self) -> u64 {
+        self.touched
+    }
+
     /// Replaces the whole state, by that of a snapshot.
     pub(crate) fn replace_by(&mut self, next: Machine) {
-        *self = Machine { replaced: self.replaced + self.bytes() as u64, ..next };
+        *self = Machine { replaced: self.replaced + self.bytes() as u64, touched: self.touched, ..next };
     }
 
     /// Returns the bytes of the results that are kept for a client's session.
@@ -379,6 +389,7 @@ impl Machine {
             map_hash,
             pair_bytes,
             replaced: 0,
+            touched: 0,
             expiries,
             deletions,
             sessions,

@@ -21,6 +21,9 @@ const SLICE: usize = 256 << 10;
 /// than a commit.
 const MAX_RELEASED: u64 = 4096;
 
+/// In a replay, so many touched bytes take about as long as one byte of log.
+const TOUCHED_PER_LOG_BYTE: u64 = 16;
+
 /// The pause after a snapshot for which the disk had no room.
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -34,6 +37,8 @@ pub(super) struct Compaction {
     size: u64,
     /// The total size of the applied entries when the last snapshot was started.
     grown_then: u64,
+    /// The same for the bytes that applying has touched.
+    touched_then: u64,
     writing: Option<Writing>,
     /// The snapshot that is completely written, but not durable yet.
     ended: Option<EntryId>,
@@ -74,6 +79,7 @@ impl Compaction {
             log_bytes: settings.limits.log_bytes,
             size: 0,
             grown_then: 0,
+            touched_then: 0,
             writing: None,
             ended: None,
             durable: EntryId::default(),
@@ -131,7 +137,10 @@ impl Compaction {
         let is_of_use = is_new && (!self.is_held || grown > self.log_bytes as u64 / 4);
         let is_long = self.is_log_long(raft) && is_of_use && !is(Mutant::LongLogIsLeft);
         let is_free = self.replicated.is_some() && is_new && raft.storage() == StorageKind::Memory;
-        is_idle && has_room && (is_wanted || is_crowded || grown > worth || is_long || is_free)
+        let is_costly = kv.touched().saturating_sub(self.touched_then) / TOUCHED_PER_LOG_BYTE > worth
+            && is_new
+            && !is(Mutant::ReplayUnbounded);
+        is_idle && has_room && (is_wanted || is_crowded || grown > worth || is_costly || is_long || is_free)
     }
 
     /// A long log makes a snapshot necessary, however large the state is. Otherwise the log would become
@@ -150,6 +159,7 @@ impl Compaction {
     ) {
         let last = snapshot.last;
         self.grown_then = raft.log().total_taken_bytes();
+        self.touched_then = kv.touched();
         self.ended = None;
         raft.store_mut().admit_level(snapshot.machine.level());
         raft.store_mut().begin_snapshot(last);

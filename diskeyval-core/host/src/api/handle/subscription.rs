@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
-use diskeyval_proto::{Event, Metrics};
+use diskeyval_proto::{Event, Limits, Metrics};
 
 use super::{Handle, Link, lock};
-use crate::{Backlog, Notice, TooManyWatchers, wake_task};
+use crate::{Backlog, Notice, TooManyWatchers, fit_backlog, wake_task};
 
 /// All subscribers of a node.
 #[derive(Debug)]
 pub struct Subscribers {
-    limit: usize,
+    limits: Limits,
     state: Mutex<State>,
 }
 
@@ -25,8 +25,8 @@ struct State {
 }
 
 impl Subscribers {
-    pub(super) fn new(limit: usize) -> Subscribers {
-        Subscribers { limit, state: Mutex::default() }
+    pub(super) fn new(limits: &Limits) -> Subscribers {
+        Subscribers { limits: limits.clone(), state: Mutex::default() }
     }
 
     /// Adds the refused subscriptions to the counters.
@@ -73,7 +73,9 @@ impl Handle {
     /// The node has the maximum number of subscribers.
     pub fn subscribe(&self, backlog: Option<Backlog>) -> Result<Subscription, TooManyWatchers> {
         let has_changes = backlog.as_ref().is_none_or(Backlog::has_changes);
-        let (limit, mut state) = (self.link.subscribers.limit, lock(&self.link.subscribers.state));
+        let limits = &self.link.subscribers.limits;
+        let backlog = backlog.map(|backlog| fit_backlog(backlog, limits));
+        let (limit, mut state) = (limits.max_watchers, lock(&self.link.subscribers.state));
         if state.queues.len() >= limit && !state.is_closed {
             state.refused += 1;
             return Err(TooManyWatchers { limit });

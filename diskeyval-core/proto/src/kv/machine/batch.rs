@@ -18,6 +18,11 @@ use crate::types::{
 /// The longest value that is read back. Thousands of answers can wait at once.
 const MOST_READ_BACK: usize = 64 << 10;
 
+/// Returns a copy of a key, with a value that is no part of the batch. A long value is not copied: a batch can name a thousand.
+fn beside(key: &[u8], value: Bytes) -> (Bytes, Bytes) {
+    if value.len() <= 1024 { apart(key, &value) } else { (compact(&[key]), value) }
+}
+
 /// What a batch has changed so far, in order.
 #[derive(Default)]
 struct Changes {
@@ -273,7 +278,8 @@ impl Machine {
             Err(why) => return why,
         };
         // A copy: the memory of the batch would be held as long as one of its keys.
-        let (key, value) = apart(key, &value);
+        let (key, value) =
+            if matches!(action, Action::Set(..)) { apart(key, &value) } else { beside(key, value) };
         let previous = self.put(&key, value.clone(), revision);
         changes.note(Update { key, value: Some(value), revision, previous, cause }, end);
         result
@@ -341,7 +347,7 @@ impl Machine {
             match previous {
                 Some(previous) => {
                     // Otherwise the key would hold the memory of the value that is given up.
-                    let (key, value) = apart(key, &previous.value);
+                    let (key, value) = beside(key, previous.value.clone());
                     self.map.insert(key, Versioned { value, revision: previous.revision });
                 }
                 None => _ = self.map.remove(key),
