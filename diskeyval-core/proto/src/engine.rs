@@ -644,7 +644,8 @@ impl Engine {
         self.note_cluster();
         if self.state.quota.is_open()
             && self.seat.admitted
-            && let Some(raised) = self.state.quota.choose(&self.raft, &self.state.kv, &mut self.transport)
+            && let Some(raised) =
+                self.state.quota.choose(self.own.incarnation, &self.raft, &self.state.kv, &mut self.transport)
         {
             self.effects.push_back(Effect::Event(raised));
         }

@@ -329,6 +329,7 @@ mutants! {
     TrafficIsNoContact, "traffic-is-no-contact", "F2", "Only whole messages of consensus count as contact between a leader and a follower.";
     TurnUnbounded, "turn-unbounded", "80e", "A turn applies all committed entries, however many bytes they touch.";
     ReplayUnbounded, "replay-unbounded", "80e", "Small entries that change large values make no snapshot due.";
+    NoReserve, "no-reserve", "80e", "A full store refuses locks, and batches that free as much as they add.";
 }
 
 #[cfg(feature = "mutants")]

@@ -19,7 +19,7 @@ mod subscribers;
 pub(crate) mod table;
 mod writes;
 
-pub(crate) use admission::{Caller, NO_CHANNEL, is_lock_key};
+pub(crate) use admission::{Caller, NO_CHANNEL};
 pub(crate) use call::{Call, Multi, Postponed, SMALL_REPLY};
 pub(crate) use flush::Flush;
 pub(crate) use hash_encoding::is_hash;

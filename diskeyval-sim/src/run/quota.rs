@@ -1,6 +1,9 @@
 //! M2: a cluster at the least quota of its members refuses to grow, and goes on with everything else.
 
-use diskeyval_core::{Answer, Command, Error, KeyRange, Op, Read, Refusal, Request, Ticket, View};
+use diskeyval_core::host::LockPlace;
+use diskeyval_core::{
+    Answer, Command, Doubt, Error, KeyRange, LeaseId, Op, Read, Refusal, Request, Ticket, View,
+};
 
 use super::{Bounds, must, settled};
 use crate::notes::name;
@@ -43,7 +46,7 @@ pub(super) fn make_room(
     Ok(())
 }
 
-/// Fills the state through any node. Then a lease is renewed, a key expires, a member is replaced, and keys are deleted.
+/// Fills the state through any node. Then a job takes a lock and moves a key, a lease is renewed, a key expires, a member is replaced, and keys are deleted.
 pub(super) fn work_goes_on_at_the_quota(
     world: &mut World<'_, '_, '_>,
     core: &[usize],
@@ -56,17 +59,19 @@ pub(super) fn work_goes_on_at_the_quota(
     }
     let node = core[usize::try_from(world.below(core.len() as u64)).unwrap_or(0)];
     let ttl = bounds.request * 2;
-    let has_lease = match answer(world, node, Request::Lease { handle: HANDLE, ttl }, bounds)? {
+    let lease = match answer(world, node, Request::Lease { handle: HANDLE, ttl }, bounds)? {
         Answer::Leased(Ok(lease)) => {
             let ops =
                 vec![Op::set(LEASED, world.new_value(0)).expires(lease), Op::set(EXPIRING, "").expires(ttl)];
             matches!(answer(world, node, Request::Batch(ops.into()), bounds)?, Answer::Batched(Ok(_)))
+                .then_some(lease)
         }
-        _ => false,
+        _ => None,
     };
     fill(world, node, least, bounds)?;
     world.coverage.count("run: the state has reached its quota");
-    if has_lease {
+    if let Some(lease) = lease {
+        clean_up(world, node, lease, bounds)?;
         world.run(world.now + ttl + bounds.request, |_| false)?;
         let view = view(world, node, bounds)?;
         if view.get(LEASED.as_bytes()).is_none() {
@@ -81,6 +86,31 @@ pub(super) fn work_goes_on_at_the_quota(
     make_room(world, node, bounds)
 }
 
+/// Takes a lock, and moves a value to another key, as a job does that makes room.
+fn clean_up(
+    world: &mut World<'_, '_, '_>,
+    node: usize,
+    lease: LeaseId,
+    bounds: &Bounds,
+) -> Result<(), Violation> {
+    let mut writes = vec![("lock", LockPlace::new(b"cleanup", lease).enter(&world.id(node), false))];
+    if let Some((key, found)) = view(world, node, bounds)?.range(&KeyRange::prefix(LOAD_PREFIX)).next() {
+        writes.push((
+            "move",
+            [Op::delete(key.clone()), Op::set(LOAD_PREFIX, world.new_value(found.value.len()))].into(),
+        ));
+    }
+    for (what, batch) in writes {
+        if let Answer::Batched(Err(error)) = answer(world, node, Request::Batch(batch), bounds)? {
+            return Err(Violation::new(
+                "M2",
+                format!("{} answers a {what} at the quota: {error}", name(node)),
+            ));
+        }
+    }
+    Ok(())
+}
+
 /// Adds keys until the smallest one is refused. None may take the state above the quota.
 fn fill(world: &mut World<'_, '_, '_>, node: usize, quota: usize, bounds: &Bounds) -> Result<(), Violation> {
     let mut size = LARGEST;
@@ -90,7 +120,7 @@ fn fill(world: &mut World<'_, '_, '_>, node: usize, quota: usize, bounds: &Bound
         let before = term(world);
         match answer(world, node, Request::Write(set), bounds)? {
             // A preferred leader has taken over between two attempts.
-            Answer::Written(Err(Error::Unknown(_))) if term(world) != before => {}
+            Answer::Written(Err(Error::Unknown(Doubt::RetryRefused { .. }))) if term(world) != before => {}
             Answer::Written(Ok(_)) => {
                 // The checkers compare this number with their model.
                 let bytes = world.engine(node).map_or(0, |engine| engine.status().state_bytes);

@@ -4,9 +4,10 @@
 //!    for the nodes that have heard it.
 //! 2. The leader refuses a write that adds a key or makes a value longer, unless the state stays within the quota even if that
 //!    write and all entries before it take effect. So no entry depends on a quota, and members with different ones agree.
-//! 3. Giving keys a time to live makes room in the end, so such writes may use an eighth more.
-//! 4. A node that starts with more data than its default quota has worked without that quota so far, and takes a higher one.
-//!    The steps are fixed, so a restart at a quota does not raise it again.
+//! 3. A full store has to be able to clean itself up. So times to live, and batches that free as much as they add, may use a
+//!    reserve of an eighth. Locks always have an eighth, whatever the other keys take.
+//! 4. A node that starts with more data than these rules allow for its default quota has worked without that quota so far, and
+//!    takes a higher one. The steps are fixed, so a restart does not raise the quota again.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -16,7 +17,7 @@ use crate::kv::{Growth, Machine};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::transport::{Service, Transport};
-use crate::types::{Content, EntryId, Instant, Limits, NodeId, Refusal};
+use crate::types::{Content, EntryId, Incarnation, Instant, Level, Limits, NodeId, Refusal};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Quota {
@@ -83,16 +84,26 @@ impl Quota {
 
     /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members.
     #[cold]
-    pub(super) fn choose(&mut self, raft: &Raft, kv: &Machine, transport: &mut Transport) -> Option<Event> {
+    pub(super) fn choose(
+        &mut self,
+        own: Incarnation,
+        raft: &Raft,
+        kv: &Machine,
+        transport: &mut Transport,
+    ) -> Option<Event> {
         let OwnQuota::Open(quotas @ [default, .., highest]) = self.own else { return None };
         if kv.applied() < raft.recalled().min(raft.log().last().index) {
             return None;
         }
         let used = kv.bytes();
-        let quota = quotas.into_iter().find(|quota| used <= *quota).unwrap_or(highest);
+        // Keys and values get into the reserve only if batches race. In a directory from before quotas, they have simply grown.
+        let has_had_quota = own.was_drawn_with(Level::Three);
+        let [all, pairs] = [used, kv.pair_bytes()].map(|bytes| bytes.saturating_sub(kv.lock_bytes()));
+        let allows = |quota: &usize| all <= with_reserve(*quota) && (pairs <= *quota || has_had_quota);
+        let quota = quotas.into_iter().find(allows).unwrap_or(highest);
         (self.own, self.checked) = (OwnQuota::Is(quota), None);
         transport.send_to_all(|| self.report());
-        (used > default).then_some(Event::QuotaRaised { used, default, quota })
+        (quota > default).then_some(Event::QuotaRaised { used, default, quota })
     }
 
     fn report(&self) -> Service {
@@ -147,19 +158,35 @@ impl Quota {
     #[inline]
     pub(super) fn check(&self, content: &Content, raft: &Raft, kv: &Machine) -> Result<(), OverQuota> {
         let Some((quota, member)) = &self.least else { return Ok(()) };
-        let expected = kv.bytes() + raft.log().untaken_growth();
+        let pending = raft.log().untaken_growth();
         // Far from the quota, no key has to be looked up.
-        let fits = expected + content.most_growth() <= *quota
-            || match kv.growth(content) {
-                Growth { pairs: 0, expiries: 0 } => true,
-                Growth { pairs: 0, expiries } => expected + expiries <= quota.saturating_add(quota / 8),
-                Growth { pairs, expiries } => expected + pairs + expiries <= *quota,
-            };
+        let fits =
+            kv.bytes() + pending + content.most_growth() <= *quota || fits_near(*quota, content, pending, kv);
         match fits || is(Mutant::QuotaIgnored) {
             true => Ok(()),
             false => Err(OverQuota { used: kv.bytes() as u64, quota: *quota as u64, member: member.clone() }),
         }
     }
+}
+
+fn with_reserve(quota: usize) -> usize {
+    quota.saturating_add(quota / 8)
+}
+
+/// Returns `true` if a write fits into a quota or its reserves. The entries before the write add at most `pending` bytes.
+#[cold]
+fn fits_near(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
+    let Growth { pairs, expiries, locks } = kv.growth(content);
+    let (growth, expected) = (pairs + expiries, kv.bytes() + pending);
+    if growth == 0 || expected + growth <= if pairs == 0 { with_reserve(quota) } else { quota } {
+        return true;
+    }
+    let is_in_reserve = if locks == growth {
+        expected + growth <= with_reserve(quota) || kv.lock_bytes() + pending + growth <= quota / 8
+    } else {
+        expected.saturating_sub(kv.lock_bytes()) <= with_reserve(quota) && kv.is_balanced(content)
+    };
+    is_in_reserve && !is(Mutant::NoReserve)
 }
 
 /// A write would take the state above the quota of a member.

@@ -1,18 +1,20 @@
 //! By how much a write grows the state, for the quota.
-//!
-//! Deletions in the same write do not count: another write may delete the same key first.
 
-use super::Expiries;
+use alloc::collections::BTreeMap;
+
 use super::map::Map;
-use crate::types::{Action, Expiry, Op, state_bytes};
+use super::{Expiries, is_lock_key};
+use crate::types::{Action, Expiry, Op, Operations, state_bytes};
 
-/// The most bytes that a write adds to a given state.
+/// The most bytes that a write adds to a given state. Its deletions do not count: another write may delete the same keys first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Growth {
     /// By new keys and longer values.
     pub(crate) pairs: usize,
     /// By keys that begin to expire.
     pub(crate) expiries: usize,
+    /// The part of both that enters the queues of locks.
+    pub(crate) locks: usize,
 }
 
 impl Growth {
@@ -30,13 +32,53 @@ impl Growth {
         let present = map.get(&op.key).map_or(0, |found| pair(found.value.len()));
         let begins_to_expire =
             matches!(expiry, Expiry::After(_) | Expiry::Lease(_)) && expiries.get(&op.key).is_none();
-        Growth {
-            pairs: value.map_or(0, |value| pair(value).saturating_sub(present)),
-            expiries: if begins_to_expire { state_bytes::of_expiry(op.key.len()) } else { 0 },
-        }
+        let pairs = value.map_or(0, |value| pair(value).saturating_sub(present));
+        let expiries = if begins_to_expire { state_bytes::of_expiry(op.key.len()) } else { 0 };
+        let is_lock = matches!(expiry, Expiry::Lease(_)) && is_lock_key(&op.key);
+        Growth { pairs, expiries, locks: if is_lock { pairs + expiries } else { 0 } }
     }
 
     pub(super) fn plus(self, other: Growth) -> Growth {
-        Growth { pairs: self.pairs + other.pairs, expiries: self.expiries + other.expiries }
+        Growth {
+            pairs: self.pairs + other.pairs,
+            expiries: self.expiries + other.expiries,
+            locks: self.locks + other.locks,
+        }
     }
+}
+
+/// Returns `true` if a batch frees at least as much of a state as it adds.
+pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expiries) -> bool {
+    // The length of the value of a key, and whether the key expires.
+    let present = |key: &[u8]| map.get(key).map(|found| (found.value.len(), expiries.get(key).is_some()));
+    let mut keys = BTreeMap::new();
+    for op in operations.iter() {
+        // The operation that frees could be left out.
+        if operations.independent
+            && (op.condition.is_some() || op.action.is_check() || op.named_lease().is_some())
+        {
+            return false;
+        }
+        let key = keys.entry(op.key.clone()).or_insert_with(|| present(&op.key));
+        let expires = |expiry| match expiry {
+            Expiry::Keep => key.is_some_and(|(_, expires)| expires),
+            Expiry::Never => false,
+            Expiry::After(_) | Expiry::Lease(_) => true,
+        };
+        *key = match op.action {
+            Action::Set(value, expiry) => Some((value.len(), expires(expiry))),
+            Action::Patch(patch, expiry) => Some((patch.value_len(), expires(expiry))),
+            Action::Add { .. } => key.or(Some((0, false))),
+            Action::Expire(expiry) => key.map(|(len, _)| (len, expires(expiry))),
+            Action::Delete => None,
+            Action::Check | Action::CheckNone | Action::Lease(_) => *key,
+        };
+    }
+    let bytes = |key: &[u8], state: Option<(usize, bool)>| {
+        state.map_or(0, |(len, expires)| {
+            state_bytes::of_pair(key.len(), len) + usize::from(expires) * state_bytes::of_expiry(key.len())
+        })
+    };
+    let after: usize = keys.iter().map(|(key, state)| bytes(key, *state)).sum();
+    after <= keys.keys().map(|key| bytes(key, present(key))).sum()
 }

@@ -15,7 +15,7 @@ use crate::kv::deletions::Deletions;
 use crate::kv::expiries::KeyExpiry;
 use crate::kv::map::{Map, Touch};
 use crate::kv::sessions::Sessions;
-use crate::kv::{Expiries, Growth, Usage, View};
+use crate::kv::{Expiries, Growth, Usage, View, growth, lock_keys};
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Cause, ClusterId, Command, Content, Expect, Index, LeaseId, Level, Membership, Op, Outcome, Owner,
@@ -39,6 +39,8 @@ pub(crate) struct Machine {
     map_hash: u128,
     /// What all keys and values count for the quota, without their expiry.
     pair_bytes: usize,
+    /// What the keys of locks count, with their expiry.
+    lock_bytes: usize,
     /// The memory that changes have replaced in this process. A view keeps no more alive than has been added since it was taken.
     replaced: u64,
     /// The bytes of all keys and values that changes have written, replaced or deleted in this process.
@@ -228,6 +230,7 @@ impl Machine {
         self.map_hash = self.map_hash.wrapping_add(pair_hash(key, &versioned));
         let bytes = state_bytes::of_pair(key.len(), versioned.value.len());
         self.pair_bytes += bytes;
+        self.lock_bytes += lock_keys::bytes_of(key, versioned.value.len());
         self.touched += bytes as u64;
         self.replaced += COPIED_BY_CHANGE;
         let former = self.map.insert(key.clone(), versioned)?;
@@ -241,6 +244,7 @@ impl Machine {
         let bytes = state_bytes::of_pair(key.len(), former.value.len());
         self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, former));
         self.pair_bytes -= bytes;
+        self.lock_bytes -= lock_keys::bytes_of(key, former.value.len());
         self.replaced += bytes as u64;
         self.touched += bytes as u64;
     }
@@ -285,6 +289,21 @@ impl Machine {
     /// Returns the bytes that count for the quota.
     pub(crate) fn bytes(&self) -> usize {
         self.pair_bytes + self.expiries.bytes()
+    }
+
+    /// Returns the part of these bytes that locks take.
+    pub(crate) fn lock_bytes(&self) -> usize {
+        self.lock_bytes
+    }
+
+    /// Returns the part that keys and values take, without their expiry.
+    pub(crate) fn pair_bytes(&self) -> usize {
+        self.pair_bytes
+    }
+
+    /// Returns `true` if a write frees at least as much of this state as it adds.
+    pub(crate) fn is_balanced(&self, content: &Content) -> bool {
+        matches!(content, Content::Batch(operations) if growth::is_balanced(operations, &self.map, &self.expiries))
     }
 
     /// Returns by how much a write would grow this state at most.
@@ -385,6 +404,7 @@ impl Machine {
         Machine {
             applied,
             level,
+            lock_bytes: lock_keys::bytes_in(&map),
             map,
             map_hash,
             pair_bytes,

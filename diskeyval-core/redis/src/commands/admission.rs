@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::hash_encoding;
 use super::table::Command;
 use crate::ClientId;
-use crate::protocol::{Failure, integer};
+use crate::protocol::Failure;
 use crate::transaction::{Keyspace, Limits, RESERVED};
 
 pub(crate) const NO_CHANNEL: &str =
@@ -73,14 +73,4 @@ impl Caller {
         }
         resolved
     }
-}
-
-/// Returns `true` if a key of the store has the form `lock/LENGTH/NAME/ID`. With a lease, it is a place in the queue of a lock.
-pub(crate) fn is_lock_key(key: &[u8]) -> bool {
-    let id = || {
-        let mut parts = key.strip_prefix(b"lock/")?.splitn(2, |byte| *byte == b'/');
-        let name_len = usize::try_from(integer(parts.next()?)?).ok()?;
-        parts.next()?.get(name_len..)?.strip_prefix(b"/")
-    };
-    id().is_some_and(|id| id.len() == 16 && id.iter().all(u8::is_ascii_hexdigit))
 }

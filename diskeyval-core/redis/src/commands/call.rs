@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use diskeyval_proto::Instant;
-use diskeyval_proto::internal::{Mutant, ViewExt, is};
+use diskeyval_proto::internal::{Mutant, ViewExt, is, is_lock_key};
 
-use super::admission::{Caller, is_lock_key};
+use super::admission::Caller;
 use super::shared::Shared;
 use super::table::{self, Command, Run};
 use super::{flush, scripts, writes};

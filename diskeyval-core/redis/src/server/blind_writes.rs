@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, BatchExt, BuildIdHasher, OpExt, ViewExt};
+use diskeyval_proto::internal::{Action, BatchExt, BuildIdHasher, OpExt, ViewExt, is_lock_key};
 use diskeyval_proto::{Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, OpResult, Read, View};
 use hashbrown::HashSet;
 use xxhash_rust::xxh3::xxh3_64;
@@ -12,7 +12,7 @@ use super::connection::Activity;
 use super::errors::{is_out_of_memory, reply_text};
 use super::{Ask, InFlight, MAX_GATHERING, Server};
 use crate::ClientId;
-use crate::commands::{ReplyFrom, Write, WritePlan, is_hash, is_lock_key};
+use crate::commands::{ReplyFrom, Write, WritePlan, is_hash};
 use crate::protocol::{Failure, Reply};
 use crate::transaction::OPERATION;
 

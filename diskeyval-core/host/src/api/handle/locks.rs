@@ -183,15 +183,24 @@ impl Handle {
     }
 
     async fn get_elected(self, name: Bytes, ttl: Duration) -> Elected {
+        let (mut report_at, mut interval) = (self.deadline(), self.budget.max(RETRY_PAUSE));
         loop {
-            match self.lock(name.clone(), ttl).await {
+            let error = match self.lock(name.clone(), ttl).await {
                 Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return None,
                 // An attempt that fails has released the lock, so another one is safe.
-                Err(error) if error.is_retryable() || is_lost_attempt(&error) => {
-                    self.sleep(RETRY_PAUSE).await
-                }
+                Err(error) if error.is_retryable() || is_lost_attempt(&error) => error,
                 result => return Some(result),
+            };
+            if self.now() >= report_at {
+                // This does not pass by itself, and the caller may be the one to make room.
+                if matches!(error, Error::Refused(Refusal::OutOfMemory { .. })) {
+                    return Some(Err(error));
+                }
+                tracing::warn!(target: crate::log::HANDLE, node = %self.id(), %error, "a campaign cannot enter its queue, and keeps trying");
+                interval = interval.saturating_mul(2);
+                report_at = self.now() + interval;
             }
+            self.sleep(RETRY_PAUSE).await;
         }
     }
 }
@@ -210,7 +219,8 @@ pub struct Campaign {
 impl Campaign {
     /// Waits until this process is elected. Returns `None` when the node has stopped.
     ///
-    /// It repeats what fails for a temporary reason, such as an outage, and returns other errors.
+    /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It returns other errors, and
+    /// [`Refusal::OutOfMemory`] if even the reserve for locks stays full.
     pub async fn next(&mut self) -> Option<Result<Lock, Error>> {
         poll_fn(|context| self.poll_next(context)).await
     }

@@ -174,7 +174,7 @@ impl Machine {
 
     /// Carries out a batch. Returns its result, and an update for each key that it has changed.
     fn execute_batch(&mut self, revision: u64, operations: &Operations) -> (BatchResult, Vec<Update>) {
-        let sums = (self.map_hash, self.pair_bytes);
+        let sums = (self.map_hash, self.pair_bytes, self.lock_bytes);
         let client = operations.client.as_ref().map(|write| write.client.0);
         let mut changes = Changes {
             updates: Vec::with_capacity(operations.len()),
@@ -204,7 +204,7 @@ impl Machine {
             if let Some(leases) = leases {
                 self.expiries = leases;
             }
-            (self.map_hash, self.pair_bytes) = sums;
+            (self.map_hash, self.pair_bytes, self.lock_bytes) = sums;
             changes = Changes::default();
             results
                 .iter_mut()
