@@ -231,10 +231,10 @@ impl Engine {
         self.raft.is_leader()
     }
 
-    /// Returns `true` if a committed entry admits this node's incarnation as a voter or learner. Only then
-    /// does the node serve requests.
+    /// Returns `true` if a committed entry admits this node's incarnation as a voter or learner, and the node knows of no
+    /// removal since. Only then does the node serve requests.
     pub fn is_member(&self) -> bool {
-        self.seat.admitted
+        self.seat.is_member(self.state.kv.applied())
     }
 
     /// Returns `true` if this node is admitted and no membership change is in progress. Then a rolling
@@ -242,7 +242,7 @@ impl Engine {
     pub fn is_ready(&self) -> bool {
         let is_joint = self.state.kv.members().is_some_and(Membership::is_joint);
         let is_replaying = self.state.kv.applied() < self.raft.recalled().min(self.raft.commit());
-        self.seat.admitted
+        self.is_member()
             && !is_replaying
             && self.autopilot.has_settled
             && !is_joint
@@ -436,7 +436,7 @@ impl Engine {
         self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
             Phase::Running if self.autopilot.handover.is_some() => Some(CloseReason::Stopping),
-            Phase::Running if self.disk.opening.is_none() && self.seat.admitted && has_leader => None,
+            Phase::Running if self.disk.opening.is_none() && self.is_member() && has_leader => None,
             Phase::Running => Some(CloseReason::NotServing),
             Phase::Stopping { .. } | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
                 Some(CloseReason::Stopping)

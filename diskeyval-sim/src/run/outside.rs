@@ -57,14 +57,11 @@ pub(super) fn clients_go_on(
     if !matches!(world.own_answer(first), Some(Answer::Batched(Ok(_)))) {
         return Ok(false);
     }
-    let others = world.setting.nodes - core.len();
-    let within = time_to_be_served(others, bounds);
-    // Sessions are short here. A client may wait for longer at nodes that cannot serve it, and a node whose connections flap
-    // may lead with a fast clock. Then one write is unknown.
-    let sessions_may_end = others > 0 || world.setting.rest == Rest::Flapping;
+    let within = time_to_be_served(world.setting.nodes - core.len(), bounds);
     for client in clients {
         let otherwise = format!("c{client} finds no node that serves it");
-        for may_lose_session in [sessions_may_end, false] {
+        // A node whose connections flap may have a fast clock. As the leader, that node ends sessions early, and one write is unknown.
+        for may_lose_session in [world.setting.rest == Rest::Flapping, false] {
             let ticket = world.ask_client_now(client, write(client), within * 2);
             let is_written =
                 |world: &World<'_, '_, '_>| matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))));

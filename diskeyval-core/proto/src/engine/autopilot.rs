@@ -260,7 +260,7 @@ impl Engine {
     /// Returns the standing of a node with discovery that is no member.
     pub(super) fn standing_outside(&self) -> Option<Standing> {
         let replicas = self.transport.replicas()?;
-        if self.seat.admitted && self.seat.removed_by.is_none_or(|by| by <= self.state.kv.applied()) {
+        if self.is_member() {
             return None;
         }
         let own = self.transport.own_probe();

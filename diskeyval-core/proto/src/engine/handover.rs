@@ -71,7 +71,7 @@ impl Engine {
     fn is_named(&self) -> bool {
         let is_in_log =
             self.raft.configuration().has_name(&self.own.id) && self.raft.log().genesis().is_some();
-        (self.seat.admitted || is_in_log) && self.seat.removed_by.is_none()
+        self.is_member() || is_in_log && self.seat.removed_by.is_none()
     }
 
     pub(super) fn continue_handover(&mut self) {

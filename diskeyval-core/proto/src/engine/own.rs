@@ -59,6 +59,11 @@ pub(super) struct OwnSeat {
 }
 
 impl OwnSeat {
+    /// Returns `true` if this node is admitted, and no member has reported a removal that it has yet to apply.
+    pub(super) fn is_member(&self, applied: Index) -> bool {
+        self.admitted && self.removed_by.is_none_or(|by| by <= applied)
+    }
+
     /// The members at this index include this node. Returns `true` if that is news.
     pub(super) fn admit(&mut self, applied: Index) -> bool {
         // A node that was away may have missed both its removal and the entry that added it again.

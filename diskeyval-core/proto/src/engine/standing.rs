@@ -160,8 +160,7 @@ pub(super) fn standing(engine: &Engine) -> Standing {
     if let Some(standing) = engine.standing_outside() {
         return standing;
     }
-    // An admitted node that has applied later entries than its removal was added again.
-    if engine.seat.removed_by.is_some_and(|by| !engine.seat.admitted || engine.state.kv.applied() < by) {
+    if engine.seat.removed_by.is_some() && !engine.is_member() {
         return Standing::Removed(REMOVED.into());
     }
     if engine.seat.admitted {
