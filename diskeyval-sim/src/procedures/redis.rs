@@ -218,11 +218,18 @@ impl Client {
         let (set, ttl) = (format!("SET {key} d{}", self.unique()), format!("TTL {key}"));
         let [set, expires] = client.ask([&set, &expire]).await?;
         self.accept("expiry", &expires).and(self.accept("expiry", &set))?;
+        let began = self.handle.now();
         // The date follows the node's clock, which may have jumped before `PEXPIREAT`.
         let [Reply::Number(before @ 300..)] = client.ask([&ttl]).await? else { return None };
         self.port.step_date(STEP, self.choices.chance(1, 2));
         let [Reply::Number(left)] = client.ask([&ttl]).await? else { return None };
-        if left == 0 || left > before + (STEP / 2).as_secs().cast_signed() {
+        // A faulty clock says nothing about the time that has passed. No fault lasts for an eighth of the time to live.
+        let passed = if self.book.borrow().has_even_clocks {
+            self.handle.now().since(began) * 2 + Duration::from_secs(3)
+        } else {
+            TTL / 8
+        };
+        if left.abs_diff(before) > passed.as_secs() {
             self.blame("H14", &format!("a key of {before} s has {left} s left after the clock was set"));
         }
         self.book.borrow_mut().complete("expiry");

@@ -14,6 +14,9 @@ use crate::world::{World, priority_of};
 /// The number of terms that the core may need until it has settled.
 const MOST_TERMS: u64 = 3;
 
+/// How often in a hundred election timeouts a transfer to a preferred member with flapping links may cost the leader its term.
+const MOST_FAILED_TRANSFERS: u32 = 2;
+
 /// Checks how many terms the core has needed. A preferred leader begins one more, and a failed attempt another.
 pub(super) fn needed_few_terms(world: &World<'_, '_, '_>, grown: u64) -> Result<(), Violation> {
     let most = if has_preferences(world) { MOST_TERMS + 2 } else { MOST_TERMS };
@@ -79,7 +82,7 @@ fn keeps_leader(
     bounds: &Bounds,
     lasting: Duration,
 ) -> Result<bool, Violation> {
-    let until = world.now + lasting;
+    let (until, mut failed_transfers) = (world.now + lasting, 0);
     loop {
         let leader = world.leader();
         let has_changed = |world: &World<'_, '_, '_>| world.leader() != leader || !settled(world, core);
@@ -97,7 +100,14 @@ fn keeps_leader(
             // A transfer to a preferred member fails if its connections break at that moment.
             let is_preferred = |node: usize| Some(priority_of(&world.setting, node)) > priority(leader);
             let mut others = (0..world.setting.nodes).filter(|node| !core.contains(node));
-            return Ok(world.setting.rest == Rest::Flapping && others.any(is_preferred));
+            failed_transfers += 1;
+            if world.setting.rest != Rest::Flapping
+                || !others.any(is_preferred)
+                || failed_transfers > MOST_FAILED_TRANSFERS
+            {
+                return Ok(false);
+            }
+            continue;
         }
         world.coverage.count("run: a preferred leader has taken over");
     }
