@@ -505,12 +505,14 @@ pub(crate) fn tell(answer: &Answer) -> String {
             format!("{} updates up to {position}", updates.len())
         }
         Answer::Watched(Ok(Watched::Gap { view })) => format!("a gap up to {}", view.position()),
+        Answer::LookedUp(Ok(found)) => format!("{} keys at revision {}", found.keys.len(), found.revision),
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),
         Answer::Scanned(Ok(page)) => {
             format!("{} keys of a page at revision {}", page.pairs.len(), page.revision)
         }
         Answer::Watched(Err(error))
         | Answer::Viewed(Err(error))
+        | Answer::LookedUp(Err(error))
         | Answer::Scanned(Err(error))
         | Answer::Backup(Err(error)) => error.to_string(),
         Answer::Backup(Ok(backup)) => format!("a backup of revision {}", backup.revision()),

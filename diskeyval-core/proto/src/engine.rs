@@ -325,6 +325,7 @@ impl Engine {
             Request::Lease { handle, ttl } => self.requests.lease(ticket, handle, ttl, deadline),
             Request::EndLease { handle } => self.requests.end_lease(ticket, handle, deadline),
             Request::Get { key, read } => self.read(ticket, Wanted::Key(key), read, deadline),
+            Request::LookUp(keys, read) => self.read(ticket, Wanted::Keys(keys), read, deadline),
             Request::View => self.requests.answer(ticket, Answer::View(self.state.view())),
             Request::ViewWith { read } | Request::ViewOf { read, .. } => {
                 self.read(ticket, Wanted::View, read, deadline);
@@ -403,6 +404,7 @@ impl Engine {
     fn find(&self, what: Wanted) -> Answer {
         match what {
             Wanted::Key(key) => Answer::Read(Ok(self.state.kv.get(&key).cloned())),
+            Wanted::Keys(keys) => Answer::LookedUp(Ok(self.state.kv.look_up(&keys))),
             Wanted::View => Answer::Viewed(Ok(self.state.view())),
             Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(self.state.view().scan_some(&scan)))),
             Wanted::Backup => {

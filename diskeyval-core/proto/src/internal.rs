@@ -22,7 +22,7 @@ use crate::engine::Engine;
 pub use crate::engine::{HANDOVER_LIMIT, Reader};
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
-pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage, is_lock_key};
+pub use crate::kv::{JournalPage, JournalScope, Lookup, Lookups, Step, StepKind, Usage, is_lock_key};
 pub use crate::mutants::Mutant;
 pub use crate::store::superblock::node_of_superblock;
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::identity::Identity;
-use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Page, Scan, View};
+use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Lookups, Page, Scan, View};
 use crate::types::{
     Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId, Error,
     Fault, FileName, Index, Instant, KeyRange, LeaseId, MemberChange, NodeId, OpId, Outcome, Position,
@@ -232,6 +232,9 @@ pub enum Request {
         /// Why the list may be incomplete, if a name could not be resolved.
         trouble: Option<String>,
     },
+    /// Reads several keys from one state, for the transactions of remote clients.
+    #[doc(hidden)]
+    LookUp(Vec<Bytes>, Read),
 }
 
 /// What a request needs. A node that no longer has it refuses the request.
@@ -480,6 +483,9 @@ pub enum Answer {
     Journal(Result<Box<JournalPage>, Error>),
     /// Confirmation of [`Request::Discovered`].
     Discovered,
+    /// Several keys of one state.
+    #[doc(hidden)]
+    LookedUp(Result<Lookups, Error>),
 }
 
 /// What a [`Request::Watch`] has found.

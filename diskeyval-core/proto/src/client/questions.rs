@@ -14,10 +14,10 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use crate::io::{Answer, Read, Request, Watched};
-use crate::kv::{Connection, NextPage, Page, Scan, View, scan_is_over};
+use crate::kv::{Connection, Lookup, Lookups, NextPage, Page, Scan, View, scan_is_over};
 use crate::mutants::{Mutant, is, is_armed};
 use crate::requests::PendingRequests;
-use crate::transport::client_wire::STATUS;
+use crate::transport::client_wire::{LOOKUPS, MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES, STATUS};
 use crate::transport::{ClientQuestion, ClientReply, Failure, PartOfScan};
 use crate::types::{
     ClientKey, ClusterId, Error, Instant, KeyRange, Position, Refusal, Ticket, Update, Versioned, millis,
@@ -61,6 +61,7 @@ struct Question {
 #[derive(Clone, Debug, Hash)]
 enum What {
     Get(Bytes, Read),
+    Keys(Vec<Bytes>, Read),
     /// One page.
     Page(Box<Scan>, Read),
     /// The number of keys in a range.
@@ -127,6 +128,9 @@ impl What {
             What::Get(key, read) => {
                 return Some(ClientQuestion::Get { key: key.clone(), read: (*read).into() });
             }
+            What::Keys(keys, read) => {
+                return Some(ClientQuestion::Keys { keys: keys.clone(), read: (*read).into() });
+            }
             What::Status => return Some(ClientQuestion::Status),
             What::Watch(watch) => {
                 let (range, after) = ((&watch.range).into(), watch.after.into());
@@ -143,6 +147,21 @@ impl What {
         }
     }
 
+    /// Returns a refusal if this version of the messages lacks the question.
+    fn refusal_in(&self, version: u16) -> Option<Refusal> {
+        match self {
+            What::Status if version < STATUS => {
+                let why =
+                    "the node is older than 0.1.3, and tells clients no status: use `diskeyval ctl`".into();
+                Some(Refusal::ByNode { why, is_temporary: false })
+            }
+            What::Keys(..) if version < LOOKUPS => {
+                Some(Refusal::NotYet { why: "the node reads one key at a time".into() })
+            }
+            _ => None,
+        }
+    }
+
     /// Returns `true` if a node can answer at once. A watch waits for news.
     fn is_read(&self) -> bool {
         !matches!(self, What::Watch(_))
@@ -153,6 +172,7 @@ impl What {
         match self {
             What::Get(..) => |error| Answer::Read(Err(error)),
             What::Page(..) | What::Count(_) => |error| Answer::Scanned(Err(error)),
+            What::Keys(..) => |error| Answer::LookedUp(Err(error)),
             What::Status => |error| Request::Status.refused(error),
             What::View(_) => |error| Answer::Viewed(Err(error)),
             What::Watch(_) | What::Gap(..) => |error| Answer::Watched(Err(error)),
@@ -182,6 +202,13 @@ impl What {
         let view = |page: Page| View::of(page.pairs, Position::new(cluster, page.revision));
         Some(match (self, reply) {
             (What::Get(..), ClientReply::Value(found)) => Break(Answer::Read(Ok(found.map(Versioned::from)))),
+            (What::Keys(asked, _), ClientReply::Keys { revision, keys }) => {
+                let keys = keys.unpack().filter(|keys| keys.len() == asked.len())?;
+                Break(Answer::LookedUp(Ok(Lookups {
+                    revision,
+                    keys: keys.into_iter().map(Lookup::from).collect(),
+                })))
+            }
             (What::Status, ClientReply::Status(status)) => {
                 Break(Answer::Status(Box::new(status.unpack()?.pop()?.into())))
             }
@@ -291,6 +318,15 @@ impl Questions {
             Request::ViewOf { range, read } => What::View(AllPages::new(range.into(), read)),
             Request::Watch { range, after, with_keys } => What::Watch(Watch { range, after, with_keys }),
             Request::Status => What::Status,
+            Request::LookUp(mut keys, read) => {
+                let mut bytes = 0;
+                let fitting = keys.iter().take(MOST_LOOKED_UP).take_while(|key| {
+                    bytes += key.len() + 3;
+                    bytes <= MOST_LOOKED_UP_BYTES
+                });
+                keys.truncate(fitting.count().max(1));
+                What::Keys(keys, read)
+            }
             other => return Err(other),
         };
         self.earliest = Some(self.earliest.map_or(deadline, |earliest| earliest.min(deadline)));
@@ -332,13 +368,8 @@ impl Questions {
         loop {
             let number = self.to_send.pop_front()?;
             let Some(question) = self.open.get_mut(&number) else { continue };
-            if matches!(question.what, What::Status) && self.version < STATUS {
-                let why =
-                    "the node is older than 0.1.3, and tells clients no status: use `diskeyval ctl`".into();
-                requests.answer(
-                    question.ticket,
-                    Request::Status.refused(Refusal::ByNode { why, is_temporary: false }),
-                );
+            if let Some(refusal) = question.what.refusal_in(self.version) {
+                requests.answer(question.ticket, question.what.failed()(refusal.into()));
                 self.take(number);
                 continue;
             }

@@ -15,7 +15,7 @@ use bytes::Bytes;
 
 use super::scans::{KeptScans, NoRoom, Worth};
 use crate::io::{Answer, Read, Request, Watched};
-use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
+use crate::kv::{Lookups, Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::{Mutant, is};
 use crate::requests::{PendingRequests, Watches, check_part};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport};
@@ -51,6 +51,8 @@ pub(super) struct Clients {
     /// How many there are of each client.
     counts: BTreeMap<ConnId, Counts>,
     last_asked: u64,
+    /// The memory of the keys in all questions for several keys.
+    key_bytes: usize,
     scans: KeptScans,
     /// When this node last knew a leader.
     knew_leader: Instant,
@@ -92,13 +94,21 @@ enum Asked {
         /// `None` unless it is a page of a scan.
         page: Option<Worth>,
         begun: Option<Begun>,
+        key_bytes: usize,
     },
     Nothing,
+}
+
+impl Asked {
+    fn key_bytes(&self) -> usize {
+        if let Asked::Answer { key_bytes, .. } = self { *key_bytes } else { 0 }
+    }
 }
 
 impl Clients {
     fn ticket(&mut self, conn: ConnId, asked: Asked) -> Asker {
         self.last_asked += 1;
+        self.key_bytes += asked.key_bytes();
         self.asked.insert(self.last_asked, (conn, asked));
         let counts = self.counts.entry(conn).or_default();
         counts.all += 1;
@@ -111,6 +121,7 @@ impl Clients {
     /// Returns a request that has an answer now.
     fn answered(&mut self, number: u64) -> Option<(ConnId, Asked)> {
         let (conn, asked) = self.asked.remove(&number)?;
+        self.key_bytes -= asked.key_bytes();
         if let Some(counts) = self.counts.get_mut(&conn) {
             counts.all -= 1;
             if let Asked::Answer { page: Some(worth), .. } = asked {
@@ -153,7 +164,8 @@ impl Clients {
 
     /// A client has left. Nobody waits for the answers to its requests.
     pub(super) fn left(&mut self, conn: ConnId, watches: &mut Watches) {
-        let of_it = self.asked.extract_if(.., |_, (other, _)| *other == conn);
+        // Keys take their memory until the read has ended.
+        let of_it = self.asked.extract_if(.., |_, (other, asked)| *other == conn && asked.key_bytes() == 0);
         of_it.for_each(|(number, _)| watches.cancel(Asker::Client(number)));
         self.scans.end_connection(conn);
         self.counts.remove(&conn);
@@ -285,10 +297,24 @@ impl Clients {
         let page = match what {
             ClientQuestion::Scan { .. } => Some(Worth::Begun),
             ClientQuestion::NextPage(_) => Some(Worth::Continued),
-            ClientQuestion::Get { .. } | ClientQuestion::Watch { .. } | ClientQuestion::Status => None,
+            ClientQuestion::Get { .. }
+            | ClientQuestion::Watch { .. }
+            | ClientQuestion::Status
+            | ClientQuestion::Keys { .. } => None,
         };
         page.map_or(Ok(()), |worth| self.check_pages(conn, worth))?;
+        let mut key_bytes = 0;
         let request = match what {
+            ClientQuestion::Keys { keys, read } => {
+                key_bytes = keys.iter().map(|key| key.len() + 2 * size_of::<Bytes>()).sum();
+                if self.key_bytes > server.limits.buffer_bytes / 2 {
+                    return Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into()));
+                }
+                keys.iter()
+                    .try_for_each(|key| server.check_reads(conn, &KeyRange::one(key.clone())))
+                    .map_err(refused)?;
+                Request::LookUp(keys, fresh(read))
+            }
             ClientQuestion::Get { key, read } => {
                 let read = fresh(read);
                 server.check_reads(conn, &KeyRange::one(key.clone())).map_err(refused)?;
@@ -312,7 +338,10 @@ impl Clients {
             }
             ClientQuestion::Status => Request::Status,
         };
-        Ok((self.ticket(conn, Asked::Answer { question, page, begun: request.begin(server.now) }), request))
+        Ok((
+            self.ticket(conn, Asked::Answer { question, page, begun: request.begin(server.now), key_bytes }),
+            request,
+        ))
     }
 
     /// Passes an answer on to the client that has asked.
@@ -400,6 +429,13 @@ impl Clients {
                 },
                 Watched::Gap { view } => ClientReply::Gap(view.position().into()),
             },
+            Answer::LookedUp(found) => {
+                let Lookups { revision, keys } = found.map_err(|error| failure(&error))?;
+                ClientReply::Keys {
+                    revision,
+                    keys: Packed::of(&keys.into_iter().map(Into::into).collect::<Vec<_>>()),
+                }
+            }
             Answer::Status(status) => ClientReply::Status(Packed::of(&[(*status).into()])),
             _ => return Err(Failure::Unknown),
         })

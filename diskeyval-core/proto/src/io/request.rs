@@ -13,6 +13,7 @@ impl Request {
             Request::Get { key, .. } => Measured::Read.begin(key, now),
             Request::Scan { scan, .. } => Measured::Read.begin(scan.range().start(), now),
             Request::ViewOf { range, .. } => Measured::Read.begin(range.start(), now),
+            Request::LookUp(keys, _) => Measured::Read.begin(keys.first()?, now),
             Request::ViewWith { .. } => Measured::Read.begin(b"", now),
             _ => return None,
         })
@@ -25,6 +26,7 @@ impl Request {
             }
             Request::RenewLinks
             | Request::Get { read: Read::Local, .. }
+            | Request::LookUp(_, Read::Local)
             | Request::ViewWith { read: Read::Local }
             | Request::ViewOf { read: Read::Local, .. }
             | Request::Backup { read: Read::Local }
@@ -42,6 +44,7 @@ impl Request {
             | Request::Restore { .. }
             | Request::Watch { .. }
             | Request::Journal(_)
+            | Request::LookUp(..)
             | Request::Snapshot
             | Request::TransferLeadership { .. }
             | Request::ChangeMembers { .. }
@@ -69,6 +72,7 @@ impl Request {
             | Request::Backup { .. }
             | Request::Watch { .. }
             | Request::Journal(_)
+            | Request::LookUp(..)
             | Request::Status
             | Request::RenewLinks
             | Request::Discovered { .. }
@@ -91,6 +95,7 @@ impl Request {
             Request::Scan { .. } => Answer::Scanned(Err(why)),
             Request::Backup { .. } => Answer::Backup(Err(why)),
             Request::Watch { .. } => Answer::Watched(Err(why)),
+            Request::LookUp(..) => Answer::LookedUp(Err(why)),
             Request::Journal(_) => Answer::Journal(Err(why)),
             // Only a client refuses a status, if no node tells it one.
             Request::Snapshot | Request::Status => Answer::Snapshot(Err(why)),

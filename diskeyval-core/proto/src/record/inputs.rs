@@ -71,6 +71,8 @@ pub(super) enum RecordedRequest<'i> {
     Journal(Option<JournalScope>),
     Leave,
     Discovered(Vec<crate::types::Address>, Option<alloc::string::String>),
+    /// Since version 3.
+    LookUp(Vec<Bytes>, Read),
 }
 
 fn write_batch<S: Serializer>(batch: &Batch, serializer: S) -> Result<S::Ok, S::Error> {
@@ -150,6 +152,7 @@ impl<'i> RecordedRequest<'i> {
             Request::RenewLinks => RecordedRequest::RenewLinks,
             Request::Journal(scope) => RecordedRequest::Journal(scope.clone()),
             Request::Stop => RecordedRequest::Stop,
+            Request::LookUp(keys, read) => RecordedRequest::LookUp(keys.clone(), *read),
             Request::Leave => RecordedRequest::Leave,
             Request::Discovered { addresses, trouble } => {
                 RecordedRequest::Discovered(addresses.clone(), trouble.clone())
@@ -191,6 +194,7 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::RenewLinks => Request::RenewLinks,
             RecordedRequest::Journal(scope) => Request::Journal(scope),
             RecordedRequest::Stop => Request::Stop,
+            RecordedRequest::LookUp(keys, read) => Request::LookUp(keys, read),
             RecordedRequest::Leave => Request::Leave,
             RecordedRequest::Discovered(addresses, trouble) => Request::Discovered { addresses, trouble },
         })

@@ -152,6 +152,7 @@ impl PendingRequests {
             Request::Get { .. }
             | Request::Scan { .. }
             | Request::ViewOf { .. }
+            | Request::LookUp(..)
             | Request::ViewWith { .. } => RequestKind::Read,
             _ => return,
         };
@@ -201,6 +202,7 @@ pub(super) fn verdict(answer: &Answer) -> Verdict {
         | Answer::Batched(Err(error))
         | Answer::Read(Err(error))
         | Answer::Viewed(Err(error))
+        | Answer::LookedUp(Err(error))
         | Answer::Scanned(Err(error)) => {
             if matches!(error, Error::Unknown(_)) {
                 Verdict::Unknown

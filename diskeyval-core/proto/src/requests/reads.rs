@@ -37,6 +37,8 @@ pub(super) struct Reads {
 pub(crate) enum Wanted {
     /// The value of a key.
     Key(Bytes),
+    /// The values of several keys.
+    Keys(Vec<Bytes>),
     /// All keys.
     View,
     /// A part of a range.
@@ -52,6 +54,7 @@ impl Wanted {
             Wanted::Key(_) => Answer::Read(Err(error)),
             Wanted::View => Answer::Viewed(Err(error)),
             Wanted::Page(_) => Answer::Scanned(Err(error)),
+            Wanted::Keys(_) => Answer::LookedUp(Err(error)),
             Wanted::Backup => Answer::Backup(Err(error)),
         }
     }

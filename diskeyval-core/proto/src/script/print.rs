@@ -45,7 +45,9 @@ pub(super) fn answer(answer: &Answer) -> String {
         | Answer::Viewed(Err(error))
         | Answer::Backup(Err(error))
         | Answer::Journal(Err(error))
+        | Answer::LookedUp(Err(error))
         | Answer::Watched(Err(error)) => error.to_string(),
+        Answer::LookedUp(Ok(found)) => format!("{} keys", found.keys.len()),
         Answer::Journal(Ok(page)) => format!("{} steps", page.steps.len()),
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),
         Answer::Scanned(Ok(page)) => format!("{} pairs at revision {}", page.pairs.len(), page.revision),

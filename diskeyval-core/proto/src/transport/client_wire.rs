@@ -11,13 +11,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::bounded::bounded;
 use crate::io::Read;
+use crate::kv::Lookup;
 use crate::types::{
     BatchResult, Cause, ClientKey, ClusterId, KeyRange, LeaseId, MAX_KNOWN, Member, MemberStatus, NodeId,
     Position, RevisionAges, Status, StoredStatus, Update, Versioned,
 };
 
-/// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, and 0.1.2 version 3.
-pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 4);
+/// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, and 0.1.3 version 4.
+pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 5);
 
 /// From this version on, a new session ends that of the former process with the same instance.
 pub(crate) const INSTANCES: u16 = 2;
@@ -33,6 +34,13 @@ pub(crate) const QUOTAS: u16 = 4;
 
 /// From this version on, a node answers the question for its status.
 pub(crate) const STATUS: u16 = 4;
+
+/// From this version on, a node answers the question for several keys.
+pub(crate) const LOOKUPS: u16 = 5;
+
+/// The most keys of that question, and their bytes with three more for each. Every node takes a message of this size.
+pub(crate) const MOST_LOOKED_UP: usize = 1 << 14;
+pub(crate) const MOST_LOOKED_UP_BYTES: usize = 1 << 20;
 
 /// A message. Those of the client come first, then those of the node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -78,6 +86,7 @@ impl ClientMessage {
                 ClientReply::Page { pairs, .. } => pairs.bytes.len(),
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
                 ClientReply::Status(status) => status.bytes.len(),
+                ClientReply::Keys { keys, .. } => keys.bytes.len(),
                 ClientReply::Gap(_) => 0,
             },
             ClientMessage::ReadBack { value, .. } => value.len(),
@@ -105,6 +114,12 @@ pub(crate) enum ClientQuestion {
         after: Place,
     },
     Status,
+    /// Several keys of one state.
+    Keys {
+        #[serde(deserialize_with = "bounded::<MOST_LOOKED_UP, _, _>")]
+        keys: Vec<Bytes>,
+        read: Consistency,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -134,6 +149,38 @@ pub(crate) enum ClientReply {
     Gap(Place),
     /// A list of one.
     Status(Packed<NodeStatus>),
+    /// In the order of the question.
+    Keys {
+        revision: u64,
+        keys: Packed<FoundKey>,
+    },
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum FoundKey {
+    Absent,
+    Found(FoundValue),
+    LeftOut,
+}
+
+impl From<Lookup> for FoundKey {
+    fn from(key: Lookup) -> FoundKey {
+        match key {
+            Lookup::Absent => FoundKey::Absent,
+            Lookup::Found(found) => FoundKey::Found(found.into()),
+            Lookup::LeftOut => FoundKey::LeftOut,
+        }
+    }
+}
+
+impl From<FoundKey> for Lookup {
+    fn from(key: FoundKey) -> Lookup {
+        match key {
+            FoundKey::Absent => Lookup::Absent,
+            FoundKey::Found(found) => Lookup::Found(found.into()),
+            FoundKey::LeftOut => Lookup::LeftOut,
+        }
+    }
 }
 
 /// The status of a node, without its certificates and latencies.

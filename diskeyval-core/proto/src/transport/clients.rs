@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
-use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MEMBERS, QUOTAS, READ_BACK};
+use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MEMBERS, MOST_LOOKED_UP_BYTES, QUOTAS, READ_BACK};
 use super::frame::{FrameDecoder, TooLarge};
 use super::link::take_bytes;
 use super::wire::{self, Frame};
@@ -270,7 +270,7 @@ impl Transport {
                 }
                 link.key = Some(key);
                 link.version = version;
-                link.decoder.set_max_frame(self.limits.largest_write());
+                link.decoder.set_max_frame(self.limits.largest_write().max(MOST_LOOKED_UP_BYTES + MAX_HELLO));
                 let mut members = Vec::new();
                 if let Some((at, present)) = &self.members.applied {
                     (link.members, members) = (*at, with_address(present));

@@ -2,14 +2,14 @@
 //!
 //! A node takes a view of all keys, which costs nothing. A client fetches keys as the transaction asks for them. A fetched value is
 //! valid from the revision of its key to the revision of the answer. Keys are of one state if these intervals overlap; otherwise all
-//! are fetched again, at once.
+//! are fetched again. One request reads them from one state, so only writes of these keys cause a further attempt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Mutant, is};
-use diskeyval_proto::{Error, Instant, KeyRange, Read, Request, Versioned, View};
+use diskeyval_proto::internal::{Lookup, Mutant, is};
+use diskeyval_proto::{Error, Instant, KeyRange, Read, Refusal, Request, Versioned, View};
 
 use crate::api::handle::{Handle, answered};
 
@@ -48,11 +48,10 @@ impl Fetched {
         Fetched { keys, valid_from: 0, valid_to: u64::MAX }
     }
 
-    fn add(&mut self, key: Bytes, view: &View) {
-        let found = view.get(&key).cloned();
+    fn add(&mut self, key: Bytes, found: Option<Versioned>, revision: u64) {
         // Nobody knows since when a key is absent.
-        self.valid_from = self.valid_from.max(found.as_ref().map_or(view.revision(), |found| found.revision));
-        self.valid_to = self.valid_to.min(view.revision());
+        self.valid_from = self.valid_from.max(found.as_ref().map_or(revision, |found| found.revision));
+        self.valid_to = self.valid_to.min(revision);
         self.keys.insert(key, found);
     }
 
@@ -130,17 +129,37 @@ impl Reader {
     }
 
     async fn fetch(&mut self, handle: &Handle, keys: &[Bytes], fetched: &mut Fetched) -> Result<(), Error> {
-        if keys.is_empty() {
-            return Ok(());
-        }
-        let read = self.next_read();
-        let ask = |key: &Bytes| {
-            handle.ask(Request::ViewOf { range: KeyRange::one(key.clone()), read }, answered!(Viewed))
-        };
-        let answers: Vec<_> = keys.iter().map(ask).collect();
-        for (key, answer) in keys.iter().zip(answers) {
-            fetched.add(key.clone(), &answer.await?);
+        let mut left = keys.to_vec();
+        while !left.is_empty() {
+            let read = self.next_read();
+            let answer = match handle.ask(Request::LookUp(left.clone(), read), answered!(LookedUp)).await {
+                Err(Error::Refused(Refusal::NotYet { .. })) => {
+                    return fetch_each(handle, &left, read, fetched).await;
+                }
+                answer => answer?,
+            };
+            let mut lookups = answer.keys.into_iter();
+            for key in mem::take(&mut left) {
+                match lookups.next() {
+                    Some(Lookup::Absent) => fetched.add(key, None, answer.revision),
+                    Some(Lookup::Found(found)) => fetched.add(key, Some(found), answer.revision),
+                    Some(Lookup::LeftOut) | None => left.push(key),
+                }
+            }
         }
         Ok(())
     }
+}
+
+/// Fetches keys from a node of 0.1.3 or earlier, which takes one request for each.
+async fn fetch_each(handle: &Handle, keys: &[Bytes], read: Read, fetched: &mut Fetched) -> Result<(), Error> {
+    let ask = |key: &Bytes| {
+        handle.ask(Request::ViewOf { range: KeyRange::one(key.clone()), read }, answered!(Viewed))
+    };
+    let answers: Vec<_> = keys.iter().map(ask).collect();
+    for (key, answer) in keys.iter().zip(answers) {
+        let view = answer.await?;
+        fetched.add(key.clone(), view.get(key).cloned(), view.revision());
+    }
+    Ok(())
 }
