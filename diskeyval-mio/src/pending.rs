@@ -69,7 +69,8 @@ impl<T> Pending<T> {
     /// each request.
     ///
     /// **`f` must be short, and must not block**: meanwhile the node sends no heartbeat and answers nothing. `f` may send further
-    /// requests by the calls that return a `Pending`. A call that would wait for a node panics instead; a panic is logged, and harms
+    /// requests by the calls that return a `Pending`, and read keys and views of the same node with [`Read::Local`](crate::Read::Local).
+    /// A call that would wait for a node panics instead; a panic is logged, and harms
     /// nothing else. `f` can run before the callbacks of [`Node::on`](crate::Node::on) have seen the change of its write. If the
     /// answer has arrived already, this does the same as [`on_complete`](Pending::on_complete).
     ///

@@ -53,7 +53,7 @@ use autopilot::Autopilot;
 use clients::{Clients, Server};
 pub use handover::HANDOVER_LIMIT;
 use lifecycle::Phase;
-pub use local_reads::Reader;
+pub use local_reads::{LocalState, Reader};
 use opening::Disk;
 use own::{EngineSettings, Own, OwnSeat};
 use recovery::Recovery;

@@ -19,7 +19,7 @@ pub use self::access::{Access, Change};
 pub use self::id_hasher::{BuildIdHasher, IdHasher};
 pub use self::shared_map::SharedMap;
 use crate::engine::Engine;
-pub use crate::engine::{HANDOVER_LIMIT, Reader};
+pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader};
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
 pub use crate::kv::{JournalPage, JournalScope, Lookup, Lookups, Step, StepKind, Usage, is_lock_key};
@@ -86,6 +86,7 @@ extend!(BatchResultExt for BatchResult {
 extend!(EngineExt for Engine {
     fn prepare_apply(&self) { self.prepare_apply() }
     fn reader(&self) -> Option<Reader> { self.reader() }
+    fn local_state(&self) -> LocalState { self.local_state() }
 });
 
 #[cfg(feature = "record")]

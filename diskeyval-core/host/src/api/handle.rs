@@ -289,6 +289,11 @@ impl Handle {
         {
             return Pending::ready(Answer::Read(Ok(found)), read);
         }
+        if block_on::must_not_wait()
+            && let Some(answer) = self.link.inbox.local_reads.answer_callback(&request)
+        {
+            return Pending::ready(answer, read);
+        }
         let (promise, pending) = Promise::new(read);
         self.link.inbox.ask(request, self.budget, promise);
         pending

@@ -2,12 +2,30 @@
 //!
 //! Neither side ever waits for the other. A thread that finds no keys asks the driver, which is awake then. A driver that finds a
 //! thread still reading goes on, and leaves the keys marked as outdated.
+//!
+//! An inline callback runs on the thread of the driver, and cannot ask it. So that thread has the state while it delivers answers.
 
+use std::cell::RefCell;
+use std::ptr;
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use diskeyval_proto::internal::Reader;
-use diskeyval_proto::{Instant, Metrics, Read, Versioned};
+use diskeyval_proto::internal::{LocalState, Reader};
+use diskeyval_proto::{Answer, Instant, Metrics, Read, Request, Versioned};
+
+thread_local! {
+    /// The node whose answers this thread delivers, by the address of its [`LocalReads`], and its state.
+    static DELIVERING: RefCell<Option<(usize, LocalState)>> = const { RefCell::new(None) };
+}
+
+/// The callbacks on this thread can read a state until this is dropped.
+pub(crate) struct Delivering(Option<(usize, LocalState)>);
+
+impl Drop for Delivering {
+    fn drop(&mut self) {
+        DELIVERING.set(self.0.take());
+    }
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct LocalReads {
@@ -41,6 +59,18 @@ impl LocalReads {
             self.lease_reads.fetch_add(1, Ordering::Relaxed);
         }
         Some(found)
+    }
+
+    /// Gives the callbacks on this thread the state of the node.
+    pub(crate) fn begin_delivery(&self, state: LocalState) -> Delivering {
+        Delivering(DELIVERING.replace(Some((ptr::from_ref(self).addr(), state))))
+    }
+
+    /// Answers a local read, if this thread is delivering the answers of the node.
+    pub(crate) fn answer_callback(&self, request: &Request) -> Option<Answer> {
+        DELIVERING.with_borrow(|delivering| {
+            delivering.as_ref().filter(|(node, _)| *node == ptr::from_ref(self).addr())?.1.answer(request)
+        })
     }
 
     /// Withdraws the keys before a turn, or at the end of the node.

@@ -424,6 +424,8 @@ impl<R: Requester> Turns<R> {
         for event in &self.events {
             self.event_log.note(event);
         }
+        let node = engine.as_node().filter(|_| !self.answers.is_empty());
+        let _delivering = node.map(|node| adapter.inbox().local_reads.begin_delivery(node.local_state()));
         adapter.deliver(&self.events, &mut self.answers);
         self.events.clear();
     }

@@ -5,10 +5,11 @@
 //! during a turn, so writes copy nothing.
 
 use super::{Engine, Phase};
-use crate::io::Read;
-use crate::kv::Keys;
+use crate::io::{Answer, Read, Request};
+use crate::kv::{Keys, View};
 use crate::mutants::{Mutant, is};
-use crate::types::{Instant, Versioned};
+use crate::requests::check_part;
+use crate::types::{Error, Instant, Versioned};
 
 /// The keys of a node, valid until its next turn.
 #[derive(Clone, Debug)]
@@ -34,7 +35,38 @@ impl Reader {
     }
 }
 
+/// The whole state of a node after a turn. Unlike a [`Reader`], it answers every local read, in every phase.
+#[derive(Clone, Debug)]
+pub struct LocalState {
+    view: View,
+    max_key: usize,
+    refusal: Result<(), Error>,
+}
+
+impl LocalState {
+    /// Returns what the engine would answer, or `None` if the request is no local read.
+    pub fn answer(&self, request: &Request) -> Option<Answer> {
+        let view = self.refusal.clone().map(|()| &self.view);
+        Some(match request {
+            Request::View => Answer::View(self.view.clone()),
+            Request::ViewWith { read: Read::Local } | Request::ViewOf { read: Read::Local, .. } => {
+                Answer::Viewed(view.cloned())
+            }
+            Request::Get { key, read: Read::Local } => Answer::Read(view.and_then(|view| {
+                check_part("key", key.len(), self.max_key)?;
+                Ok(view.get(key).cloned())
+            })),
+            _ => return None,
+        })
+    }
+}
+
 impl Engine {
+    pub(crate) fn local_state(&self) -> LocalState {
+        let refusal = self.check_request(&Request::ViewWith { read: Read::Local });
+        LocalState { view: self.state.view(), max_key: self.settings.limits.max_key, refusal }
+    }
+
     /// Returns the keys, unless this node is opening or would refuse a read.
     pub(crate) fn reader(&self) -> Option<Reader> {
         let serves = matches!(self.phase, Phase::Running) && self.autopilot.handover.is_none();

@@ -33,6 +33,12 @@ pub fn without_waiting(callback: impl FnOnce()) -> thread::Result<()> {
     result
 }
 
+/// Returns `true` within [`without_waiting`].
+#[inline]
+pub(super) fn must_not_wait() -> bool {
+    MUST_NOT_WAIT.get()
+}
+
 /// A thread that waits.
 struct Parked {
     thread: Thread,
