@@ -13,6 +13,7 @@ pub mod peer;
 mod ranges;
 mod reports;
 pub mod request;
+mod response;
 mod serve;
 mod stream;
 pub mod text;
@@ -26,7 +27,8 @@ pub use for_callers::CallerCommand;
 pub(crate) use health::problems;
 pub use kinds::{Command, all_commands, report};
 pub use ranges::update_line;
+pub use response::Response;
 #[cfg(unix)]
 pub(super) use serve::answer_line;
-pub use serve::{BYE, Reply, max_line_len, reply, serve};
+pub use serve::{BYE, Reply, max_line_len, reply, respond, serve};
 pub use stream::{Piece, Stream};

@@ -10,9 +10,9 @@ use diskeyval_proto::{
     explain,
 };
 use serde::Serialize;
-use serde::ser::{SerializeMap, Serializer};
 
 use super::request::Request;
+use super::response::{Response, write_list};
 use super::serve::BYE;
 use super::{batch, expiry, health, members, ranges, text};
 use crate::{Deleted, RenewalError, Swap};
@@ -123,13 +123,17 @@ pub trait Operate {
 
 /// Carries out a command, and returns the answer.
 pub fn answer(node: &impl Operate, request: Request) -> String {
-    answer_while(node, request, &|| true)
+    answer_while(node, request, &|| true).to_string()
 }
 
 /// Carries out a command for a caller that may disconnect. A command that has to wait is then abandoned.
-pub(super) fn answer_while(node: &impl Operate, request: Request, is_caller_waiting: Awaited<'_>) -> String {
+pub(super) fn answer_while(
+    node: &impl Operate,
+    request: Request,
+    is_caller_waiting: Awaited<'_>,
+) -> Response {
     if !wait_for_start(node, &request, is_caller_waiting) {
-        return error_reply("the caller has left");
+        return error_reply("the caller has left").into();
     }
     let answer = match request {
         Request::Set { key, value } => {
@@ -159,12 +163,12 @@ pub(super) fn answer_while(node: &impl Operate, request: Request, is_caller_wait
         Request::Scan { range, limit } => ranges::scan(node, range, limit),
         Request::Count { range } => ranges::count(node, &range),
         Request::Changes { range, after, within } => {
-            ranges::changes(node, range, after, within, is_caller_waiting)
+            return ranges::changes(node, range, after, within, is_caller_waiting).unwrap_or_else(failed);
         }
         Request::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
         Request::Backup { file } => ranges::backup(node, &file),
         Request::Peers | Request::Leader | Request::Metrics if node.is_client() => Err(not_for_clients()),
-        Request::State => node.view().map(|view| json(&State(&view))),
+        Request::State => return node.view().map_or_else(failed, state),
         Request::Peers => Ok(json(&node.peers())),
         Request::Members => node.members().map(|members| json(&members)),
         Request::Leader => Ok(leader(node)),
@@ -188,7 +192,11 @@ pub(super) fn answer_while(node: &impl Operate, request: Request, is_caller_wait
             Ok(BYE.to_owned())
         }
     };
-    answer.unwrap_or_else(|error: Error| text::one_line(&error.to_string()))
+    answer.map_or_else(failed, Response::from)
+}
+
+pub(super) fn failed(error: Error) -> Response {
+    text::one_line(&error.to_string()).into()
 }
 
 /// Returns the error of a client for commands that are not about keys.
@@ -277,17 +285,16 @@ fn help() -> String {
     )
 }
 
-/// All keys with their values, as one JSON object.
-struct State<'a>(&'a View);
-
-impl Serialize for State<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(Some(self.0.len()))?;
-        for (key, versioned) in self.0.iter() {
-            map.serialize_entry(&text::name(key), &text::name(&versioned.value))?;
-        }
-        map.end()
-    }
+/// Returns all keys with their values, as one JSON object.
+fn state(view: View) -> Response {
+    let string = |bytes: &[u8]| json(&text::name(bytes));
+    Response::lazy(move |f| {
+        write_list(
+            f,
+            ["{", "}"],
+            view.iter().map(|(key, found)| format!("{}:{}", string(key), string(&found.value))),
+        )
+    })
 }
 
 /// A status with its explanation.

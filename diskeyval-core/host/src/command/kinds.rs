@@ -2,11 +2,13 @@
 
 use diskeyval_proto::internal::StatusExt;
 
-use super::answer::{Awaited, Operate, answer_while, error_reply, json, not_for_clients, wait_for_start};
+use super::answer::{
+    Awaited, Operate, answer_while, error_reply, failed, json, not_for_clients, wait_for_start,
+};
 use super::for_callers::{CALLER_COMMANDS, CallerCommand};
 use super::request::{COMMANDS, Request};
 use super::words::Words;
-use super::{health, locks, ranges, reports, text};
+use super::{Response, health, locks, ranges, reports};
 
 /// A command of an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,14 +81,14 @@ impl Command {
 
     /// Carries out the command, and returns the answer as one line. Blocks until the node has answered.
     pub fn answer(self, node: &impl Operate) -> String {
-        self.answer_while(node, &|| true)
+        self.answer_while(node, &|| true).to_string()
     }
 
-    pub(super) fn answer_while(self, node: &impl Operate, is_caller_waiting: Awaited<'_>) -> String {
+    pub(super) fn answer_while(self, node: &impl Operate, is_caller_waiting: Awaited<'_>) -> Response {
         let needs_keys =
             matches!(self, Command::Locks | Command::ForceUnlock { .. } | Command::DeletePrefix { .. });
         if needs_keys && !wait_for_start(node, &Request::State, is_caller_waiting) {
-            return error_reply("the caller has left");
+            return error_reply("the caller has left").into();
         }
         let answer = match self {
             Command::Request(request) => return answer_while(node, request, is_caller_waiting),
@@ -94,11 +96,11 @@ impl Command {
             Command::Slow => node.status().map(|status| json(&reports::slow(status.latencies()))),
             Command::Largest => node.view().map(|view| json(&reports::largest(&view))),
             Command::Health => Ok(health::health(node)),
-            Command::Locks => locks::list(node),
+            Command::Locks => return locks::list(node).unwrap_or_else(failed),
             Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),
             Command::DeletePrefix { prefix } => ranges::delete_prefix(node, &prefix),
         };
-        answer.unwrap_or_else(|error| text::one_line(&error.to_string()))
+        answer.map_or_else(failed, Response::from)
     }
 }
 

@@ -1,17 +1,20 @@
 //! The commands `locks` and `unlock --force`.
 
+use std::fmt;
+
 use bytes::Bytes;
 use diskeyval_proto::internal::{Age, OpExt, StatusExt};
 use diskeyval_proto::{Error, Expect, KeyRange, LeaseId, Op, Scan, Status, Versioned};
 use serde::Serialize;
 
 use super::answer::{Operate, json};
+use super::response::{Response, write_list};
 use super::text;
 use crate::api::lock_queue::{QUEUES, parse_queue_key, queue_prefix};
 
 /// A process in the queue of a lock.
 struct Place {
-    name: Vec<u8>,
+    name: Bytes,
     key: Bytes,
     lease: LeaseId,
     found: Versioned,
@@ -24,7 +27,7 @@ fn places(node: &impl Operate, prefix: &[u8]) -> Result<Vec<Place>, Error> {
         let page = node.scan(scan)?;
         places.extend(page.pairs.into_iter().filter_map(|(key, found)| {
             let (name, lease) = parse_queue_key(&key)?;
-            Some(Place { name: name.into(), lease, key, found })
+            Some(Place { name: key.slice_ref(name), lease, key, found })
         }));
         next = page.next;
     }
@@ -57,24 +60,21 @@ impl Process {
     }
 }
 
-pub(super) fn list(node: &impl Operate) -> Result<String, Error> {
-    #[derive(Serialize)]
-    struct Queue {
-        lock: String,
-        holder: Process,
-        waiters: Vec<Process>,
-    }
-
+pub(super) fn list(node: &impl Operate) -> Result<Response, Error> {
     let places = places(node, QUEUES.as_bytes())?;
     // An older node tells a client no status, and so no ages.
     let status = node.status().ok();
-    let process = |place| Process::of(place, status.as_ref());
-    let queues = places.chunk_by(|one, other| one.name == other.name).map(|queue| Queue {
-        lock: text::name(&queue[0].name).into_owned(),
-        holder: process(&queue[0]),
-        waiters: queue[1..].iter().map(process).collect(),
-    });
-    Ok(json(&queues.collect::<Vec<_>>()))
+    Ok(Response::lazy(move |f| {
+        let process = |place| json(&Process::of(place, status.as_ref()));
+        let queues = places.chunk_by(|one, other| one.name == other.name).map(|queue| {
+            fmt::from_fn(move |f| {
+                let (lock, holder) = (json(&text::name(&queue[0].name)), process(&queue[0]));
+                write!(f, r#"{{"lock":{lock},"holder":{holder},"waiters":"#)?;
+                write_list(f, ["[", "]}"], queue[1..].iter().map(process))
+            })
+        });
+        write_list(f, ["[", "]"], queues)
+    }))
 }
 
 /// Takes a lock from its holder. With a token, only from that holder.

@@ -7,6 +7,7 @@ use diskeyval_proto::{Error, KeyRange, Op, OpResult, Position, Scan, Update, Wat
 use serde::Serialize;
 
 use super::answer::{Awaited, Operate, json};
+use super::response::{Response, write_list};
 use super::text;
 use crate::save_backup;
 
@@ -85,16 +86,7 @@ pub(super) fn changes(
     after: Option<Position>,
     mut within: Duration,
     is_caller_waiting: Awaited<'_>,
-) -> Result<String, Error> {
-    #[derive(Serialize)]
-    struct Changes {
-        position: String,
-        #[serde(skip_serializing_if = "Option::is_none")]
-        updates: Option<Vec<Pair>>,
-        #[serde(skip_serializing_if = "Option::is_none")]
-        gap: Option<bool>,
-    }
-
+) -> Result<Response, Error> {
     let mut after = match after {
         Some(after) => after,
         None => node.position(&range)?,
@@ -111,17 +103,13 @@ pub(super) fn changes(
             _ => break watched,
         }
     };
-    let changes = match watched {
-        Watched::Updates { updates, position } => Changes {
-            position: format!("{position}"),
-            updates: Some(updates.iter().map(pair).collect()),
-            gap: None,
-        },
-        Watched::Gap { view } => {
-            Changes { position: format!("{}", view.position()), updates: None, gap: Some(true) }
-        }
-    };
-    Ok(json(&changes))
+    Ok(match watched {
+        Watched::Updates { updates, position } => Response::lazy(move |f| {
+            write!(f, r#"{{"position":"{position}","updates":"#)?;
+            write_list(f, ["[", "]}"], updates.iter().map(update_line))
+        }),
+        Watched::Gap { view } => format!(r#"{{"position":"{}","gap":true}}"#, view.position()).into(),
+    })
 }
 
 /// Returns an update as a line of JSON.

@@ -9,6 +9,7 @@ use super::answer::{Awaited, Operate, error_reply};
 use super::kinds::Command;
 use super::line::{Line, read_line};
 use super::request::Request;
+use super::response::Response;
 
 /// The answer to `quit`.
 pub const BYE: &str = "bye";
@@ -28,20 +29,30 @@ pub enum Reply {
 
 /// Carries out the command in a line that was read with this limit.
 pub fn reply(node: &impl Operate, line: &Line, longest: usize) -> Reply {
-    reply_while(node, line, longest, &|| true)
+    respond(node, line, longest, &|| true)
+        .map_or_else(|reply| reply, |response| Reply::Answer(response.to_string()))
 }
 
-fn reply_while(node: &impl Operate, line: &Line, longest: usize, is_caller_waiting: Awaited<'_>) -> Reply {
-    match line {
+/// Works like [`reply`], without building the whole answer.
+///
+/// # Errors
+/// The reply to a line that is invalid, or asks the node nothing.
+pub fn respond(
+    node: &impl Operate,
+    line: &Line,
+    longest: usize,
+    is_caller_waiting: Awaited<'_>,
+) -> Result<Response, Reply> {
+    Err(match line {
         Line::End => Reply::End,
         Line::TooLong => Reply::Answer(error_reply(&format!("the line is longer than {longest} bytes"))),
         Line::Whole(line) => match Command::parse(line) {
             Ok(None) => Reply::None,
             Ok(Some(Command::Request(Request::Quit))) => Reply::Quit,
-            Ok(Some(command)) => Reply::Answer(command.answer_while(node, is_caller_waiting)),
+            Ok(Some(command)) => return Ok(command.answer_while(node, is_caller_waiting)),
             Err(why) => Reply::Answer(error_reply(&why)),
         },
-    }
+    })
 }
 
 /// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns `None`.
@@ -71,15 +82,16 @@ pub(crate) fn answer_line(
     output: &mut impl Write,
     is_caller_waiting: Awaited<'_>,
 ) -> io::Result<ControlFlow<()>> {
-    match reply_while(node, line, longest, is_caller_waiting) {
-        Reply::None => {}
-        Reply::Answer(answer) => writeln!(output, "{answer}")?,
-        Reply::Quit => {
+    match respond(node, line, longest, is_caller_waiting) {
+        Ok(response) => response.write_to(output)?,
+        Err(Reply::None) => {}
+        Err(Reply::Answer(answer)) => writeln!(output, "{answer}")?,
+        Err(Reply::Quit) => {
             node.quit();
             writeln!(output, "{BYE}")?;
             return Ok(ControlFlow::Break(()));
         }
-        Reply::End => return Ok(ControlFlow::Break(())),
+        Err(Reply::End) => return Ok(ControlFlow::Break(())),
     }
     Ok(ControlFlow::Continue(()))
 }

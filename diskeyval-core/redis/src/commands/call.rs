@@ -158,8 +158,13 @@ impl<'t> Call<'t> {
         }
     }
 
-    fn check_reply_size(&self, size: usize) -> Result<(), Failure> {
-        if size <= self.room.max(SMALL_REPLY) {
+    /// Returns the most bytes that a reply can have now.
+    pub(super) fn room(&self) -> usize {
+        self.room.max(SMALL_REPLY)
+    }
+
+    pub(super) fn check_reply_size(&self, size: usize) -> Result<(), Failure> {
+        if size <= self.room() {
             return Ok(());
         }
         Err(match self.shared.settings.buffer_bytes() {

@@ -58,8 +58,14 @@ pub(super) fn dbsize(call: &mut Call<'_>, _: &[Bytes]) -> Outcome {
 
 pub(super) fn all(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let (pattern, prefix) = (&words[1], glob::prefix(&words[1]));
+    let (room, mut size, mut replies) = (call.room(), 0, Vec::new());
     let names = call.keys.list(&call.caller.keyspace, &prefix, None).map(|(name, _)| name);
-    Ok(Reply::Array(names.filter(|name| glob::matches(pattern, name)).map(Reply::Bulk).collect()))
+    for reply in names.filter(|name| glob::matches(pattern, name)).map(Reply::Bulk) {
+        // The rest is only counted: the error says whether the reply can fit later.
+        size += reply.size();
+        replies.extend((size <= room).then_some(reply));
+    }
+    call.check_reply_size(size).map(|()| Reply::Array(replies))
 }
 
 pub(super) fn randomkey(call: &mut Call<'_>, _: &[Bytes]) -> Outcome {
@@ -150,9 +156,16 @@ pub(super) fn scan(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let after =
         (cursor != 0).then(|| call.shared.cursors.get(&cursor).cloned().ok_or(NO_CURSOR)).transpose()?;
     let prefix = glob::prefix(&pattern);
+    // `COUNT` is a hint. A page that is too large for the buffers ends earlier.
+    let (most, mut size) = (call.room() / 2, 0);
     let found = call.keys.list(&call.caller.keyspace, &prefix, after).take(count);
+    let found = found.take_while(|(name, _)| {
+        let before = size;
+        size += name.len() + size_of::<Reply>();
+        before <= most
+    });
     let found: Vec<(Bytes, &str)> = found.map(|(name, value)| (name, kind_of(value))).collect();
-    let next = match found.last().filter(|_| found.len() == count) {
+    let next = match found.last().filter(|_| found.len() == count || size > most) {
         Some((last, _)) => {
             let next = 1 + call.shared.draw() % (CURSORS - 1);
             call.shared.update_cache(call.caller.id, CacheUpdate::Cursor(next, compact(&[last])));

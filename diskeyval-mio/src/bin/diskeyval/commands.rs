@@ -1,5 +1,6 @@
 //! Carries out commands for `ctl`, `client` and the prompt, and prints their answers.
 
+mod answer;
 mod files;
 mod import;
 mod in_process;
@@ -13,6 +14,7 @@ use diskeyval_host::command::{CallerCommand, Command, Piece, all_commands};
 
 use crate::exit::{Answered, Failure};
 use crate::{lines, terminal};
+pub(crate) use answer::Answer;
 #[cfg(unix)]
 pub(crate) use files::quoted;
 pub(crate) use in_process::InProcess;
@@ -23,8 +25,14 @@ const LONGEST: usize = 64 << 20;
 
 /// A node or client that answers commands: in this process, or at a control socket.
 pub(crate) trait Target {
-    /// Returns the answer to a command, with its line feed.
-    fn request(&mut self, command: &[u8]) -> Result<Vec<u8>, Failure>;
+    /// Writes the answer to a command, with its line feed.
+    fn request_into(&mut self, command: &[u8], answer: &mut Answer) -> Result<(), Failure>;
+
+    /// Returns the whole answer to a command.
+    fn request(&mut self, command: &[u8]) -> Result<Vec<u8>, Failure> {
+        let mut answer = Answer::whole();
+        self.request_into(command, &mut answer).map(|()| answer.kept)
+    }
 
     /// Begins a command whose answer comes in pieces, and returns the first.
     fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure>;
@@ -55,12 +63,13 @@ pub(crate) fn run(target: &mut impl Target, line: &[u8], source: Source) -> Resu
     if Command::parse(line) == Ok(None) {
         return Ok(());
     }
-    let answer = target.request(line)?;
-    match terminal::is_pretty().then(|| pretty::render(line, &answer)).flatten() {
-        Some(text) => print(text.as_bytes()),
-        None => print(&answer),
+    let mut answer = Answer::printed_if_long();
+    target.request_into(line, &mut answer)?;
+    if !answer.is_printed {
+        let text = terminal::is_pretty().then(|| pretty::render(line, &answer.kept)).flatten();
+        print(text.as_ref().map_or(&answer.kept, |text| text.as_bytes()));
     }
-    outcome(&answer)
+    outcome(&answer.kept)
 }
 
 /// Carries out all commands on stdin. The first one that fails determines the exit code.

@@ -6,7 +6,7 @@ mod held;
 mod liveness;
 mod watch;
 
-use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,7 +16,7 @@ use diskeyval_host::command::{CallerCommand, Command, Piece};
 use diskeyval_mio::{Member, MemberChange};
 
 use crate::args::CtlArgs;
-use crate::commands::{self, Source, Target, line_of};
+use crate::commands::{self, Answer, Source, Target, line_of};
 use crate::exit::Failure;
 use crate::locked::Job;
 use crate::log;
@@ -64,17 +64,33 @@ impl<'a> Connection<'a> {
 
     /// Sends a line, and returns the next line of the node.
     fn exchange(&mut self, line: &[u8]) -> io::Result<Vec<u8>> {
+        self.send(line)?;
+        self.read_line()
+    }
+
+    fn send(&mut self, line: &[u8]) -> io::Result<()> {
         match self.stream.write_all(&[line, b"\n"].concat()) {
             Err(error) if liveness::is_timeout(&error) => Err(ErrorKind::TimedOut.into()),
             // A node that refuses the connection has already sent the reason, and reads nothing.
-            Ok(()) | Err(_) => self.read_line(),
+            Ok(()) | Err(_) => Ok(()),
         }
     }
 
     fn read_line(&mut self) -> io::Result<Vec<u8>> {
         let mut line = Vec::new();
-        self.answers.read_until(b'\n', &mut line)?;
-        if line.ends_with(b"\n") { Ok(line) } else { Err(ErrorKind::UnexpectedEof.into()) }
+        self.copy_line(&mut line).map(|()| line)
+    }
+
+    fn copy_line(&mut self, to: &mut impl Write) -> io::Result<()> {
+        let mut piece = Vec::new();
+        while !piece.ends_with(b"\n") {
+            piece.clear();
+            if self.answers.by_ref().take(64 << 10).read_until(b'\n', &mut piece)? == 0 {
+                return Err(ErrorKind::UnexpectedEof.into());
+            }
+            to.write_all(&piece)?;
+        }
+        Ok(())
     }
 
     /// Gives the connection up, and says why.
@@ -87,32 +103,32 @@ impl<'a> Connection<'a> {
 const FROZEN: &str = "the node does not answer: its process is stopped or hangs (--timeout-ms waits longer)";
 
 impl Target for Connection<'_> {
-    fn request(&mut self, command: &[u8]) -> Result<Vec<u8>, Failure> {
+    fn request_into(&mut self, command: &[u8], answer: &mut Answer) -> Result<(), Failure> {
         let parsed = Command::parse(command).ok().flatten();
         let change =
             if let Some(Command::Request(Request::Change(change))) = &parsed { Some(change) } else { None };
         let progress = change.map(|_| catching_up::show(self.socket));
-        let answer = self.exchange(command);
+        let done = self.send(command).and_then(|()| self.copy_line(answer));
         drop(progress);
-        let answer = answer.map_err(|error| match self.lose(&error) {
+        done.map_err(|error| match self.lose(&error) {
             FROZEN if parsed.as_ref().is_none_or(only_reads) => Failure::failed(FROZEN),
             why => Failure::unknown(format!("{why}: whether the command had its effect is not known")),
         })?;
         if let Some(MemberChange::AddLearner { member: Member { node, address: None } }) = change
-            && answer.starts_with(b"ok ")
+            && answer.kept.starts_with(b"ok ")
         {
             log::warning(&format!(
                 "{node} is a member now, without an address, so it has to connect by itself; if you meant to count, `remove {node}` and `add {node} 1`"
             ));
         }
-        if answer.starts_with(b"error: ")
+        if answer.kept.starts_with(b"error: ")
             && parsed.is_some_and(|command| !matches!(command, Command::Request(_)))
         {
             log::warning(
                 "the node is of an older version, which lacks this command: update it, or ask another node",
             );
         }
-        Ok(answer)
+        Ok(())
     }
 
     fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {

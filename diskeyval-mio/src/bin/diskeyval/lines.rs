@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read, Write};
 
 use diskeyval_host::command::line::read_line;
-use diskeyval_host::command::{CallerCommand, Command, Reply, reply};
+use diskeyval_host::command::{CallerCommand, Command, Reply, respond};
 use diskeyval_mio::Node;
 use tracing::warn;
 
@@ -24,17 +24,16 @@ pub(crate) fn serve(
         let line = read_line(input, longest)?;
         number += 1;
         let _busy = session.busy();
-        match reply(node, &line, longest) {
-            Reply::None => {}
-            Reply::Answer(answer) => {
-                if answer.starts_with("error: ") {
-                    warn!("line {number} of stdin is no valid command");
-                }
+        match respond(node, &line, longest, &|| true) {
+            Ok(response) => response.write_to(&mut *output)?,
+            Err(Reply::None) => {}
+            Err(Reply::Answer(answer)) => {
+                warn!("line {number} of stdin is no valid command");
                 writeln!(output, "{answer}")?;
                 output.flush()?;
             }
-            Reply::Quit => return Ok(true),
-            Reply::End => return Ok(false),
+            Err(Reply::Quit) => return Ok(true),
+            Err(Reply::End) => return Ok(false),
         }
     }
 }

@@ -1,9 +1,9 @@
 //! A node or client of this process as the target of commands.
 
 use diskeyval_host::command::line::Line;
-use diskeyval_host::command::{CallerCommand, Operate, Piece, Reply, Stream, reply};
+use diskeyval_host::command::{CallerCommand, Operate, Piece, Reply, Stream, respond};
 
-use super::{LONGEST, Target};
+use super::{Answer, LONGEST, Target};
 use crate::exit::Failure;
 use crate::log;
 
@@ -20,11 +20,13 @@ impl<'n, N> InProcess<'n, N> {
 }
 
 impl<N: Operate> Target for InProcess<'_, N> {
-    fn request(&mut self, command: &[u8]) -> Result<Vec<u8>, Failure> {
-        Ok(match reply(self.node, &Line::Whole(command.into()), LONGEST) {
-            Reply::Answer(answer) => format!("{answer}\n").into_bytes(),
-            Reply::None | Reply::Quit | Reply::End => Vec::new(),
-        })
+    fn request_into(&mut self, command: &[u8], answer: &mut Answer) -> Result<(), Failure> {
+        let response = match respond(self.node, &Line::Whole(command.into()), LONGEST, &|| true) {
+            Ok(response) => response,
+            Err(Reply::Answer(mistake)) => mistake.into(),
+            Err(Reply::None | Reply::Quit | Reply::End) => return Ok(()),
+        };
+        response.write_to(answer).map_err(Failure::failed)
     }
 
     fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {
