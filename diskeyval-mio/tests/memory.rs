@@ -53,6 +53,9 @@ impl Nodes {
             config.election_timeout = Duration::from_secs(2);
             config.proposal_timeout = AGES;
             config.redis = Some(Redis::listen("127.0.0.1", 0).expect("an address"));
+            if cfg!(unix) {
+                config.control = Some(format!("{}/{}.sock", dir.display(), config.node_id));
+            }
             let dir = dir.join(config.node_id.as_str());
             config.persist(dir.to_str().expect("text"))
         })
@@ -142,5 +145,21 @@ fn nodes_hold_no_more_than_the_formula() {
     (&connections[0]).write_all(b"INFO memory\r\nQUIT\r\n").expect("it reads");
     std::io::Read::read_to_string(&mut &connections[0], &mut info).expect("text");
     assert!(info.contains(&format!("used_memory:221\r\nmaxmemory:{QUOTA}\r\n")), "{info}");
+
+    // A long answer whose caller has only begun to read. Escapes make it six times as long as the state.
+    #[cfg(unix)]
+    {
+        assert!((0..32).all(|key| nodes.write(&[Op::set(format!("{key}"), large.clone())])));
+        nodes.settle();
+        let socket = dir.path().join(format!("{}.sock", nodes.cluster.node(0).id()));
+        let (mut caller, before) = (
+            BufReader::new(std::os::unix::net::UnixStream::connect(socket).expect("it listens")),
+            allocated(),
+        );
+        caller.get_mut().write_all(b"state\n").and_then(|()| caller.fill_buf().map(drop)).expect("an answer");
+        let held = allocated().saturating_sub(before);
+        let length = caller.skip_until(b'\n').expect("the rest");
+        assert!(length > 16 * MIB && held < 4 * MIB, "{held} of {length} bytes are in memory");
+    }
     nodes.cluster.end();
 }

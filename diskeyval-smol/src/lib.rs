@@ -63,10 +63,10 @@ pub use diskeyval_core::{
     Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause, CertificateStatus,
     Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command, Config, ConfigError, Damage,
     DialError, Discovery, DiscoveryStatus, Doubt, Error, Event, Expect, Expiry, Explanation, Fault, FileName,
-    Finding, Hindrance, IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberStatus, Metrics,
-    NodeId, Obstacle, Op, OpResult, Outcome, Page, Part, Peer, Persistence, Position, Read, Recovery, Redis,
-    RedisTls, Refusal, RoleName, Scan, Secret, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update,
-    Versioned, View, explain, storage,
+    Finding, Hindrance, IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberStatus,
+    MemoryUsage, Metrics, NodeId, Obstacle, Op, OpResult, Outcome, Page, Part, Peer, Persistence, Position,
+    Read, Recovery, Redis, RedisTls, Refusal, RoleName, Scan, Secret, Standing, Status, StorageFault, Term,
+    Tls, TlsFiles, Update, Versioned, View, explain, storage,
 };
 pub use diskeyval_host::{
     Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recovered, RenewalError,

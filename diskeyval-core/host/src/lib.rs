@@ -42,6 +42,7 @@ pub use driver::clock::{Clock, TimeSource};
 pub use driver::dropped_writes::DroppedWrites;
 pub use driver::event_log::EventLog;
 pub use driver::inbox::{Admission, Inbox, InboxMessage, Requester};
+pub use driver::memory::dedicate_process;
 pub use driver::node_state::{NodeState, StopReason};
 pub use driver::recorders::{FlightHandle, PendingRecordings, Recorders};
 pub use driver::start::{

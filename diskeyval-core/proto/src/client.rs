@@ -569,8 +569,8 @@ impl TakeTurns for ClientEngine {
         match input {
             Input::Ask { ticket, request, budget } => self.ask(ticket, request, budget),
             Input::Dropped { ticket } => self.requests.dropped(ticket),
-            // It reports no changes, and has no directory.
-            Input::Listen { .. } | Input::Disk { .. } => {}
+            // It reports no changes, and has no directory and no keys.
+            Input::Memory(_) | Input::Listen { .. } | Input::Disk { .. } => {}
             link_input => self.take_link_input(link_input),
         }
     }

@@ -13,7 +13,10 @@ pub(crate) mod harness;
 #[cfg(any(test, feature = "inspect"))]
 mod inspect;
 mod lifecycle;
+#[cfg(test)]
+mod limit_tests;
 mod local_reads;
+mod memory;
 mod messages;
 mod opening;
 mod own;
@@ -210,7 +213,9 @@ impl Engine {
         let tick = self.state.clock.tick_at(self.now, &self.raft, &self.state.kv);
         let own =
             self.raft.deadline().or(request, Timer::Request).or(stop, Timer::Disk).or(tick, Timer::Expiry);
-        let own = own.or(self.applying.deadline(self.now), Timer::Commit);
+        let own = own
+            .or(self.applying.deadline(self.now), Timer::Commit)
+            .or(self.state.memory.deadline(), Timer::Snapshot);
         let own = own.or_other(self.transport.deadline()).or_other(self.recovery.deadline());
         Some(own.or_other(self.snapshots.deadline(&self.raft)))
     }
@@ -293,6 +298,7 @@ impl Engine {
             Input::Ask { ticket, request, budget } => self.ask(ticket.into(), request, budget),
             Input::Listen { changes } => self.reported.listening = changes,
             Input::Dropped { ticket } => self.requests.dropped(ticket),
+            Input::Memory(usage) => self.note_memory(usage),
             Input::Disk { op, result } if is_damaged => self.salvage_done(op, result),
             Input::Disk { op, result } => self.disk_done(op, result),
             Input::Opened { conn, who, origin } => self.transport.opened(conn, who, origin),
@@ -491,6 +497,7 @@ impl Engine {
             };
             debug_assert!(last == Pass::Idle || !self.finds_more(), "another pass finds something to do");
             self.write_snapshots();
+            self.state.memory.tick(self.now, &mut self.state.kv);
             self.announce();
             // The recovered state may have become durable in this turn.
             self.finish_recovery();

@@ -20,8 +20,8 @@ use crate::identity::Identity;
 use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Lookups, Page, Scan, View};
 use crate::types::{
     Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId, Error,
-    Fault, FileName, Index, Instant, KeyRange, LeaseId, MemberChange, NodeId, OpId, Outcome, Position,
-    Status, Term, Ticket, Update, Versioned,
+    Fault, FileName, Index, Instant, KeyRange, LeaseId, MemberChange, MemoryUsage, NodeId, OpId, Outcome,
+    Position, Status, Term, Ticket, Update, Versioned,
 };
 
 /// An event that the driver reports to the engine.
@@ -97,6 +97,8 @@ pub enum Input {
         /// Id of the request.
         ticket: Ticket,
     },
+    /// A measurement of the process. With a few each second, the engine defragments its keys, and refuses growth before memory runs out.
+    Memory(MemoryUsage),
 }
 
 /// The side that opened a connection.

@@ -651,6 +651,6 @@ mod tests {
             requests.expire(&Refusal::Stopped);
             assert!(requests.next_answer().is_some());
         }
-        assert!(requests.to_send.next.is_empty());
+        assert!(requests.to_send.first().is_none());
     }
 }

@@ -14,6 +14,7 @@ mod key_range;
 mod latency;
 mod level;
 pub(crate) mod membership;
+mod memory;
 mod revision_ages;
 pub(crate) mod state_bytes;
 pub(crate) mod status;
@@ -49,6 +50,7 @@ pub(crate) use latency::{SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};
+pub use memory::MemoryUsage;
 pub use revision_ages::Age;
 pub(crate) use revision_ages::RevisionAges;
 pub use status::{

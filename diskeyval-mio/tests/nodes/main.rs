@@ -12,6 +12,7 @@ mod discovery;
 mod durable;
 mod examples;
 mod functions;
+mod guarantees;
 mod manual;
 mod operating;
 mod own_loop;

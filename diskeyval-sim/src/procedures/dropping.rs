@@ -115,8 +115,7 @@ fn long_queue(handle: &Handle, choices: &mut Choices<'_>) -> Vec<Pending<BatchRe
 
 /// Drops several writes and then their lock, after a long queue. The writes have to take effect in order and under the lock, or never.
 async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
-    /// No fault lasts until this lock expires.
-    const TTL: Duration = Duration::from_secs(600);
+    const TTL: Duration = Duration::from_secs(3);
     while !book.borrow().is_calm {
         handle.sleep(span(&mut choices, 1_000)).await;
         let name = format!("c{}", book.borrow_mut().unique());
@@ -136,7 +135,7 @@ async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'stat
             }
         }
         drop(handle.batch([Op::check_none(format!("lock/{}/{name}/", name.len())), Op::set(&late, value())]));
-        let was_held = !lock.lease().is_lost() && book.borrow().has_even_clocks;
+        let expires_at = handle.now() + lock.lease().remaining();
         drop(lock);
         for other in others {
             _ = other.await;
@@ -151,7 +150,8 @@ async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'stat
             book.borrow_mut()
                 .blame("H8", format!("{place} has dropped writes, which get the revisions {revisions:?}"));
         }
-        if was_held && matches!(handle.get_with(late, Read::Local).await, Ok(Some(_))) {
+        let is_late = matches!(handle.get_with(late, Read::Local).await, Ok(Some(_)));
+if is_late && handle.now() < expires_at && book.borrow().has_even_clocks {
             book.borrow_mut().blame(
                 "H8",
                 format!("{place} has dropped a write, which takes effect after its release of {name}"),

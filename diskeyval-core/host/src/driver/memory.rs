@@ -1,10 +1,19 @@
-//! How much memory this process may use.
+//! How much memory this process may use, and how much it uses.
+
+mod gauge;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use diskeyval_proto::Limits;
 use diskeyval_proto::internal::MIN_MEMORY;
+
+pub(crate) use gauge::MemoryGauge;
+pub use gauge::dedicate_process;
+
+fn read(path: &Path) -> Option<String> {
+    fs::read_to_string(path).ok()
+}
 
 /// Returns the limits with the memory of this process, unless they name another amount.
 pub(crate) fn with_memory(limits: &Limits) -> Limits {
@@ -15,7 +24,6 @@ pub(crate) fn with_memory(limits: &Limits) -> Limits {
 
 /// Returns the least of the limits of cgroups, the resource limits and the memory of the machine, as far as they are known.
 fn process_limit() -> Option<usize> {
-    let read = |path: &Path| fs::read_to_string(path).ok();
     let least = cgroup_limit(read).into_iter().chain(machine_memory(read)).chain(resource_limit()).min()?;
     Some(usize::try_from(least).unwrap_or(usize::MAX).max(MIN_MEMORY))
 }
@@ -32,15 +40,22 @@ fn resource_limit() -> Option<u64> {
 }
 
 fn machine_memory(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
-    let info = read(Path::new("/proc/meminfo"))?;
-    let total = info.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
-    total.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
+    field(&read(Path::new("/proc/meminfo"))?, "MemTotal:")?.checked_mul(1024)
 }
 
-/// Returns the least limit of the cgroup of this process and of the groups above it, in version 1 or 2.
+/// Returns the number in the line that begins with a name.
+fn field(text: &str, name: &str) -> Option<u64> {
+    text.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse().ok()
+}
+
+fn cgroup_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
+    tightest_cgroup(read).map(|(limit, _)| limit)
+}
+
+/// Returns the least limit of the cgroup of this process and of the groups above it, in version 1 or 2, with its file.
 ///
 /// A container may see the path of its group on the host, but has that group mounted as the root.
-fn cgroup_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
+fn tightest_cgroup(read: impl Fn(&Path) -> Option<String>) -> Option<(u64, PathBuf)> {
     let mut files: Vec<PathBuf> = Vec::new();
     for line in read(Path::new("/proc/self/cgroup"))?.lines() {
         let Some((controllers, group)) = line.split_once(':').and_then(|(_, rest)| rest.split_once(':'))
@@ -59,7 +74,7 @@ fn cgroup_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
         }
     }
     // Without a limit, a file has `max`, or a huge number.
-    files.iter().filter_map(|file| read(file)?.trim().parse().ok()).min()
+    files.into_iter().filter_map(|file| Some((read(&file)?.trim().parse().ok()?, file))).min()
 }
 
 #[cfg(test)]

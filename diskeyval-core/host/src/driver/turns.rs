@@ -20,6 +20,7 @@ use diskeyval_proto::{
 use tracing::{debug, error, warn};
 
 use crate::driver::clock::since_1970;
+use crate::driver::memory::MemoryGauge;
 use crate::{
     Clock, DroppedWrites, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
     PendingRecordings, Recorders, Requester, StopReason, TimeSource, log,
@@ -172,6 +173,7 @@ pub struct Turns<R> {
     /// When to check next whether a certificate expires soon.
     check_expiry_at: Instant,
     recorders: Recorders,
+    memory: Option<MemoryGauge>,
 }
 
 /// Whether the engine is still reading its directory.
@@ -195,11 +197,13 @@ impl<R: Requester> Turns<R> {
         has_disk: bool,
         election_timeout: Duration,
     ) -> Turns<R> {
+        let engine = engine.into();
         Turns {
+            memory: engine.as_node().and_then(|node| MemoryGauge::new(node.memory_bytes()?)),
             event_log: EventLog::new(node.clone()),
             recorders: Recorders::none(node.clone()),
             node,
-            engine: engine.into(),
+            engine,
             opening: if has_disk { Opening::MayBeDone } else { Opening::Done },
             clock: Clock::new(),
             messages: Vec::new(),
@@ -271,6 +275,9 @@ impl<R: Requester> Turns<R> {
                     .for_each(|(_, begun)| self.latencies.end(&begun, now));
             }
             feed(input);
+        }
+        if let Some(usage) = self.memory.as_mut().and_then(|gauge| gauge.poll(now)) {
+            feed(Input::Memory(usage));
         }
         if !self.messages.is_empty() {
             self.dropped_writes.take().into_iter().for_each(|ticket| feed(Input::Dropped { ticket }));

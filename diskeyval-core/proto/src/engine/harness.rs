@@ -112,6 +112,13 @@ impl Node {
         }
     }
 
+    /// Runs the next turn, as soon as there is an input or a timer is due.
+    pub(crate) fn step(&mut self) {
+        let due = self.engine.deadline().filter(|_| self.inputs.is_empty());
+        self.now = due.map_or(self.now, |due| due.at.max(self.now));
+        self.turn();
+    }
+
     pub(crate) fn advance(&mut self, span: Duration) {
         let end = self.now + span;
         while let Some(due) = self.engine.deadline().filter(|due| due.at <= end) {

@@ -22,6 +22,8 @@ use crate::types::{Content, EntryId, Incarnation, Instant, Level, Limits, NodeId
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Quota {
     own: OwnQuota,
+    /// The quota in force while memory is short (`memory.rs`).
+    lowered: Option<usize>,
     log_bytes: usize,
     peers: BTreeMap<NodeId, Reported>,
     /// The least quota of a member, and that member.
@@ -54,12 +56,35 @@ impl Quota {
             (None, Some(quotas)) => OwnQuota::Open(quotas),
             (None, None) => OwnQuota::None,
         };
-        Quota { own, log_bytes: limits.log_bytes, peers: BTreeMap::new(), least: None, checked: None }
+        Quota {
+            own,
+            lowered: None,
+            log_bytes: limits.log_bytes,
+            peers: BTreeMap::new(),
+            least: None,
+            checked: None,
+        }
     }
 
     /// Returns the quota of this node.
     pub(super) fn own(&self) -> Option<usize> {
-        if let OwnQuota::Is(quota) = self.own { Some(quota) } else { None }
+        if let OwnQuota::Is(quota) = self.own { self.lowered.or(Some(quota)) } else { None }
+    }
+
+    pub(super) fn lowered(&self) -> Option<usize> {
+        self.lowered
+    }
+
+    /// Lowers the quota of this node, or restores it.
+    pub(super) fn lower_to(&mut self, bytes: Option<usize>, transport: &mut Transport) {
+        let OwnQuota::Is(quota) = self.own else { return };
+        // Half of the quota, and room for the writes in progress.
+        let least = quota / 8 * 5;
+        let lowered = bytes.map(|bytes| bytes.clamp(least, self.lowered.unwrap_or(quota)));
+        if lowered != self.lowered {
+            (self.lowered, self.checked) = (lowered, None);
+            transport.send_to_all(|| self.report());
+        }
     }
 
     /// Returns the quota of a peer.

@@ -52,13 +52,20 @@ pub(super) fn status(engine: &Engine) -> Status {
         last_applied: engine.state.kv.applied(),
         keys: engine.state.kv.keys(),
         state_bytes: engine.state.kv.bytes(),
+        model_bytes: engine.model_bytes(),
+        memory: engine.state.memory.usage,
         released_index: engine.raft.log().base().index,
         log_bytes: engine.raft.log().bytes(),
         log_limit: engine.settings.limits.log_bytes,
         level: engine.raft.log().level().number(),
         state_hash: engine.state.kv.hash(),
         members,
-        trouble: engine.disk.lacks_room().then(|| NO_ROOM.into()).or_else(|| slow.trouble()),
+        trouble: engine
+            .disk
+            .lacks_room()
+            .then(|| NO_ROOM.into())
+            .or_else(|| engine.memory_trouble())
+            .or_else(|| slow.trouble()),
         certificates: None,
         redis_certificates: alloc::vec::Vec::new(),
         discovery: engine.discovery_status(),

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 
+use super::memory::Memory;
 use super::quota::Quota;
 use super::ticks::ExpiryClock;
 use crate::io::Answer;
@@ -23,6 +24,7 @@ pub(super) struct State {
     journal: Option<Box<(Journal, Option<Reader>)>>,
     journal_bytes: usize,
     pub(super) quota: Quota,
+    pub(super) memory: Memory,
     /// The most bytes of the updates of one entry that stay in a history too small for them.
     largest_updates: usize,
 }
@@ -32,7 +34,16 @@ impl State {
         let watches = Watches::new(limits.history_bytes);
         let (kv, clock, quota) = (Machine::default(), ExpiryClock::default(), Quota::new(limits));
         let (largest_updates, journal_bytes) = (limits.largest_updates(), limits.buffer_bytes / 2);
-        State { kv, clock, watches, journal: None, journal_bytes, quota, largest_updates }
+        State {
+            kv,
+            clock,
+            watches,
+            journal: None,
+            journal_bytes,
+            quota,
+            memory: Memory::default(),
+            largest_updates,
+        }
     }
 
     /// Returns all keys, with what this node takes for the present time.

@@ -1,5 +1,6 @@
 //! All decoders of bytes from the network and from files. They accept arbitrary bytes.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
@@ -60,7 +61,7 @@ enum What {
     Batch(Vec<Entry>),
     Slot(Slot),
     Records(Records),
-    State(Snapshot),
+    State(Box<Snapshot>),
 }
 
 impl Decoded {
@@ -75,7 +76,7 @@ impl Decoded {
             What::Slot(slot) => return slot.encode(),
             What::Records(records) => return records.encode(),
             What::State(snapshot) => {
-                let mut encoder = Encoder::new(snapshot.clone());
+                let mut encoder = Encoder::new(Snapshot::clone(snapshot));
                 // The hash of a decoded state was verified, so encoding cannot fail.
                 while let (false, Ok(piece)) = (encoder.is_done(), encoder.next(1 << 16)) {
                     out.extend_from_slice(&piece);
@@ -155,6 +156,6 @@ impl StateReader {
 
     /// Returns the state, if it is complete.
     pub fn finish(self) -> Option<Decoded> {
-        self.decoder.finish().ok().map(|snapshot| Decoded { what: What::State(snapshot) })
+        self.decoder.finish().ok().map(|snapshot| Decoded { what: What::State(snapshot.into()) })
     }
 }

@@ -162,6 +162,8 @@ pub fn node(number: usize) -> Status {
         last_applied: Index(100),
         keys: 3,
         state_bytes: 0,
+        model_bytes: 0,
+        memory: None,
         log_limit: 0,
         released_index: Index(0),
         log_bytes: 1000,

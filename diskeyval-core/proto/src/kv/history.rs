@@ -57,6 +57,10 @@ impl History {
         History { max_bytes, ..History::default() }
     }
 
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// The next entry is applied.
     pub(crate) fn go_on_to(&mut self, index: Index) {
         self.follow(Index(index.0.saturating_sub(1)));

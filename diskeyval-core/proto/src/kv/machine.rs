@@ -1,6 +1,7 @@
 //! The replicated state: keys, sessions and members. Only applied entries change it.
 
 mod batch;
+mod relocate;
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

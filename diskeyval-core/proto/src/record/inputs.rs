@@ -44,6 +44,8 @@ pub(super) enum Record<'i> {
     Listen(bool),
     /// Since version 2.
     Dropped(Ticket),
+    /// Since version 3.
+    Memory(crate::types::MemoryUsage),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -97,6 +99,7 @@ impl<'i> Record<'i> {
             Input::Disk { op, result } => Record::Disk(*op, Cow::Borrowed(result)),
             Input::Listen { changes } => Record::Listen(*changes),
             Input::Dropped { ticket } => Record::Dropped(*ticket),
+            Input::Memory(usage) => Record::Memory(*usage),
         }
     }
 
@@ -114,6 +117,7 @@ impl<'i> Record<'i> {
             Record::Disk(op, result) => Input::Disk { op, result: result.into_owned() },
             Record::Listen(changes) => Input::Listen { changes },
             Record::Dropped(ticket) => Input::Dropped { ticket },
+            Record::Memory(usage) => Input::Memory(usage),
             Record::Start(_) | Record::Turn(_) | Record::Effects(_) | Record::End => return None,
         })
     }

@@ -47,6 +47,12 @@ pub struct Status {
     /// Bytes of the keys and values, as they count for the quota.
     #[doc(alias = "used_memory")]
     pub state_bytes: usize,
+    /// Memory that keys, log and history should take. 0 at a remote client.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub model_bytes: usize,
+    /// Memory that the process really takes, if the adapter measures it. `None` at a remote client.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory: Option<super::MemoryUsage>,
     /// Index of the last entry that was deleted from the log, because a snapshot contains it. 0 if there is
     /// none.
     pub released_index: Index,
@@ -63,7 +69,7 @@ pub struct Status {
     /// Members as this node knows them, with itself.
     pub members: Vec<MemberStatus>,
     /// A problem of this machine, and what to do about it: the disk has no room for the node to start or is
-    /// too slow for the election timeout, or other members cannot connect to its listen address.
+    /// too slow for the election timeout, memory is short, or other members cannot connect to its listen address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trouble: Option<String>,
     /// Expiry dates of certificates. Filled in by the driver; the engine leaves it empty.
@@ -91,6 +97,10 @@ pub struct DiscoveryStatus {
     pub decisions: Vec<String>,
     /// What keeps this node from founding or joining a cluster, or from mending it.
     pub obstacles: Vec<String>,
+}
+
+fn is_zero(bytes: &usize) -> bool {
+    *bytes == 0
 }
 
 impl Status {

@@ -32,6 +32,10 @@ pub(crate) struct StoredStatus {
     keys: usize,
     #[serde(skip)]
     state_bytes: usize,
+    #[serde(skip)]
+    model_bytes: usize,
+    #[serde(skip)]
+    memory: Option<crate::types::MemoryUsage>,
     released_index: Index,
     log_bytes: usize,
     #[serde(skip)]

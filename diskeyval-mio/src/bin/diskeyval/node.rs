@@ -32,6 +32,7 @@ const CATCH_UP_INTERVAL: Duration = Duration::from_secs(3);
 
 pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
     let config = config::assemble(args)?;
+    diskeyval_host::dedicate_process();
     let id = config.node_id.clone();
     let (sender, endings) = mpsc::channel();
     let session = Session::new(sender);

@@ -85,6 +85,26 @@ fn node(status: &Status, text: &mut Text) {
         "Quota of the cluster in bytes: the least one of the members.",
         status.quota().map(|(quota, _)| ("", quota)),
     );
+    for (name, help, bytes) in [
+        ("memory_model_bytes", "Memory that keys, log and history should take.", Some(status.model_bytes)),
+        (
+            "memory_resident_bytes",
+            "Resident memory of the process, without mapped files.",
+            status.memory.map(|usage| usage.resident_bytes),
+        ),
+        (
+            "memory_cgroup_bytes",
+            "Memory of the cgroup, without the file cache.",
+            status.memory.and_then(|usage| usage.cgroup_bytes),
+        ),
+        (
+            "memory_available_bytes",
+            "Memory that is left until the nearest limit.",
+            status.memory.map(|usage| usage.available_bytes),
+        ),
+    ] {
+        text.gauge(name, help, bytes.map(|bytes| ("", bytes)));
+    }
 }
 
 /// Writes what a node knows of the members, with itself.

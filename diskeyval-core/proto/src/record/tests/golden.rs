@@ -74,7 +74,14 @@ fn inputs(version: u16) -> Vec<Input> {
     let ask =
         |(ticket, request)| Input::Ask { ticket: Ticket(ticket), request, budget: Duration::from_secs(2) };
     let dropped = (version >= 2).then_some(Input::Dropped { ticket: Ticket(1) });
-    others.into_iter().chain((1..).zip(requests).map(ask)).chain(dropped).collect()
+    let usage = crate::types::MemoryUsage { resident_bytes: 1, cgroup_bytes: Some(2), available_bytes: 3 };
+    let third = [Input::Memory(usage), ask((99, Request::LookUp(vec!["k".into()], read)))];
+    others
+        .into_iter()
+        .chain((1..).zip(requests).map(ask))
+        .chain(dropped)
+        .chain(third.into_iter().filter(|_| version >= 3))
+        .collect()
 }
 
 #[test]
