@@ -63,7 +63,7 @@ class Node:
         self.start()
 
     def start(self) -> None:
-        self.process = subprocess.Popen(self.program + self.options, stdin=subprocess.DEVNULL)
+        self.process = subprocess.Popen(self.program + self.options, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
 
     def ctl(self, command: str, output: int) -> subprocess.CompletedProcess[bytes]:
         words = [word.strip('"') for word in command.split()]

@@ -107,6 +107,8 @@ const NAMED: &[&str] = &[
     "run: all nodes have moved",
     "run: many ranges read at the same time",
     "run: a crashed leader was replaced at once",
+    "run: a leader has stayed on narrow links",
+    "run: small changes of a large value have caused a snapshot",
     "read: lease",
     "read: between two turns",
     "stop: graceful",

@@ -464,6 +464,11 @@ impl Checker for Invariants {
         self.findings.take()
     }
 
+    fn dropped(&mut self, _: Time, node: usize, ticket: Ticket) -> Result<(), Violation> {
+        self.clusters.of(node).clients.dropped(ticket);
+        Ok(())
+    }
+
     fn read_between_turns(
         &mut self,
         _: Time,

@@ -148,6 +148,12 @@ pub trait Checker {
         Ok(())
     }
 
+    /// The program of a node no longer waits for a write. The node still answers it.
+    fn dropped(&mut self, at: Time, node: usize, ticket: Ticket) -> Result<(), Violation> {
+        let _ = (at, node, ticket);
+        Ok(())
+    }
+
     /// A thread of the program has read a key between two turns of its node. Neither [`asked`](Checker::asked) nor a turn reports
     /// such a read.
     fn read_between_turns(

@@ -174,7 +174,8 @@ impl<K> Store<K> {
 /// The elections in which this process takes part ([`Node::campaign`]). This iterator blocks until the process is elected, and
 /// returns the lock that makes it the leader, until that is lost or dropped. It ends when the node has stopped.
 ///
-/// It repeats what fails for a temporary reason, such as an outage, and returns other errors.
+/// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It returns other errors, and
+/// [`Refusal::OutOfMemory`](crate::Refusal::OutOfMemory) if even the reserve for locks stays full.
 #[derive(Debug)]
 #[must_use = "a process is only elected while it is asked for"]
 pub struct Campaign {

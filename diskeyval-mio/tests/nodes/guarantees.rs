@@ -56,16 +56,17 @@ fn a_dropped_write_takes_effect_before_the_release_of_its_lock() -> Result<(), E
 fn the_last_of_many_dropped_writes_stays() -> Result<(), Error> {
     let cluster = cluster(None);
     let client = cluster.client().expect("a client").with_timeout(PATIENCE);
-    for store in [&**leader_and_follower(&cluster).1, &client] {
+    let follower = leader_and_follower(&cluster).1;
+    for submit in [&(|write| follower.submit(write)) as &dyn Fn(_) -> _, &|write| client.submit(write)] {
         for round in 0..30 {
             for step in 0..30 {
-                let mut write = store.submit(Command::set("progress", format!("{round}/{step}")));
+                let mut write = submit(Command::set("progress", format!("{round}/{step}")));
                 if step % 7 == 0 {
                     _ = write.wait_timeout(Duration::from_micros(20));
                 }
             }
-            store.set("settles", "")?;
-            assert_eq!(store.get("progress")?, Some(format!("{round}/29").into()));
+            submit(Command::set("settles", "")).wait()?;
+            assert_eq!(follower.get("progress")?, Some(format!("{round}/29").into()));
         }
     }
     Ok(())

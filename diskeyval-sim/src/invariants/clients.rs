@@ -55,6 +55,8 @@ struct Pending {
     then: Then,
     /// How many turns its node had taken.
     turn: u64,
+    /// The program no longer waits for it.
+    is_dropped: bool,
 }
 
 /// The state of the log when a request was sent.
@@ -178,7 +180,11 @@ impl Clients {
         let is_write = |pending: &&Pending| pending.node == node && matches!(pending.asked, Asked::Write(_));
         let oldest = self.pending.values().filter(is_write).map(|pending| pending.question).min();
         let oldest = oldest.unwrap_or(question);
-        self.pending.insert(ticket, Pending { node, question, oldest, asked, then, turn });
+        self.pending.insert(ticket, Pending { node, question, oldest, asked, then, turn, is_dropped: false });
+    }
+
+    pub(crate) fn dropped(&mut self, ticket: Ticket) {
+        self.pending.entry(ticket).and_modify(|pending| pending.is_dropped = true);
     }
 
     fn note_request(&mut self, request: &Request) -> (Asked, Then) {
@@ -243,7 +249,9 @@ impl Clients {
         let Some(ended) = self.store.ended() else { return };
         let waits =
             |pending: &Pending| matches!(&pending.asked, Asked::Write(sent) if value_of(sent) == Some(ended));
-        if let Some((ticket, pending)) = self.pending.iter().find(|(_, pending)| waits(pending)) {
+        if let Some((ticket, pending)) =
+            self.pending.iter().find(|(_, pending)| waits(pending) && !pending.is_dropped)
+        {
             findings.broken("E3", || {
                 let (node, index) = (name(pending.node), self.store.applied());
                 format!(

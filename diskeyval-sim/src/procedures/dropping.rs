@@ -117,7 +117,7 @@ fn long_queue(handle: &Handle, choices: &mut Choices<'_>) -> Vec<Pending<BatchRe
 async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     const TTL: Duration = Duration::from_secs(3);
     while !book.borrow().is_calm {
-        handle.sleep(span(&mut choices, 1_000)).await;
+        handle.sleep(span(&mut choices, 2_500)).await;
         let name = format!("c{}", book.borrow_mut().unique());
         let Ok(Some(lock)) = handle.try_lock(&name, TTL).await else { continue };
         let value = || format!("v{}", book.borrow_mut().unique());
@@ -151,7 +151,7 @@ async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'stat
                 .blame("H8", format!("{place} has dropped writes, which get the revisions {revisions:?}"));
         }
         let is_late = matches!(handle.get_with(late, Read::Local).await, Ok(Some(_)));
-if is_late && handle.now() < expires_at && book.borrow().has_even_clocks {
+        if is_late && handle.now() < expires_at && book.borrow().has_even_clocks {
             book.borrow_mut().blame(
                 "H8",
                 format!("{place} has dropped a write, which takes effect after its release of {name}"),

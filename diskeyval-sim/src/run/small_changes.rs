@@ -34,6 +34,7 @@ pub(super) fn make_a_snapshot_due(
     let state = world.engine(node).map_or(0, |engine| engine.status().state_bytes + SIZE) as u64;
     let touched = 2 * SIZE as u64 * u64::from(writes);
     if all_succeed(world, node, changes, bounds)?
+        && !world.setting.memory
         && touched > MOST_TOUCHED * world.setting.compact_every.max(state)
     {
         let otherwise = format!("{} has touched {touched} bytes, and takes no snapshot", name(node));

@@ -66,7 +66,9 @@ impl<'c> World<'_, '_, 'c> {
                 Wish::Stop(node) => self.stop(node, RESTART),
                 Wish::Holds { place, ttl, step } => self.aim_at_holder(place, ttl, step),
                 Wish::Dropped(Place::Node(node), ticket) if self.up[node] => {
-                    self.give(node, Input::Dropped { ticket })
+                    let now = self.now;
+                    self.check(|checker| checker.dropped(now, node, ticket));
+                    self.give(node, Input::Dropped { ticket });
                 }
                 Wish::Dropped(Place::Client(client), ticket) => self.drop_write_of_client(client, ticket),
                 Wish::Dropped(..) => {}

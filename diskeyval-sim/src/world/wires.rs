@@ -289,8 +289,13 @@ impl World<'_, '_, '_> {
             let pipe = &mut this.sides[side].pipe;
             let Some(piece) = pipe.pieces.pop_front_if(|piece| piece.at <= now) else { break };
             pipe.bytes -= piece.bytes.len();
-            let owed =
-                if pipe.bytes <= self.setting.buffer / 2 { core::mem::take(&mut pipe.owed) } else { 0 };
+            // What has arrived has left the sender, even if the buffer never gets half empty.
+            let owed = if pipe.bytes <= self.setting.buffer / 2 {
+                pipe.owed
+            } else {
+                pipe.owed.saturating_sub(pipe.bytes)
+            };
+            pipe.owed -= owed;
             if owed > 0 {
                 self.give_party(from, Input::Drained { conn: conn_id(conn, side), bytes: owed });
             }

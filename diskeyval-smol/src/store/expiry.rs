@@ -217,7 +217,8 @@ impl Campaign {
     /// Waits until this process is elected. Returns the lock that makes it the leader, until that is lost or dropped, or `None` if
     /// the node has stopped.
     ///
-    /// It repeats what fails for a temporary reason, such as an outage, and returns other errors.
+    /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It returns other errors, and
+    /// [`Refusal::OutOfMemory`](crate::Refusal::OutOfMemory) if even the reserve for locks stays full.
     ///
     /// # Cancellation
     /// Dropping the future keeps the place in the queue, so this can be a branch of `select!` in a loop. Dropping the campaign gives

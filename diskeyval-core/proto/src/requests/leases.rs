@@ -493,6 +493,25 @@ mod tests {
         assert_eq!((requests.leases.deadline(), requests.has_writes()), (None, false));
     }
 
+    #[test]
+    fn a_release_waits_for_dropped_writes_and_keeps_its_place_beyond_its_time() {
+        let mut requests = requests();
+        requests.leases.put(1, LeaseId(7), TTL, at(0));
+        for ticket in [Ticket(1), Ticket(2)] {
+            requests.write(ticket, crate::types::Command::set("k", "v"), at(9));
+            requests.was_sent();
+            requests.dropped(ticket);
+        }
+        requests.end_lease(Ticket(3), 1, at(1));
+        requests.wake(at(1));
+        end(&mut requests, 1, 8, OpResult::Set);
+        requests.expire(&Refusal::Stopped);
+        assert!(requests.next_to_send().is_none());
+        assert!(matches!(requests.answers.back(), Some((_, Answer::LeaseEnded(Err(Error::Unknown(_)))))));
+        end(&mut requests, 2, 9, OpResult::Set);
+        assert_eq!(sent(&mut requests), (3, [LeaseAction::Revoke(LeaseId(7))].into()));
+    }
+
     /// Each write takes a number, and the cluster keeps few results for a client.
     #[test]
     fn many_leases_that_end_take_few_numbers() {

@@ -154,3 +154,21 @@ fn a_watch_survives_that_no_node_is_there_after_a_gap() {
         "{answer:?}"
     );
 }
+
+#[test]
+fn several_keys_are_of_one_state_and_a_message_has_a_limit() {
+    use crate::kv::Lookup;
+
+    let mut cluster = web();
+    for key in ["a", "b"] {
+        cluster.batch(Op::set(key, alloc::vec![0; 1 << 20])).expect("a write");
+    }
+    let mut look_up = |keys: Vec<Bytes>| match cluster.answer(Request::LookUp(keys, Read::Linearizable)) {
+        Answer::LookedUp(Ok(found)) => found.keys,
+        other => panic!("{other:?}"),
+    };
+    let found = look_up(["a", "b", "c"].map(Bytes::from).into());
+    assert!(matches!(found[..], [Lookup::Found(_), Lookup::LeftOut, Lookup::Absent]));
+    assert_eq!(look_up(alloc::vec!["c".into(); 20_000]).len(), 16_384);
+    assert_eq!(look_up(alloc::vec![alloc::vec![0; 4093].into(); 300]).len(), 256);
+}

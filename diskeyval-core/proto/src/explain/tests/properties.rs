@@ -57,7 +57,9 @@ fn some_status() -> impl Strategy<Value = Status> {
     let logs = (number(), number(), number(), number(), 0..2u128);
     let members = prop::collection::vec(some_member(), 0..6);
     (who, prop::option::of(some_id()), number(), logs, members).prop_map(
-        |(who, leader, term, logs, members)| Status { model_bytes: 0, memory: None,
+        |(who, leader, term, logs, members)| Status {
+            model_bytes: 0,
+            memory: None,
             node_id: who.0,
             incarnation: Incarnation(who.1),
             cluster_id: who.2.map(ClusterId),

@@ -60,26 +60,23 @@ fn status(status: &Value) -> String {
     let level = status.get("level").map(|level| format!(", level {level}")).unwrap_or_default();
     let keys = count(number(&status["keys"]), "key", "keys");
     let facts = format!(
-        "As {} sees it: {keys}{used}, revision {}{level}.",
+        "As {} sees it: {keys}{used}, revision {}{level}.{}",
         cell(&status["nodeId"]),
-        status["lastApplied"]
+        status["lastApplied"],
+        memory(status).unwrap_or_default()
     );
     let obstacles =
         items(&status["discovery"]["obstacles"]).iter().map(|why| format!("Discovery: {}", cell(why)));
-    let notes: String = std::iter::once(facts)
-        .chain(memory(status))
-        .chain(obstacles)
-        .map(|line| text::one_line(&line) + "\n")
-        .collect();
+    let notes: String =
+        std::iter::once(facts).chain(obstacles).map(|line| text::one_line(&line) + "\n").collect();
     format!("{}\n\n{}\n{notes}", text::one_line(&cell(verdict)), members(&status["members"], status))
 }
 
 fn memory(status: &Value) -> Option<String> {
     let of = |field: &str| status["memory"][field].as_u64().map(size);
-    let (resident, left, model) =
-        (of("residentBytes")?, of("availableBytes")?, size(number(&status["modelBytes"])));
-    let cgroup = of("cgroupBytes").map(|used| format!(", {used} in the cgroup")).unwrap_or_default();
-    Some(format!("Memory: {model} by the model, {resident} resident{cgroup}, {left} left."))
+    let (resident, model) = (of("residentBytes")?, size(number(&status["modelBytes"])));
+    let cgroup = of("cgroupBytes").map(|used| format!(", cgroup {used}")).unwrap_or_default();
+    Some(format!(" Memory: {resident} (model {model}{cgroup})."))
 }
 
 fn members(members: &Value, status: &Value) -> String {
