@@ -22,15 +22,15 @@ use crate::engine::Engine;
 pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader};
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
-pub use crate::kv::{JournalPage, JournalScope, Lookup, Lookups, Step, StepKind, Usage, is_lock_key};
+pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage, is_lock_key};
 pub use crate::mutants::Mutant;
 pub use crate::store::superblock::node_of_superblock;
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub use crate::tls::provider;
 pub use crate::types::config::MIN_MEMORY;
 pub use crate::types::{
-    Action, Age, BUCKETS, Begun, Condition, Kept, Latencies, Measured, Patch, TOUCHED, TTLS, compact,
-    counter, millis, whole,
+    Action, Age, BUCKETS, Begun, Condition, Kept, Latencies, Lookup, Lookups, Measured, Patch, TOUCHED, TTLS,
+    compact, counter, millis, whole,
 };
 use crate::types::{
     Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange,

@@ -17,11 +17,11 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::identity::Identity;
-use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Lookups, Page, Scan, View};
+use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Page, Scan, View};
 use crate::types::{
     Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId, Error,
-    Fault, FileName, Index, Instant, KeyRange, LeaseId, MemberChange, MemoryUsage, NodeId, OpId, Outcome,
-    Position, Status, Term, Ticket, Update, Versioned,
+    Fault, FileName, Index, Instant, KeyRange, LeaseId, Lookups, MemberChange, MemoryUsage, NodeId, OpId,
+    Outcome, Position, Status, Term, Ticket, Update, Versioned,
 };
 
 /// An event that the driver reports to the engine.

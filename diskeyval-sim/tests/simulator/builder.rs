@@ -23,7 +23,7 @@ struct Ticker {
     answers: u64,
     asks: u64,
     calm: bool,
-    /// Whether it violates a rule once a node has crashed.
+    /// Whether it violates a rule once a node has crashed in the fault phase.
     fragile: bool,
     fallen: bool,
     /// Whether it never finishes.
@@ -40,7 +40,7 @@ impl Program for Ticker {
         assert!(!hands.is_up(node));
         assert_eq!(hands.get(node, "k"), None, "it is down");
         self.ticks.remove(&node);
-        self.fallen = true;
+        self.fallen |= !self.calm;
     }
 
     fn wake_node(&mut self, hands: &mut Hands<'_, '_>, node: usize, tag: u64) {

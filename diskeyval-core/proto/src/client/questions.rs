@@ -14,13 +14,14 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use crate::io::{Answer, Read, Request, Watched};
-use crate::kv::{Connection, Lookup, Lookups, NextPage, Page, Scan, View, scan_is_over};
+use crate::kv::{Connection, NextPage, Page, Scan, View, scan_is_over};
 use crate::mutants::{Mutant, is, is_armed};
 use crate::requests::PendingRequests;
 use crate::transport::client_wire::{LOOKUPS, MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES, STATUS};
 use crate::transport::{ClientQuestion, ClientReply, Failure, PartOfScan};
 use crate::types::{
-    ClientKey, ClusterId, Error, Instant, KeyRange, Position, Refusal, Ticket, Update, Versioned, millis,
+    ClientKey, ClusterId, Error, Instant, KeyRange, Lookup, Lookups, Position, Refusal, Ticket, Update,
+    Versioned, millis,
 };
 
 /// The most questions at once.

@@ -15,14 +15,14 @@ use bytes::Bytes;
 
 use super::scans::{KeptScans, NoRoom, Worth};
 use crate::io::{Answer, Read, Request, Watched};
-use crate::kv::{Lookups, Machine, Scan, scan_is_over, update_bytes};
+use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::{Mutant, is};
 use crate::requests::{PendingRequests, Watches, check_part};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport};
 use crate::types::{
     Action, Asker, Batch, Begun, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry,
-    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Level, Limits, MAX_FRAME, MAX_OPERATIONS,
-    Measured, Op, OpResult, Operations, Payload, Refusal, Update, Write,
+    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Level, Limits, Lookups, MAX_FRAME,
+    MAX_OPERATIONS, Measured, Op, OpResult, Operations, Payload, Refusal, Update, Write,
 };
 
 /// The longest time that a request may take.

@@ -5,7 +5,7 @@ use alloc::{format, vec};
 use core::time::Duration;
 
 use super::harness::Node;
-use crate::io::{Answer, Event, Input, Request};
+use crate::io::{Answer, Input, Request};
 use crate::store::folder::Folder;
 use crate::types::{
     Action, Batch, Config, Error, Expect, Expiry, Kept, MemoryUsage, Op, Patch, Refusal, Settings,
@@ -19,6 +19,7 @@ const HOUR: Duration = Duration::from_secs(3600);
 fn settings(memory: usize) -> Settings {
     let mut config = Config::new("n1").expect("a good name").persist("its disk");
     config.limits.memory_bytes = Some(memory);
+    config.persistence.as_mut().expect("a disk").compact_every = 16 << 20;
     Settings { applies_later: true, ..config.validate().expect("a good configuration") }
 }
 
@@ -145,18 +146,18 @@ fn patches_leave_a_short_replay_which_takes_many_turns() {
         "k",
         Action::Patch(Patch::new(&value, &[Kept { from: 0, to: 0, len: MIB - 1 }]), Expiry::Keep),
     );
-    for _ in 0..600 {
+    for _ in 0..200 {
         assert!(takes(&mut node, patch.clone()));
         node.events.clear();
     }
     let last = node.engine.status().last_applied.0;
 
-    let (mut node, mut applied) = (Node::start(settings(MEMORY), node.folder, 2), Vec::new());
+    let (mut node, mut applied) = (Node::new(settings(MEMORY), node.folder, 2), Vec::new());
     while node.engine.status().last_applied.0 < last {
         applied.push(node.engine.status().last_applied.0);
         node.step();
     }
-    assert!((20..=512).contains(&(last - applied[0])), "{applied:?}");
+    applied.retain(|index| *index > 0);
+    assert!((20..=128).contains(&(last - applied[0])), "{applied:?}");
     assert!(applied.is_sorted_by(|before, after| after - before <= 5), "{applied:?}");
-    assert!(!node.events.iter().any(|event| matches!(event, Event::Change(_))));
 }

@@ -1,34 +1,12 @@
 //! Reads several keys from one state, for the transactions of remote clients.
 
-use alloc::vec::Vec;
-
 use bytes::Bytes;
 
 use super::Machine;
-use crate::types::Versioned;
+use crate::types::{Lookup, Lookups};
 
 /// An answer takes no further value once it has so many bytes.
 const MOST_BYTES: usize = 1 << 20;
-
-/// Keys at one revision, in the order of the request.
-#[derive(Clone, Debug, Hash)]
-pub struct Lookups {
-    /// The revision of the state.
-    pub revision: u64,
-    /// What each key is like. A client leaves out the last keys if they do not fit into one message.
-    pub keys: Vec<Lookup>,
-}
-
-/// What a key is like.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Lookup {
-    /// The key does not exist.
-    Absent,
-    /// The key has this value.
-    Found(Versioned),
-    /// The key exists, and the answer has no room for its value.
-    LeftOut,
-}
 
 impl Machine {
     /// Returns which keys exist, and as many of their values as fit into one answer.

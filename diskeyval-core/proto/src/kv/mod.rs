@@ -26,7 +26,6 @@ pub(crate) use history::{History, size as update_bytes};
 pub(crate) use journal::Journal;
 pub use journal::{JournalPage, JournalScope, Step, StepKind};
 pub use lock_keys::is_lock_key;
-pub use lookup::{Lookup, Lookups};
 pub(crate) use machine::{Applied, Checkpoint, Decision, Machine};
 pub(crate) use map::Map as Keys;
 pub(crate) use scan::{Connection, NextPage, scan_is_over};

@@ -5,6 +5,7 @@
 //! 2. A lease that is no longer valid is lost, and stays lost: the node ends it, in case the cluster still has it.
 //! 3. The end of a lease is repeated until the cluster has answered it. An outage hardly ages a lease, so its time to live is no limit.
 //! 4. A node that stops ends the leases of its program, as far as it can in its last moments.
+//! 5. While the end of a lease waits for unsettled writes, the lease is renewed. Otherwise it could expire before them.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -32,6 +33,8 @@ pub(super) struct Leases {
     /// When a lease has to be renewed, or is lost. Nothing has to be done before.
     next: Option<Instant>,
     is_renewing: bool,
+    /// The leases that the program has ended, and that are still renewed.
+    releasing: BTreeSet<u64>,
     /// Leases that have to be ended as soon as there is a number for that write.
     ended: Vec<Ended>,
     /// The program ends, so nothing is repeated any more.
@@ -50,6 +53,7 @@ enum Kept {
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Ended {
     id: LeaseId,
+    handle: u64,
     asker: Option<Asker>,
     deadline: Instant,
 }
@@ -78,7 +82,9 @@ impl Leases {
     fn put(&mut self, handle: u64, id: LeaseId, ttl: Duration, asked: Instant) {
         let (kept, valid_until) = Kept::held(id, ttl, asked);
         self.set(handle, Some(kept));
-        self.reports.push((handle, Some(valid_until)));
+        if !self.releasing.contains(&handle) {
+            self.reports.push((handle, Some(valid_until)));
+        }
     }
 
     /// Replaces or removes a lease, and returns what it was before.
@@ -100,6 +106,7 @@ impl Leases {
     fn remove(&mut self, handle: u64) -> Option<LeaseId> {
         match self.set(handle, None)? {
             Kept::Requested => None,
+            Kept::Held { .. } if self.releasing.remove(&handle) => None,
             Kept::Held { id, .. } => {
                 self.reports.push((handle, None));
                 Some(id)
@@ -141,10 +148,20 @@ impl PendingRequests {
 
     /// Ends a lease for the program.
     pub(crate) fn end_lease(&mut self, ticket: impl Into<Asker>, handle: u64, deadline: Instant) {
-        let was_lost = !self.leases.kept.contains_key(&handle);
+        let kept =
+            self.leases.kept.get(&handle).filter(|_| !self.leases.releasing.contains(&handle)).cloned();
+        if kept.is_none() {
+            return self.answer(ticket, Answer::LeaseEnded(Err(Refusal::LeaseEnded.into())));
+        }
         match self.leases.remove(handle) {
-            Some(id) => self.revoke([Ended { id, asker: Some(ticket.into()), deadline }]),
-            None if was_lost => self.answer(ticket, Answer::LeaseEnded(Err(Refusal::LeaseEnded.into()))),
+            Some(id) => {
+                if !self.unsettled.is_empty() {
+                    self.leases.set(handle, kept);
+                    self.leases.releasing.insert(handle);
+                }
+                self.revoke([Ended { id, handle, asker: Some(ticket.into()), deadline }]);
+            }
+
             None => self.answer(ticket, Answer::LeaseEnded(Ok(()))),
         }
     }
@@ -152,7 +169,7 @@ impl PendingRequests {
     /// Returns the handles of the leases that the program still wants.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn leases(&self) -> Vec<u64> {
-        self.leases.kept.keys().copied().collect()
+        self.leases.kept.keys().filter(|handle| !self.leases.releasing.contains(handle)).copied().collect()
     }
 
     /// Returns until when each lease is valid whose validity has changed; `None` means that it has ended.
@@ -191,7 +208,7 @@ impl PendingRequests {
 
     fn lose(&mut self, handle: u64) {
         if let Some(id) = self.leases.remove(handle) {
-            self.revoke([Ended { id, asker: None, deadline: self.now + ONE_ATTEMPT }]);
+            self.revoke([Ended { id, handle, asker: None, deadline: self.now + ONE_ATTEMPT }]);
         }
     }
 
@@ -245,7 +262,7 @@ impl PendingRequests {
             if let Some(id) = self.leases.remove(handle)
                 && !is(Mutant::LeasesOutliveAStop)
             {
-                self.leases.ended.push(Ended { id, asker: None, deadline: until });
+                self.leases.ended.push(Ended { id, handle, asker: None, deadline: until });
             }
         }
         self.revoke([]);
@@ -334,10 +351,11 @@ impl PendingRequests {
                 let is_repeated = results.as_ref().is_err_and(is_temporary)
                     && !self.leases.is_stopping
                     && !is(Mutant::ReleaseIsGivenUp);
-                for (place, Ended { id, asker, .. }) in ended.into_iter().enumerate() {
+                for (place, Ended { id, handle, asker, .. }) in ended.into_iter().enumerate() {
+                    self.leases.remove(handle);
                     if is_repeated {
                         let deadline = self.now + self.to_send.pause + ONE_ATTEMPT;
-                        self.leases.ended.push(Ended { id, asker: None, deadline });
+                        self.leases.ended.push(Ended { id, handle, asker: None, deadline });
                     }
                     let ended = match results.as_ref().map(|results| results.get(place)) {
                         Ok(Some(OpResult::Deleted { found: false })) => Err(Refusal::LeaseEnded.into()),
@@ -491,6 +509,25 @@ mod tests {
         let (seq, _) = sent(&mut requests);
         end(&mut requests, seq, 9, OpResult::Deleted { found: true });
         assert_eq!((requests.leases.deadline(), requests.has_writes()), (None, false));
+    }
+
+    #[test]
+    fn a_lease_is_renewed_while_its_end_waits_for_a_dropped_write() {
+        let mut requests = requests();
+        requests.leases.put(1, LeaseId(7), TTL, at(0));
+        requests.leases.plan(at(0));
+        requests.write(Ticket(1), crate::types::Command::set("k", "v"), at(99));
+        requests.was_sent();
+        requests.dropped(Ticket(1));
+        requests.end_lease(Ticket(2), 1, at(99));
+        requests.wake(at(0) + TTL / 2);
+        assert_eq!(sent(&mut requests), (3, [LeaseAction::Renew(LeaseId(7))].into()));
+        end(&mut requests, 3, 8, OpResult::Matched);
+        assert_eq!(requests.take_lease_reports().pop(), Some((1, None)));
+        end(&mut requests, 1, 9, OpResult::Set);
+        assert_eq!(sent(&mut requests), (2, [LeaseAction::Revoke(LeaseId(7))].into()));
+        end(&mut requests, 2, 10, OpResult::Deleted { found: true });
+        assert_eq!(requests.leases.deadline(), None);
     }
 
     #[test]

@@ -11,10 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::bounded::bounded;
 use crate::io::Read;
-use crate::kv::Lookup;
 use crate::types::{
-    BatchResult, Cause, ClientKey, ClusterId, KeyRange, LeaseId, MAX_KNOWN, Member, MemberStatus, NodeId,
-    Position, RevisionAges, Status, StoredStatus, Update, Versioned,
+    BatchResult, Cause, ClientKey, ClusterId, KeyRange, LeaseId, Lookup, MAX_KNOWN, Member, MemberStatus,
+    NodeId, Position, RevisionAges, Status, StoredStatus, Update, Versioned,
 };
 
 /// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, and 0.1.3 version 4.

@@ -1,7 +1,7 @@
 //! Ranges that take more than one page, and watches that read them.
 
 use super::*;
-use crate::types::Versioned;
+use crate::types::{Lookup, Versioned};
 
 fn keys(page: &crate::kv::Page) -> Vec<&[u8]> {
     page.pairs.iter().map(|(key, _)| &key[..]).collect()
@@ -157,8 +157,6 @@ fn a_watch_survives_that_no_node_is_there_after_a_gap() {
 
 #[test]
 fn several_keys_are_of_one_state_and_a_message_has_a_limit() {
-    use crate::kv::Lookup;
-
     let mut cluster = web();
     for key in ["a", "b"] {
         cluster.batch(Op::set(key, alloc::vec![0; 1 << 20])).expect("a write");
