@@ -440,7 +440,7 @@ impl Engine {
     fn admit_clients(&mut self) {
         let knows_leader = self.raft.leader().is_some();
         let has_leader = self.clients.have_leader(knows_leader, self.settings.election_timeout, self.now);
-        let most_pinned = self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
+        let most_pinned = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
         self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
             Phase::Running if self.autopilot.handover.is_some() => Some(CloseReason::Stopping),
@@ -454,6 +454,7 @@ impl Engine {
     }
 
     /// Passes an answer on to the program, or to the client that has asked.
+    #[inline(always)]
     fn pass_on(&mut self, asker: Asker, answer: Answer) {
         match asker {
             Asker::Program(ticket) => self.effects.push_back(Effect::Answer { ticket, answer }),

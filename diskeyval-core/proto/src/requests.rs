@@ -205,8 +205,9 @@ impl PendingRequests {
             sent: false,
             in_doubt: false,
         };
-        self.to_send.insert(seq, &write);
-        self.writes.push_back(Some(write));
+        if let Some(write) = self.writes.push_back_mut(Some(write)) {
+            self.to_send.insert(seq, write);
+        }
     }
 
     fn admit(&self, content: &Content, deadline: Instant) -> Result<(), Refusal> {

@@ -274,10 +274,15 @@ impl Transport {
     }
 
     /// Sets the cluster id that every hello contains. Links to nodes of another cluster are closed.
+    #[inline]
     pub(crate) fn set_cluster(&mut self, cluster: ClusterId) {
-        if self.hello.cluster == Some(cluster) {
-            return;
+        if self.hello.cluster != Some(cluster) {
+            self.change_cluster(cluster);
         }
+    }
+
+    #[cold]
+    fn change_cluster(&mut self, cluster: ClusterId) {
         self.hello.cluster = Some(cluster);
         let other =
             |link: &Link| link.partner().and_then(|partner| partner.cluster).filter(|its| *its != cluster);
@@ -289,10 +294,15 @@ impl Transport {
     }
 
     /// Refuses programs with a lower protocol version from now on, and closes the links to them.
+    #[inline]
     pub(crate) fn require_version(&mut self, version: u16) {
-        if self.hello.versions.0 >= version {
-            return;
+        if self.hello.versions.0 < version {
+            self.raise_version(version);
         }
+    }
+
+    #[cold]
+    fn raise_version(&mut self, version: u16) {
         self.hello.versions.0 = version;
         let is_old = |link: &Link| link.partner().is_some() && !link.speaks(version);
         let old: Vec<ConnId> =

@@ -157,9 +157,11 @@ impl Clients {
     }
 
     /// Drops the scans that clients have not continued in time, and those that keep more than `most_pinned` bytes alive.
-    pub(super) fn expire(&mut self, now: Instant, kv: &Machine, most_pinned: usize) {
-        self.scans.expire(now);
-        self.scans.limit_memory(kv, most_pinned);
+    pub(super) fn expire(&mut self, now: Instant, kv: &Machine, most_pinned: impl FnOnce() -> usize) {
+        if !self.scans.is_empty() {
+            self.scans.expire(now);
+            self.scans.limit_memory(kv, most_pinned());
+        }
     }
 
     /// A client has left. Nobody waits for the answers to its requests.

@@ -280,7 +280,7 @@ impl Engine {
 
     // Another state, or other members.
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_cluster(&mut self) {
         let genesis = self.raft.log().genesis().filter(|_| self.raft.is_bootstrapped());
         if let Some(cluster) = genesis.map(|genesis| genesis.cluster) {

@@ -64,9 +64,14 @@ impl Memory {
     /// Copies the next slice if it is due.
     #[inline]
     pub(super) fn tick(&mut self, now: Instant, kv: &mut Machine) {
-        if self.deadline().is_some_and(|at| at <= now)
-            && let Some((from, _)) = self.next.take()
-        {
+        if self.deadline().is_some_and(|at| at <= now) {
+            self.copy_slice(now, kv);
+        }
+    }
+
+    #[cold]
+    fn copy_slice(&mut self, now: Instant, kv: &mut Machine) {
+        if let Some((from, _)) = self.next.take() {
             let (bytes, next) = kv.relocate(&from, SLICE);
             self.allowance = self.allowance.saturating_sub(bytes);
             self.next = next.map(|key| (key, now + PAUSE));

@@ -67,6 +67,10 @@ pub(super) enum Worth {
 pub(super) struct NoRoom;
 
 impl KeptScans {
+    pub(super) fn is_empty(&self) -> bool {
+        self.pages.is_empty()
+    }
+
     /// Takes out a page that was kept for a client. `None`: it is not here. The page that follows takes its place in the same turn.
     pub(super) fn take(&mut self, conn: ConnId, number: u64) -> Option<Scan> {
         self.pages.get(&number).filter(|kept| kept.conn == conn)?;

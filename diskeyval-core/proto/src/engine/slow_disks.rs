@@ -115,6 +115,7 @@ impl DiskTimes {
         }
     }
 
+    #[inline(always)]
     pub(super) fn received(&mut self, from: &NodeId, pledge: &Pledge, now: Instant) {
         let Some(peer) = self.peer(from) else { return };
         let began = match pledge {

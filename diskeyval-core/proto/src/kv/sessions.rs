@@ -53,12 +53,14 @@ impl Sessions {
 
     /// Checks whether a write has been applied before. Its entry declares all numbers below `floor` as ended, so
     /// their results are dropped.
+    #[inline(always)]
     pub(crate) fn check_repeat(&mut self, id: SessionId, seq: u64, floor: u64) -> Verdict {
         let Some(session) = self.open.get_mut(&id) else { return Verdict::NoSession };
         session.answers.check_repeat((id, seq, floor), WINDOW)
     }
 
     /// Records the result of a new write.
+    #[inline(always)]
     pub(crate) fn record(&mut self, id: SessionId, seq: u64, result: WriteResult) {
         if let Some(session) = self.open.get_mut(&id) {
             session.answers.record((id, seq), result);

@@ -25,7 +25,7 @@ impl SendQueue {
     }
 
     /// Puts a write at its place.
-    #[inline]
+    #[inline(always)]
     pub(super) fn insert(&mut self, seq: u64, write: &PendingWrite) {
         let passes = write.content.renews_leases() || write.ends_leases() && is(Mutant::ReleaseOvertakes);
         let queue = if passes { &mut self.renewals } else { &mut self.writes };

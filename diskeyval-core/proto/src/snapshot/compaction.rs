@@ -219,6 +219,7 @@ impl Compaction {
     }
 
     /// Notes a durable snapshot, and answers the requests for it.
+    #[inline(always)]
     pub(super) fn note_durable(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
         let durable = raft.store().durable_snapshot();
         if durable.index <= self.durable.index {

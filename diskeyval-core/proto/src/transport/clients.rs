@@ -302,14 +302,20 @@ impl Transport {
     }
 
     /// Disconnects all clients, and serves none until this is called without a reason.
+    #[inline(always)]
     pub(crate) fn serve_clients(&mut self, refusal: Option<CloseReason>) {
+        if refusal.is_some() || self.clients.refusal.is_some() {
+            self.set_refusal(refusal);
+        }
+    }
+
+    #[cold]
+    fn set_refusal(&mut self, refusal: Option<CloseReason>) {
         if let Some(why) = &refusal {
             let conns: Vec<ConnId> = self.clients.links.keys().copied().collect();
             conns.into_iter().for_each(|conn| self.close_client(conn, why.clone()));
         }
-        if refusal.is_some() || self.clients.refusal.is_some() {
-            self.clients.refusal = refusal;
-        }
+        self.clients.refusal = refusal;
     }
 
     /// Disconnects the clients that are gone, or read nothing.

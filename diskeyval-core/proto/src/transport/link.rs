@@ -5,7 +5,6 @@ use core::time::Duration;
 use bytes::{Bytes, BytesMut};
 
 use crate::mutants::{Mutant, is, mutate};
-use crate::raft::{Pledge, Received};
 use crate::transport::frame::{FrameDecoder, TooLarge};
 use crate::transport::wire::{Frame, Hello};
 use crate::types::{
@@ -222,14 +221,11 @@ impl Link {
                 if self.partner().is_some() {
                     self.note_received(now);
                 }
-                let frame = Frame::parse(&body).map(Some).map_err(|_| CloseReason::Malformed);
                 // The socket may take no bytes for seconds while the peer reads what the system has buffered.
-                if self.unsent > 0
-                    && matches!(&frame, Ok(Some(Frame::Raft(Received::Pledge(pledge)))) if !matches!(pledge, Pledge::VoteRequest(_)))
-                {
+                if self.unsent > 0 && Frame::is_reply(&body) {
                     self.has_moved(now);
                 }
-                frame
+                Frame::parse(&body).map(Some).map_err(|_| CloseReason::Malformed)
             }
             Err(TooLarge { size, limit }) => Err(CloseReason::FrameTooLarge { size, limit }),
         }

@@ -252,6 +252,11 @@ impl Frame {
         Ok(frame)
     }
 
+    /// Returns `true` if a body has the tags of a pledge other than a vote request. Its sender has read a message of this node.
+    pub(super) fn is_reply(body: &[u8]) -> bool {
+        matches!(body, [6, 1..=u8::MAX, ..])
+    }
+
     /// Decodes the beginning of a body. The frame lacks what follows its header: entries, or a payload.
     #[cfg(any(test, feature = "record"))]
     pub(crate) fn parse_head(start: &[u8]) -> Option<Frame> {
@@ -533,5 +538,15 @@ mod tests {
         fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
             let _ = Frame::parse(&Bytes::from(bytes));
         }
+    }
+
+    #[test]
+    fn only_replies_show_that_a_peer_reads() {
+        let is_reply = |head: Head| Frame::is_reply(&postcard::to_allocvec(&head).expect("memory"));
+        let (term, last) = (crate::types::Term(1), EntryId::default());
+        let request =
+            crate::raft::VoteRequest { term, pre: true, last, handed_over: false, configuration: last };
+        assert!(is_reply(Head::Pledge(Pledge::Appended { term, matched: Index(1) })));
+        assert!(!is_reply(Head::Pledge(Pledge::VoteRequest(request))) && !is_reply(Head::Ping));
     }
 }

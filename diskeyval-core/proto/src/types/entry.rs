@@ -112,11 +112,9 @@ impl Content {
     }
 
     /// Returns `true` for the batches that renew the leases of a node.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn renews_leases(&self) -> bool {
-        let Content::Batch(operations) = self else { return false };
-        operations.first_key().is_empty()
-            && operations.iter().all(|op| matches!(op.action, Action::Lease(LeaseAction::Renew(_))))
+        matches!(self, Content::Batch(operations) if operations.are_renewals())
     }
 
     /// Returns the level of an entry with this content.
@@ -125,6 +123,13 @@ impl Content {
             Content::Command(_) => Level::One,
             Content::Batch(operations) => operations.level,
         }
+    }
+}
+
+impl Operations {
+    fn are_renewals(&self) -> bool {
+        self.first_key().is_empty()
+            && self.iter().all(|op| matches!(op.action, Action::Lease(LeaseAction::Renew(_))))
     }
 }
 
