@@ -212,4 +212,13 @@ mod tests {
         backlog.push(&update(size));
         assert!(backlog.pop().is_some_and(|notice| notice.change().is_some()));
     }
+
+    #[test]
+    fn a_node_with_little_memory_keeps_fewer_events() {
+        let mut limits = Limits::default();
+        limits.buffer_bytes = 20 << 20;
+        let mut backlog = fit_backlog(Backlog::default(), &limits);
+        (0..25).for_each(|_| backlog.push(&update((1 << 20) - 1)));
+        assert_eq!(backlog.waiting.back(), Some(&Notice::Lagged { missed: 5 }));
+    }
 }

@@ -145,6 +145,11 @@ impl Cluster {
                         let at = self.world.now + self.delay_to_client;
                         self.to_client.push_back((at, Input::Closed { conn, why }));
                     }
+                    // The last messages of a connection still arrive.
+                    effect @ Effect::Close { conn, .. } if self.late != Some(node) => {
+                        while self.world.deliver(conn).is_some() {}
+                        self.world.perform(node, effect);
+                    }
                     effect => _ = self.world.perform(node, effect),
                 }
             }

@@ -78,3 +78,22 @@ fn open_transactions_count_for_the_buffers() {
         replies[3]
     );
 }
+
+#[test]
+fn a_list_of_keys_stays_within_the_buffers() {
+    let mut local = LocalRedis::default();
+    let settings =
+        Settings { max_key: 1000, max_value: 1000, buffer_bytes: Some(200_000), ..Default::default() };
+    local.server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
+    let id = connect(&mut local, 8);
+    for key in 0..400 {
+        assert_eq!(ask_as(&mut local, id, &[&format!("SET {key:0900} v")]), "+OK\r\n");
+    }
+    assert!(ask_as(&mut local, id, &["KEYS *"]).contains("bufferBytes"));
+    let page = ask_as(&mut local, id, &["SCAN 0 COUNT 1000000"]);
+    assert!(
+        (50_000..200_000).contains(&page.len()) && page.lines().nth(2) != Some("0"),
+        "{} bytes",
+        page.len()
+    );
+}

@@ -95,3 +95,37 @@ fn a_client_gets_the_status_of_its_node_unless_that_is_older() {
     let refused = cluster.answer(Request::Status);
     assert!(matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::ByNode { .. })))), "{refused:?}");
 }
+
+#[test]
+fn a_removed_node_sends_its_client_away_before_it_has_applied_the_removal() {
+    let mut cluster = web();
+    let leader = cluster.leader();
+    let node = cluster.connect_to(|node| node != leader);
+    // Without an acknowledgement, the leader tells the node nothing of the commit.
+    cluster.late = Some(node);
+    let request =
+        Request::ChangeMembers { change: crate::MemberChange::Remove { node: cluster.status(node).node_id } };
+    cluster.world.nodes[leader].inbox.push(Input::Ask { ticket: Ticket(1), request, budget: WITHIN });
+    cluster.run(Duration::from_millis(200));
+    assert!(cluster.status(node).last_applied < cluster.status(leader).last_applied);
+    assert!(cluster.link().is_none_or(|(_, present)| present != node));
+}
+
+#[test]
+fn a_client_stays_with_its_node_while_a_large_write_crosses_a_narrow_link() {
+    let mut cluster = web();
+    assert!(cluster.batch(Op::set("k", "opens the session")).is_ok());
+    let link = cluster.link();
+    cluster.delay_to_node = STEP;
+    let write = cluster.ask(Request::Batch(Op::set("k", alloc::vec![0; 1 << 20]).into()));
+    cluster.step();
+    let Some((at, node, Input::Received { conn, bytes })) = cluster.to_node.pop_back() else {
+        panic!("no write")
+    };
+    for (nth, piece) in (0..).zip(bytes.chunks(16 << 10)) {
+        let input = Input::Received { conn, bytes: bytes.slice_ref(piece) };
+        cluster.to_node.push_back((at + Duration::from_millis(60) * nth, node, input));
+    }
+    assert!(matches!(cluster.answer_to(write), Answer::Batched(Ok(_))));
+    assert_eq!(cluster.link(), link);
+}
