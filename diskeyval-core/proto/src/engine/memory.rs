@@ -47,7 +47,9 @@ impl Memory {
         self.usual_excess = if is_first { excess } else { self.usual_excess.min(excess) };
         self.allowance = usage.available_bytes.saturating_sub(limit / 32) / 2;
         let worth = LEAST_EXCESS.min(limit / 16).max(kv.bytes() / 2);
-        let is_wasteful = excess - self.usual_excess > worth || usage.available_bytes < limit / 4;
+        // Copying slows writes, which a process far below its limit need not pay for.
+        let has_grown = excess - self.usual_excess > worth && usage.resident_bytes > limit / 4;
+        let is_wasteful = has_grown || usage.available_bytes < limit / 4;
         // Without changes of keys, the excess is not theirs.
         if self.next.is_none() && is_wasteful && kv.touched().abs_diff(self.touched_then) > worth as u64 {
             (self.next, self.usual_excess, self.touched_then) =
