@@ -4,75 +4,63 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
-// Recorded histories and their checker, which do not depend on the core.
-mod checks;
-pub mod history;
-pub mod linear;
-pub mod lines;
-pub mod report;
+// Each folder uses only those above it.
+mod checker;
+
+#[cfg(any(feature = "testing", feature = "processes"))]
+mod schedule;
+
+#[cfg(feature = "timeline")]
+mod trace;
 
 #[cfg(feature = "testing")]
-pub mod builder;
-#[cfg(any(feature = "testing", feature = "processes"))]
-pub mod choice;
+mod env;
+
 #[cfg(feature = "testing")]
-mod clients;
-#[cfg(feature = "conformance")]
-pub mod conformance;
+mod rules;
+
 #[cfg(feature = "testing")]
-pub mod coverage;
+mod workload;
+
 #[cfg(feature = "testing")]
-pub mod draw;
+mod cluster;
+
 #[cfg(feature = "testing")]
-pub mod explore;
+mod scenario;
+
 #[cfg(feature = "testing")]
-pub mod faults;
+mod search;
+
 #[cfg(feature = "testing")]
-pub mod hunt;
-#[cfg(feature = "testing")]
-pub mod images;
-#[cfg(feature = "testing")]
-pub mod invariants;
-#[cfg(feature = "timeline")]
-pub mod notes;
-#[cfg(feature = "testing")]
-pub mod observe;
-#[cfg(feature = "timeline")]
-pub mod picture;
-#[cfg(feature = "testing")]
-pub mod plan;
-#[cfg(feature = "testing")]
-pub mod procedures;
+mod api;
+
 #[cfg(feature = "processes")]
 #[doc(hidden)]
 pub mod processes;
-#[cfg(feature = "testing")]
-pub mod program;
-#[cfg(feature = "testing")]
-pub mod recordings;
+
+#[cfg(feature = "conformance")]
+pub mod conformance;
+
 #[cfg(feature = "testing")]
 #[doc(hidden)]
 pub mod replicas;
-#[cfg(feature = "testing")]
-pub mod run;
-#[cfg(feature = "testing")]
-pub mod shrink;
-#[cfg(feature = "proptest")]
-pub mod strategies;
-#[cfg(feature = "testing")]
-mod tasks;
-#[cfg(feature = "testing")]
-pub mod testing;
-#[cfg(feature = "timeline")]
-mod time;
-#[cfg(feature = "timeline")]
-pub mod timeline;
-#[cfg(feature = "testing")]
-mod world;
 
+pub use checker::history::History;
+pub use checker::report::{Report, check};
+pub use checker::{history, linear, lines, report};
+#[cfg(any(feature = "testing", feature = "processes"))]
+pub use schedule::choice;
+#[cfg(feature = "proptest")]
+pub use search::strategies;
+#[cfg(feature = "timeline")]
+pub use trace::{notes, picture, timeline};
 #[cfg(feature = "testing")]
-pub use builder::Sim;
-pub use history::History;
-pub use report::{Report, check};
-#[cfg(feature = "testing")]
-pub use testing::test;
+pub use {
+    api::{builder, builder::Sim, testing, testing::test},
+    rules::invariants,
+    scenario::{recordings, run},
+    schedule::{draw, faults, plan},
+    search::{explore, hunt, images, shrink},
+    trace::{coverage, observe},
+    workload::{procedures, program},
+};

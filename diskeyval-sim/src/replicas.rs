@@ -11,11 +11,11 @@ mod world;
 
 use core::ops::Range;
 
-use crate::choice::Choices;
-use crate::coverage::Coverage;
-use crate::observe::Violation;
-use crate::run::Ran;
-use crate::run::caught::catch;
+use crate::scenario::run::Ran;
+use crate::scenario::run::caught::catch;
+use crate::schedule::choice::Choices;
+use crate::trace::coverage::Coverage;
+use crate::trace::observe::Violation;
 
 pub use explore::{SCOPES, explore};
 use world::{Options, World};

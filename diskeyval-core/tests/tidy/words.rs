@@ -138,7 +138,7 @@ const ABSENT: &[Absent] = &[
     Absent {
         within: SIM,
         // This uses hash tables with a fixed hasher, whose order means nothing.
-        but: &["diskeyval-sim/src/linear/search.rs"],
+        but: &["diskeyval-sim/src/checker/linear/search.rs"],
         words: &["HashMap", "HashSet", "RandomState", "DefaultHasher"],
         why: "an order that differs from run to run would make replays differ",
     },
@@ -166,9 +166,9 @@ const ABSENT: &[Absent] = &[
         // be sent to other threads, so what they share in a simulation is as if they were.
         but: &[
             SIM_COMMAND,
-            "diskeyval-sim/src/hunt.rs",
-            "diskeyval-sim/src/explore/search.rs",
-            "diskeyval-sim/src/tasks/timers.rs",
+            "diskeyval-sim/src/search/hunt.rs",
+            "diskeyval-sim/src/search/explore/search.rs",
+            "diskeyval-sim/src/workload/tasks/timers.rs",
             SUITE,
             SUITE_PARTS,
             PROCESSES,

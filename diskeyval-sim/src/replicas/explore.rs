@@ -11,8 +11,8 @@ use diskeyval_core::Part;
 use super::rules::VOTERS;
 use super::world::{MS, Options, SECOND, World};
 use super::{Scenario, run_in};
-use crate::choice::Choices;
-use crate::observe::Violation;
+use crate::schedule::choice::Choices;
+use crate::trace::observe::Violation;
 
 /// The names of the scopes.
 pub const SCOPES: [&str; 2] = ["discovery-founding", "discovery-replacing"];

@@ -5,7 +5,7 @@ use core::time::Duration;
 use diskeyval_core::{Address, Config, Engine, NodeId, Request, Seed};
 
 use super::world::{SECOND, World};
-use crate::world::disk::Disk;
+use crate::env::disk::Disk;
 
 /// A place for a process, with its address and its volume.
 #[derive(Clone)]

@@ -9,7 +9,7 @@ use diskeyval_core::{
 };
 
 use super::world::{SECOND, World};
-use crate::observe::Violation;
+use crate::trace::observe::Violation;
 
 /// The defaults of the replicas.
 pub(super) const VOTERS: usize = 3;

@@ -8,7 +8,7 @@ use super::Scenario;
 use super::platform::Listing;
 use super::rules::VOTERS;
 use super::world::{MS, SECOND, World};
-use crate::observe::Violation;
+use crate::trace::observe::Violation;
 
 type Checked = Result<(), Violation>;
 

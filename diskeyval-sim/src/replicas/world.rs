@@ -14,8 +14,8 @@ use super::Trace;
 use super::explore::Move;
 use super::platform::{Listing, Replica};
 use super::rules::Book;
-use crate::choice::Choices;
-use crate::observe::Violation;
+use crate::schedule::choice::Choices;
+use crate::trace::observe::Violation;
 
 pub(super) const MS: Duration = Duration::from_millis(1);
 pub(super) const SECOND: Duration = Duration::from_secs(1);

@@ -11,7 +11,7 @@ use super::super::AGES;
 use super::super::calls::{Events, Node};
 use super::super::fixture::Fixture;
 use crate::check;
-use crate::history::{Action, Event as Told, History, Operation, Outcome, Record};
+use crate::checker::history::{Action, Event as Told, History, Operation, Outcome, Record};
 use crate::processes::lock;
 
 const CLIENTS: u64 = 9;

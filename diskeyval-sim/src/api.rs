@@ -1,0 +1,4 @@
+//! Simulations of the programs of users.
+
+pub mod builder;
+pub mod testing;

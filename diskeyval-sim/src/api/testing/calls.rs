@@ -1,0 +1,127 @@
+//! Records the calls of a test's processes as a history.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use diskeyval_core::inspect::operation::{self, Effect, Needs, operations};
+use diskeyval_core::text::escape;
+use diskeyval_core::{Answer, Batch, Command, Error, Expect, Expiry, Outcome as Written, Request, Ticket};
+
+use crate::History;
+use crate::checker::history::{Action, Operation, Outcome, Record};
+use crate::scenario::run::{OWN_KEY, outside};
+use crate::trace::observe::Time;
+use crate::workload::tasks::{CallLog, Place};
+
+#[derive(Default)]
+pub(super) struct Calls {
+    /// Their outcomes are unknown until they are answered.
+    operations: BTreeMap<Ticket, Operation>,
+    /// The keys with a change that a history cannot express.
+    left_out: BTreeSet<String>,
+}
+
+impl Calls {
+    pub(super) fn history(&self) -> History {
+        let is_left_out = |key: &str| self.left_out.contains(key) || [OWN_KEY, outside::KEY].contains(&key);
+        self.operations.values().filter(|op| !is_left_out(&op.key)).cloned().map(Record::Operation).collect()
+    }
+}
+
+fn text(bytes: &[u8]) -> String {
+    escape(bytes).to_string()
+}
+
+fn swap(expect: &Expect, value: Option<&Bytes>) -> Option<Action> {
+    let expect = match expect {
+        Expect::Absent => None,
+        Expect::Value(value) => Some(text(value)),
+        Expect::Revision(_) => return None,
+    };
+    Some(Action::CompareAndSet { expect, value: value.map(|value| text(value)), outcome: Outcome::Unknown })
+}
+
+/// Returns the keys that a request reads alone or changes, each with its action if a history has one.
+fn actions(request: &Request) -> Vec<(Bytes, Option<Action>)> {
+    let (key, action) = match request {
+        Request::Get { key, .. } => (key, Some(Action::Get { outcome: Outcome::Unknown })),
+        Request::Write(Command::Set { key, value }) => {
+            (key, Some(Action::Set { value: text(value), outcome: Outcome::Unknown }))
+        }
+        Request::Write(Command::Delete { key }) => (key, Some(Action::Delete { outcome: Outcome::Unknown })),
+        Request::Write(Command::CompareAndSet { key, expect, value }) => (key, swap(expect, Some(value))),
+        Request::Batch(batch) => return actions_of_batch(batch),
+        _ => return Vec::new(),
+    };
+    vec![(key.clone(), action)]
+}
+
+fn actions_of_batch(batch: &Batch) -> Vec<(Bytes, Option<Action>)> {
+    let changes = operations(batch).filter(|op| !matches!(op.effect, Effect::Check | Effect::CheckNone));
+    let action = |op: operation::Operation| match (batch.len(), &op.effect, &op.needs) {
+        (1, Effect::Set(value, Expiry::Keep | Expiry::Never), Needs::Like(expect)) => {
+            (op.key.clone(), swap(expect, Some(value)))
+        }
+        (1, Effect::Delete, Needs::Like(expect @ Expect::Value(_))) => (op.key.clone(), swap(expect, None)),
+        _ => (op.key, None),
+    };
+    changes.map(action).collect()
+}
+
+fn outcome<T, U>(result: &Result<T, Error>, convert: impl FnOnce(&T) -> U) -> Outcome<U> {
+    match result {
+        Ok(result) => Outcome::Ok(convert(result)),
+        Err(Error::Refused(_)) => Outcome::Refused,
+        Err(Error::Unknown(_)) => Outcome::Unknown,
+    }
+}
+
+impl CallLog for Calls {
+    fn asked(&mut self, at: Time, place: Place, ticket: Ticket, request: &Request) {
+        let client = match place {
+            Place::Node(node) => node as u64 + 1,
+            Place::Client(client) => client,
+            Place::Outside => 0,
+        };
+        for (key, action) in actions(request) {
+            let key = text(&key);
+            match action {
+                Some(action) => {
+                    let operation =
+                        Operation { client, key, action, call: at.0, returned: None, revision: None };
+                    self.operations.insert(ticket, operation);
+                }
+                None => _ = self.left_out.insert(key),
+            }
+        }
+    }
+
+    fn answered(&mut self, at: Time, ticket: Ticket, answer: &Answer) {
+        let Some(operation) = self.operations.get_mut(&ticket) else { return };
+        operation.returned = Some(at.0);
+        operation.revision = match answer {
+            Answer::Read(Ok(found)) => found.as_ref().map(|found| found.revision),
+            Answer::Written(Ok(written)) => Some(written.revision()),
+            Answer::Batched(Ok(result)) => Some(result.revision),
+            _ => None,
+        };
+        match (&mut operation.action, answer) {
+            (Action::Get { outcome: read }, Answer::Read(result)) => {
+                *read = outcome(result, |found| found.as_ref().map(|found| text(&found.value)));
+            }
+            (Action::Set { outcome: set, .. }, Answer::Written(result)) => *set = outcome(result, |_| ()),
+            (
+                Action::Delete { outcome: changed } | Action::CompareAndSet { outcome: changed, .. },
+                Answer::Written(result),
+            ) => {
+                *changed = outcome(result, |written| {
+                    matches!(written, Written::Swapped { .. } | Written::Deleted { found: true, .. })
+                });
+            }
+            (Action::CompareAndSet { outcome: changed, .. }, Answer::Batched(result)) => {
+                *changed = outcome(result, |result| result.applied);
+            }
+            _ => {}
+        }
+    }
+}

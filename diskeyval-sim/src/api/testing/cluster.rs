@@ -1,0 +1,239 @@
+//! What a test can do with its simulated cluster.
+
+use core::cell::{Cell, RefCell};
+use core::future::{Future, poll_fn};
+use core::pin::Pin;
+use core::task::{Context, Poll, Waker};
+use core::time::Duration;
+use std::rc::Rc;
+
+use diskeyval_core::host::Handle;
+
+use super::calls::Calls;
+use crate::History;
+use crate::cluster::CLIENTS_OF_TESTS;
+use crate::workload::tasks::{Executor, Place, Task};
+
+/// Makes the task that runs in a process.
+pub(super) type Service = Box<dyn Fn(Handle) -> Task>;
+
+/// The simulated cluster, as a test sees it.
+///
+/// Its methods take functions of a node or client. That is a `diskeyval_smol::Node`, `Client` or `AnyStore`, or any other type that is
+/// made from a [`Handle`]. All its calls and timers are simulated, except for certificates and for the events of changed keys.
+#[derive(Clone)]
+pub struct Cluster {
+    shared: Rc<Shared>,
+    /// Has the timers of the test.
+    outside: Handle,
+}
+
+/// What a test shares with its run.
+pub(super) struct Shared {
+    pub(super) executor: Rc<Executor>,
+    pub(super) asked: RefCell<Asked>,
+    calls: Rc<RefCell<Calls>>,
+    has_recovered: Cell<bool>,
+    /// The tasks that wait for the recovery.
+    waiting: RefCell<Vec<Waker>>,
+    /// What the test itself waits for.
+    waits: RefCell<Vec<Rc<str>>>,
+}
+
+/// What a test has asked for.
+#[derive(Default)]
+pub(super) struct Asked {
+    /// What runs in the process of each node.
+    pub(super) services: Vec<Service>,
+    /// What waits for a leader, to run there once.
+    pub(super) calls: Vec<Box<dyn FnOnce(Handle) -> Task>>,
+    pub(super) new_clients: Vec<(u64, Service)>,
+    clients: u64,
+}
+
+impl Shared {
+    pub(super) fn new() -> Shared {
+        let calls = Rc::<RefCell<Calls>>::default();
+        Shared {
+            executor: Rc::new(Executor { log: Some(calls.clone()), ..Executor::default() }),
+            asked: RefCell::default(),
+            calls,
+            has_recovered: Cell::new(false),
+            waiting: RefCell::default(),
+            waits: RefCell::default(),
+        }
+    }
+
+    pub(super) fn recover(&self) {
+        self.has_recovered.set(true);
+        self.waiting.take().into_iter().for_each(Waker::wake);
+    }
+
+    /// Notes what the test waits for, until the result is dropped.
+    fn note_wait(&self, what: &str) -> Rc<str> {
+        let (wait, mut waits) = (Rc::<str>::from(what), self.waits.borrow_mut());
+        if self.executor.place.get() == Place::Outside {
+            waits.retain(|other| Rc::strong_count(other) > 1);
+            waits.push(wait.clone());
+        }
+        wait
+    }
+
+    pub(super) fn waits(&self) -> Vec<Rc<str>> {
+        self.waits.borrow().iter().filter(|wait| Rc::strong_count(wait) > 1).cloned().collect()
+    }
+}
+
+/// Calls the function only when its process runs.
+fn service<N: From<Handle>, F: Future<Output = ()> + 'static>(
+    function: impl Fn(N) -> F + 'static,
+) -> Service {
+    let function = Rc::new(function);
+    Box::new(move |handle| {
+        let function = function.clone();
+        Box::pin(async move { function(handle.into()).await })
+    })
+}
+
+impl Cluster {
+    pub(super) fn new(shared: Rc<Shared>, outside: Handle) -> Cluster {
+        Cluster { shared, outside }
+    }
+
+    /// Runs a function in the process of each node. It is dropped when the process dies, and called again in the next one.
+    pub fn on_each_node<N: From<Handle>, F: Future<Output = ()> + 'static>(
+        &self,
+        service: impl Fn(N) -> F + 'static,
+    ) {
+        self.shared.asked.borrow_mut().services.push(self::service(service));
+    }
+
+    /// Starts a remote client, and runs a function in its process. It is dropped when the process dies, and called again in the next
+    /// one.
+    ///
+    /// # Panics
+    /// If the test has 16 clients already.
+    pub fn on_new_client<C: From<Handle>, F: Future<Output = ()> + 'static>(
+        &self,
+        service: impl Fn(C) -> F + 'static,
+    ) {
+        let mut asked = self.shared.asked.borrow_mut();
+        let number = CLIENTS_OF_TESTS.start + asked.clients;
+        assert!(CLIENTS_OF_TESTS.contains(&number), "a test can have {} remote clients", asked.clients);
+        asked.clients += 1;
+        asked.new_clients.push((number, self::service(service)));
+    }
+
+    /// Runs a function in the process of the leader, as soon as there is one. Returns `None` if that process dies first.
+    pub async fn on_leader<N: From<Handle>, F: Future<Output: 'static> + 'static>(
+        &self,
+        call: impl FnOnce(N) -> F + 'static,
+    ) -> Option<F::Output> {
+        let (sender, mut result) = JoinHandle::new(&self.shared);
+        result.wait = Some(self.shared.note_wait("a function of `on_leader`"));
+        let call =
+            move |handle: Handle| Box::pin(async move { sender.send(call(handle.into()).await) }) as Task;
+        self.shared.asked.borrow_mut().calls.push(Box::new(call));
+        result.await
+    }
+
+    /// Runs a future beside the caller, in the same process: it is paused with that process, and dies with it. Use this in the place
+    /// of `tokio::spawn`.
+    pub fn spawn<T: 'static>(&self, future: impl Future<Output = T> + 'static) -> JoinHandle<T> {
+        let (sender, result) = JoinHandle::new(&self.shared);
+        self.shared.executor.spawned.borrow_mut().push(Box::pin(async move { sender.send(future.await) }));
+        result
+    }
+
+    /// Waits until the faults are over, and a majority serves again.
+    pub async fn recovered(&self) {
+        let check = poll_fn(|context| {
+            if self.shared.has_recovered.get() {
+                return Poll::Ready(());
+            }
+            let mut waiting = self.shared.waiting.borrow_mut();
+            if !waiting.iter().any(|other| other.will_wake(context.waker())) {
+                waiting.push(context.waker().clone());
+            }
+            Poll::Pending
+        });
+        check.await;
+    }
+
+    /// Returns the simulated time since the start of the run. No process could know it: a service uses the clock of its node.
+    pub fn now(&self) -> Duration {
+        Duration::from_nanos(self.outside.now().as_nanos())
+    }
+
+    /// Waits for simulated time.
+    pub async fn sleep(&self, span: Duration) {
+        let _wait = self.shared.note_wait(&format!("a `sleep` of {span:?}"));
+        self.outside.sleep(span).await;
+    }
+
+    /// Returns the calls of all nodes and clients so far, for [`check`](crate::check), which needs a different value in each write.
+    ///
+    /// The history has the keys that were only changed by `set`, `delete`, and comparisons of their values. It has every read of such a
+    /// key, so the checker also finds a stale `Read::Local`.
+    pub fn history(&self) -> History {
+        self.shared.calls.borrow().history()
+    }
+}
+
+/// The result of a task of [`Cluster::spawn`]; `None` if its process has died first. Dropping this lets the task go on.
+pub struct JoinHandle<T> {
+    slot: Rc<RefCell<Slot<T>>>,
+    shared: Rc<Shared>,
+    wait: Option<Rc<str>>,
+}
+
+struct Slot<T> {
+    result: Option<T>,
+    is_finished: bool,
+    waker: Option<Waker>,
+}
+
+/// The task's end of a [`JoinHandle`].
+struct Sender<T>(Rc<RefCell<Slot<T>>>);
+
+impl<T> Sender<T> {
+    fn send(self, result: T) {
+        self.0.borrow_mut().result = Some(result);
+    }
+}
+
+impl<T> Drop for Sender<T> {
+    fn drop(&mut self) {
+        let mut slot = self.0.borrow_mut();
+        slot.is_finished = true;
+        slot.waker.take().into_iter().for_each(Waker::wake);
+    }
+}
+
+impl<T> JoinHandle<T> {
+    fn new(shared: &Rc<Shared>) -> (Sender<T>, JoinHandle<T>) {
+        let slot = Rc::new(RefCell::new(Slot { result: None, is_finished: false, waker: None }));
+        (Sender(slot.clone()), JoinHandle { slot, shared: shared.clone(), wait: None })
+    }
+
+    /// Returns `true` if the task has ended, or has died with its process.
+    pub fn is_finished(&self) -> bool {
+        self.slot.borrow().is_finished
+    }
+}
+
+impl<T> Future for JoinHandle<T> {
+    type Output = Option<T>;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<T>> {
+        let JoinHandle { slot, shared, wait } = self.get_mut();
+        let mut slot = slot.borrow_mut();
+        if slot.is_finished {
+            *wait = None;
+            return Poll::Ready(slot.result.take());
+        }
+        wait.get_or_insert_with(|| shared.note_wait("a task of `spawn`"));
+        slot.waker = Some(context.waker().clone());
+        Poll::Pending
+    }
+}

@@ -1,0 +1,454 @@
+//! Clients outside the cluster: each is a program with an engine of its own, and a connection to one node at a time.
+
+use core::ops::Range;
+use core::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_core::identity::Identity;
+use diskeyval_core::inspect::Word;
+use diskeyval_core::{
+    Address, Answer, ClientAccess, ClientConfig, ClientEngine, DialError, DialId, Effect, Event, Input,
+    Origin, Request, Seed, Ticket,
+};
+
+use super::net::{Party, conn_of};
+use super::process_runs::Wakes;
+use super::wires::is_accusation;
+use super::{Due, Time, World};
+use crate::env::clock::Clock;
+use crate::schedule::choice::Choices;
+use crate::schedule::plan::Setting;
+use crate::trace::notes::{What, name};
+use crate::trace::observe::{ClientTurn, Violation};
+
+/// How long the cluster remembers a client that says nothing. A pause can be longer.
+const SESSION_TTL: Duration = Duration::from_secs(3);
+
+/// The numbers of the clients that a test can start. All nodes allow them.
+pub(crate) const CLIENTS_OF_TESTS: Range<u64> = 2001..2017;
+
+/// A client.
+#[derive(Clone, Hash)]
+pub(crate) struct Client {
+    number: u64,
+    /// How many processes it has had before.
+    ended: u32,
+    pub(super) engine: ClientEngine,
+    pub(super) woken: Wakes,
+    clock: Clock,
+    pub(super) inbox: Vec<Input>,
+    /// It has something to handle now.
+    is_ready: bool,
+    is_paused: bool,
+    wakes_at: Option<Time>,
+    /// The number of requests that it has not answered.
+    waiting: usize,
+    /// How many nodes have served it, one after the other.
+    connections: u64,
+}
+
+/// What happens to a client.
+#[derive(Clone, Hash)]
+pub(super) enum ClientDue {
+    Wake,
+    /// A dial of this process has ended: at this node, or in silence.
+    Dialled(u32, DialId, Option<usize>),
+    Resume,
+    /// It loses its connection, and is paused.
+    Silence(Duration),
+}
+
+fn name_of(number: u64) -> String {
+    format!("c{number}")
+}
+
+/// Lets a client use a node.
+pub(super) fn access(number: u64) -> ClientAccess {
+    ClientAccess::to_write(&name_of(number)).expect("a good name")
+}
+
+/// Starts the process of a client that has had `ended` others.
+fn open(
+    number: u64,
+    ended: u32,
+    hosts: &[String],
+    setting: &Setting,
+    noise: &mut Choices<'_>,
+) -> ClientEngine {
+    let config = ClientConfig::new(&name_of(number)).expect("a good name");
+    // The next process settles what this one has sent.
+    let mut config = config.instance("one").expect("a good name");
+    // While it is paused, all initial members may be replaced.
+    for host in hosts {
+        config = config.node(host, 1).expect("an address");
+    }
+    let mut settings = config.validate().expect("a good configuration");
+    settings.set_session_ttl(SESSION_TTL);
+    if !setting.is_exact() {
+        return ClientEngine::open(settings, Seed::from_u64(noise.below(u64::MAX)));
+    }
+    let mut engine = ClientEngine::open(settings, Seed::from_u64(number << 32 | u64::from(ended)));
+    // Each process prefers another node: the second of three, the last, the first.
+    engine.fix_jitter([500, 900, 0][usize::try_from((number + u64::from(ended) + 1) % 3).unwrap_or(0)]);
+    engine
+}
+
+impl Client {
+    pub(super) fn new(number: u64, hosts: &[String], setting: &Setting, noise: &mut Choices<'_>) -> Client {
+        Client {
+            number,
+            ended: 0,
+            engine: open(number, 0, hosts, setting, noise),
+            woken: Wakes::default(),
+            clock: Clock::new(noise.below(1 << 42)),
+            inbox: Vec::new(),
+            is_ready: true,
+            is_paused: false,
+            wakes_at: None,
+            waiting: 0,
+            connections: 0,
+        }
+    }
+
+    pub(super) fn name(&self) -> String {
+        name_of(self.number)
+    }
+
+    /// Returns whether it has this number, and a node serves it.
+    pub(crate) fn is_connected_as(&self, number: u64) -> bool {
+        self.number == number && self.engine.is_connected()
+    }
+
+    /// Returns what its clock shows, and whether it is paused, if it has this number.
+    pub(crate) fn clock_of(&self, number: u64, now: Time) -> Option<(Duration, bool)> {
+        let shown = || Duration::from_nanos(self.clock.reckon(now).as_nanos());
+        (self.number == number).then(|| (shown(), self.is_paused))
+    }
+}
+
+impl World<'_, '_, '_> {
+    pub(super) fn give_client(&mut self, client: usize, input: Input) {
+        self.clients[client].inbox.push(input);
+        self.clients[client].is_ready = true;
+    }
+
+    pub(super) fn take_client_turns(&mut self) {
+        for client in 0..self.clients.len() {
+            if self.clients[client].is_ready && !self.clients[client].is_paused {
+                self.clients[client].is_ready = false;
+                self.take_client_turn(client);
+            }
+        }
+    }
+
+    fn take_client_turn(&mut self, client: usize) {
+        let this = &mut self.clients[client];
+        let (clock, session) = (this.clock.look(self.now), this.engine.session());
+        let mut turn = this.engine.turn(clock);
+        this.inbox.drain(..).for_each(|input| turn.input(input));
+        let effects: Vec<Effect> = turn.end().collect();
+        let mut lost_session = session.filter(|_| this.engine.session() != session);
+        let (mut connected, mut leases) = (None, Vec::new());
+        for effect in effects {
+            match effect {
+                Effect::Send { conn, bytes } => {
+                    self.hash.update(&bytes);
+                    let ((conn, side), length) = (conn_of(conn), bytes.len());
+                    let words = self.hear(client, conn, side, &bytes);
+                    self.put(conn, side, (0, 0), bytes, words);
+                    self.give_credit(conn, side, length);
+                }
+                Effect::Dial { dial, address, within, .. } => self.dial_from(client, dial, &address, within),
+                Effect::Close { conn, why } => {
+                    let (conn, side) = conn_of(conn);
+                    if is_accusation(&why) {
+                        let what =
+                            format!("{} closes a valid connection: {why}", self.clients[client].name());
+                        self.blame(Violation { rule: "L2", what });
+                    }
+                    self.close(conn, side);
+                }
+                Effect::Answer { ticket, answer } => {
+                    if matches!(answer, Answer::Stopped) {
+                        lost_session = None;
+                    }
+                    self.client_answers(client, ticket, &answer);
+                }
+                Effect::Event(Event::LinkUp { peer }) => {
+                    self.clients[client].connections += 1;
+                    connected = self.names.iter().position(|name| *name == peer);
+                }
+                Effect::Lease { handle, valid_until } => leases.push((handle, valid_until)),
+                Effect::Event(_) => {}
+                Effect::Disk { .. } | Effect::Halt { .. } => unreachable!("a client has no disk"),
+                _ => unreachable!("an effect that this simulator does not know"),
+            }
+        }
+        let (at, number) = (self.now, self.clients[client].number);
+        let turn = ClientTurn { at, client: number, clock, connected, lost_session, leases: &leases };
+        self.check(|checker| checker.client_turn(&turn));
+        for (handle, valid_until) in leases {
+            let valid_until = valid_until.map(|at| Duration::from_nanos(at.as_nanos()));
+            self.with_program(|program, hands| program.client_lease(hands, number, handle, valid_until));
+        }
+        self.set_client_alarm(client);
+    }
+
+    fn set_client_alarm(&mut self, client: usize) {
+        let this = &mut self.clients[client];
+        let Some(at) = this.engine.deadline().and_then(|deadline| this.clock.when(deadline.at)) else {
+            return;
+        };
+        let at = at.max(Time(self.now.0 + 1));
+        if this.wakes_at.is_none_or(|scheduled| scheduled > at) {
+            this.wakes_at = Some(at);
+            self.schedule(at, Due::Client(client, ClientDue::Wake));
+        }
+    }
+
+    pub(super) fn client_is_due(&mut self, client: usize, due: ClientDue) {
+        let this = &mut self.clients[client];
+        match due {
+            ClientDue::Wake if this.wakes_at == Some(self.now) => {
+                this.wakes_at = None;
+                this.is_ready = true;
+                self.check_client_rest(client);
+            }
+            ClientDue::Wake => {}
+            ClientDue::Resume => {
+                this.is_paused = false;
+                this.is_ready = true;
+            }
+            ClientDue::Dialled(process, dial, to) if process == this.ended => {
+                self.client_dialled(client, dial, to);
+            }
+            ClientDue::Dialled(..) => {}
+            ClientDue::Silence(lasting) if self.phase == 0 => {
+                (0..self.nodes.len()).for_each(|node| self.cut_clients_if(node, |other| other == client));
+                self.pause_client(client as u64, lasting);
+            }
+            ClientDue::Silence(_) => {}
+        }
+    }
+
+    // Connections.
+
+    fn dial_from(&mut self, client: usize, dial: DialId, address: &Address, within: Duration) {
+        let to = self.hosts.iter().position(|host| host == address.host());
+        let takes = self.draw_span(self.setting.delay) + self.draw_span(self.setting.delay);
+        let to = to.filter(|to| !self.nodes[*to].frozen && (self.up[*to] || !self.nodes[*to].silent));
+        let (after, to) = if to.is_none() || takes > within { (within, None) } else { (takes, to) };
+        let process = self.clients[client].ended;
+        self.schedule_in(after, Due::Client(client, ClientDue::Dialled(process, dial, to)));
+    }
+
+    fn client_dialled(&mut self, client: usize, dial: DialId, to: Option<usize>) {
+        let why = match to {
+            None => DialError::Silent,
+            Some(to) if !self.up[to] => DialError::Refused,
+            Some(to) => {
+                self.coverage.count("client: connected");
+                let (left, right) = self.connect(Party::Client(client), Party::Node(to));
+                let who = Identity::Client(self.clients[client].name());
+                self.give(to, Input::Opened { conn: right, who, origin: Origin::Accepted });
+                let who = Identity::Node(self.names[to].clone());
+                return self
+                    .give_client(client, Input::Opened { conn: left, who, origin: Origin::Dialled(dial) });
+            }
+        };
+        self.give_client(client, Input::DialFailed { dial, why });
+    }
+
+    /// Returns the numbers and kinds of the messages between a client and its node that end in these bytes.
+    pub(super) fn hear(
+        &mut self,
+        client: usize,
+        conn: usize,
+        side: usize,
+        bytes: &Bytes,
+    ) -> Vec<(u64, usize)> {
+        let Some(this) = &mut self.conns[conn] else { return Vec::new() };
+        let sign = if matches!(this.sides[side].party, Party::Client(_)) { "->" } else { "<-" };
+        let sender = this.sides[side].party;
+        let ear = &mut this.sides[side].pipe.ear;
+        ear.push(bytes.clone());
+        let words: Vec<Word> = core::iter::from_fn(|| ear.next_word()).collect();
+        let mut numbers = Vec::new();
+        for word in words {
+            self.words += 1;
+            let number = self.words;
+            numbers.push((number, word.index()));
+            self.tell_of_client(client, || format!("{sign} {word} (w{number})"));
+            if let (Party::Node(node), true) = (sender, word.welcomes_client()) {
+                let (at, client) = (self.now, self.clients[client].number);
+                self.check(|checker| checker.client_welcomed(at, node, client));
+            }
+        }
+        numbers
+    }
+
+    /// Breaks the connections between a node and all clients.
+    pub(super) fn cut_clients(&mut self, node: usize) {
+        self.cut_clients_if(node, |_| true);
+    }
+
+    fn cut_clients_if(&mut self, node: usize, is_cut: impl Fn(usize) -> bool) {
+        let is_of_client = |conn: &usize| {
+            let sides = self.conns[*conn].as_ref().map(|conn| &conn.sides);
+            sides.is_some_and(|sides| {
+                sides.iter().any(|side| matches!(side.party, Party::Client(client) if is_cut(client)))
+            })
+        };
+        let cut: Vec<usize> = self.nodes[node].conns.iter().copied().filter(is_of_client).collect();
+        if !cut.is_empty() {
+            self.say(&[node], || format!("{} loses its connections to clients", name(node)));
+        }
+        self.break_connections(cut);
+    }
+
+    // Pauses and restarts.
+
+    /// Returns the client that a fault of this strength affects.
+    fn client_of(&self, strength: u64) -> Option<usize> {
+        usize::try_from(strength.checked_rem(self.clients.len() as u64)?).ok()
+    }
+
+    /// Ends the process of a client without warning. The next one begins later.
+    pub(super) fn restart_client(&mut self, strength: u64, lasting: Duration) {
+        let Some(client) = self.client_of(strength) else { return };
+        self.tell_of_client(client, || format!("dies, and starts again after {lasting:?}"));
+        self.coverage.count("client: restarted");
+        let hosts = self.hosts.clone();
+        self.end_client(client, &hosts);
+        self.schedule_in(lasting, Due::Client(client, ClientDue::Resume));
+    }
+
+    /// Replaces the process of a client by one that knows the address of one node.
+    pub(crate) fn begin_client_at(&mut self, number: u64, node: usize) {
+        let Some(client) = self.clients.iter().position(|client| client.number == number) else { return };
+        self.tell_of_client(client, || format!("starts again, and knows the address of {}", name(node)));
+        self.end_client(client, &[self.hosts[node].clone()]);
+        self.schedule(self.now, Due::Client(client, ClientDue::Resume));
+    }
+
+    /// Ends the process of a client. The next one knows these nodes, and waits until it is resumed.
+    fn end_client(&mut self, client: usize, hosts: &[String]) {
+        self.drop_client_connections(client);
+        let this = &mut self.clients[client];
+        this.ended += 1;
+        this.engine = open(this.number, this.ended, hosts, &self.setting, &mut self.noise);
+        this.clock.begin();
+        this.inbox.clear();
+        (this.is_paused, this.wakes_at, this.waiting) = (true, None, 0);
+        let (now, number) = (self.now, this.number);
+        self.check(|checker| checker.client_ended(now, number));
+        self.with_program(|program, hands| program.client_down(hands, number));
+    }
+
+    pub(super) fn pause_client(&mut self, strength: u64, lasting: Duration) {
+        let Some(client) = self.client_of(strength) else { return };
+        if !self.clients[client].is_paused {
+            self.clients[client].is_paused = true;
+            self.tell_of_client(client, || format!("is paused for {lasting:?}"));
+            self.schedule_in(lasting, Due::Client(client, ClientDue::Resume));
+        }
+    }
+
+    /// Pauses the client with this number.
+    pub(super) fn silence_client(&mut self, number: u64, lasting: Duration) {
+        let client = self.clients.iter().position(|client| client.number == number);
+        client.into_iter().for_each(|client| self.pause_client(client as u64, lasting));
+    }
+
+    /// Cuts off a client, and pauses it, when what it sends now has arrived at the latest.
+    pub(super) fn silence_client_soon(&mut self, number: u64, lasting: Duration) {
+        if let Some(client) = self.clients.iter().position(|client| client.number == number) {
+            self.schedule_in(self.setting.delay.1, Due::Client(client, ClientDue::Silence(lasting)));
+        }
+    }
+
+    /// Starts a client that a test has asked for.
+    pub(super) fn add_client(&mut self, number: u64) {
+        self.clients.push(Client::new(number, &self.hosts, &self.setting, &mut self.noise));
+    }
+
+    pub(super) fn resume_clients(&mut self) {
+        for client in 0..self.clients.len() {
+            self.client_is_due(client, ClientDue::Resume);
+        }
+    }
+
+    // Requests.
+
+    /// Tells a client that its program no longer waits for a write.
+    pub(super) fn drop_write_of_client(&mut self, number: u64, ticket: Ticket) {
+        if let Some(client) = self.clients.iter().position(|client| client.number == number) {
+            self.give_client(client, Input::Dropped { ticket });
+        }
+    }
+
+    pub(super) fn ask_client(&mut self, number: u64, ticket: Ticket, request: Request, budget: Duration) {
+        let Some(client) = self.clients.iter().position(|client| client.number == number) else { return };
+        self.tell_of_client(client, || {
+            format!("{} ({ticket})", crate::workload::clients::describe(&request))
+        });
+        let now = self.now;
+        self.clients[client].waiting += 1;
+        self.asked_for_batches = true;
+        self.check(|checker| checker.client_asked(now, number, ticket, &request));
+        self.give_client(client, Input::Ask { ticket, request, budget });
+        // It handles the request now, not at the next event.
+        self.schedule(now, Due::Client(client, ClientDue::Wake));
+    }
+
+    fn client_answers(&mut self, client: usize, ticket: Ticket, answer: &Answer) {
+        self.tell_of_client(client, || {
+            format!("answers {ticket}: {}", crate::workload::clients::tell(answer))
+        });
+        let (now, number) = (self.now, self.clients[client].number);
+        self.clients[client].waiting -= 1;
+        self.coverage.count_client_answer(answer);
+        self.check(|checker| checker.client_answered(now, number, ticket, answer));
+        match self.own_answers.get_mut(&ticket) {
+            Some(own) => *own = Some(answer.clone()),
+            None => self.with_program(|program, hands| program.client_answered(hands, ticket, answer)),
+        }
+    }
+
+    fn tell_of_client(&mut self, client: usize, text: impl FnOnce() -> String) {
+        if self.watchers.notes.is_some() {
+            let client = self.clients[client].number;
+            self.note(What::Client { client, text: text() });
+        }
+    }
+
+    /// Returns the numbers of all clients outside the cluster.
+    pub(crate) fn client_numbers(&self) -> Vec<u64> {
+        self.clients.iter().map(|client| client.number).collect()
+    }
+
+    /// Returns how many nodes have served a client, one after the other.
+    pub(crate) fn connections_of_client(&self, number: u64) -> u64 {
+        let of_it = self.clients.iter().filter(|client| client.number == number);
+        of_it.map(|client| client.connections).sum()
+    }
+
+    /// Returns whether they have answered all requests.
+    pub(crate) fn clients_have_answered(&self) -> bool {
+        self.clients.iter().all(|client| client.waiting == 0)
+    }
+
+    /// Passes a request of the run itself to a client.
+    pub(crate) fn ask_client_now(&mut self, number: u64, request: Request, budget: Duration) -> Ticket {
+        let ticket = self.own_ticket();
+        self.ask_client(number, ticket, request, budget);
+        ticket
+    }
+
+    /// Ends the programs of all clients.
+    pub(super) fn stop_clients(&mut self) {
+        for number in self.client_numbers() {
+            self.ask_client_now(number, Request::Stop, Duration::ZERO);
+        }
+    }
+}

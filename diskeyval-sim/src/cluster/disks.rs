@@ -1,0 +1,368 @@
+//! Disk operations of the nodes, their results, and disk faults.
+
+use core::time::Duration;
+
+use diskeyval_core::{DiskDone, DiskError, DiskOp, Event, FileName, Input, OpId};
+
+use super::process_runs::Death;
+use super::{Due, Undo, World};
+use crate::env::disk::{Completed, Harm};
+use crate::trace::notes::{What, name};
+use crate::trace::observe::{Violation, Wrong};
+
+/// No node has a reason to ask a full disk for space more often than this.
+const REFUSALS: u32 = 100;
+const REFUSALS_WITHIN: Duration = Duration::from_secs(1);
+
+/// Follows the log of a node through the disk operations that it requests. It is an independent check of what
+/// the node reports as durable.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Log {
+    /// The number of the last record at the time of the last write.
+    written: u64,
+    /// The syncs in progress, and up to which record each can make the log durable.
+    syncs: Vec<(OpId, u64)>,
+    /// Up to which record the completed syncs can have made the log durable.
+    reached: u64,
+    /// The segment that was written last.
+    segment: u64,
+    /// The last durable flush contained nothing new.
+    pub(super) is_sealed: bool,
+    /// The last write contained nothing new.
+    was_empty: bool,
+}
+
+impl Log {
+    /// Starts a process run that has opened with this many durable records.
+    pub(super) fn open(&mut self, durable: u64) {
+        (self.written, self.reached) = (durable, durable);
+        self.syncs.clear();
+    }
+
+    /// Returns up to which record the log can be durable.
+    pub(super) fn reached(&self) -> u64 {
+        self.reached
+    }
+}
+
+impl World<'_, '_, '_> {
+    /// Queues the operations that a node requests in one turn.
+    pub(super) fn ask_disk(&mut self, node: usize, ops: &mut Vec<(OpId, DiskOp)>) {
+        let last = self.nodes[node].engine.as_ref().map_or(0, |engine| engine.journal().1);
+        let mut ops = ops.drain(..).peekable();
+        while let Some((op, what)) = ops.next() {
+            self.look_at_op(node, op, &what, last);
+            // A write only reaches the cache, which takes no time.
+            let takes = match &what {
+                DiskOp::Write { .. } => Duration::ZERO,
+                DiskOp::List | DiskOp::Read { .. } => self.draw_span(self.setting.disk) / 4,
+                _ => self.draw_span(self.setting.disk),
+            };
+            let is_awaited = !matches!((&what, ops.peek()), (DiskOp::Write { .. }, Some(_)));
+            let now = self.now;
+            let this = &mut self.nodes[node];
+            let at = this.disk.ask(now, takes, op, what);
+            if is_awaited {
+                let life = this.life;
+                self.schedule(at, Due::Disk { node, life });
+            }
+        }
+    }
+
+    fn look_at_op(&mut self, node: usize, op: OpId, what: &DiskOp, last: u64) {
+        if self.watchers.notes.is_some() {
+            self.note(What::Disk { node, text: format!("asks its disk to {} ({op})", describe(what)) });
+        }
+        let this = &mut self.nodes[node];
+        match what {
+            DiskOp::Write { file: FileName::Segment(number), .. } => {
+                let log = &mut this.log;
+                if this.opened && core::mem::replace(&mut log.segment, *number) < *number {
+                    self.coverage.count("disk: next segment started");
+                }
+                log.was_empty = this.opened && last == log.written;
+                log.is_sealed = false;
+                log.written = last;
+                log.segment = *number;
+            }
+            DiskOp::Sync { file: FileName::Segment(_) } => {
+                let up_to = this.log.written;
+                this.log.syncs.push((op, up_to));
+            }
+            DiskOp::List if this.damage_found_in == this.life => self.may_interrupt(node),
+            DiskOp::Create { file: FileName::Snapshot(_), .. } => {
+                self.coverage.count("disk: snapshot written");
+            }
+            DiskOp::Remove { file: FileName::Snapshot(_) } => {
+                self.coverage.count("disk: snapshot removed");
+            }
+            DiskOp::Remove { file: FileName::Segment(_) } => {
+                self.coverage.count("disk: segment removed");
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn disk_completes(&mut self, node: usize, life: u32) {
+        let now = self.now;
+        let this = &mut self.nodes[node];
+        if this.life != life || this.engine.is_none() {
+            return;
+        }
+        for completed in this.disk.complete(now, &mut self.noise) {
+            self.report(node, completed);
+        }
+    }
+
+    fn report(&mut self, node: usize, completed: Completed) {
+        let Completed { op, result, is_wrong, .. } = completed;
+        let log = &mut self.nodes[node].log;
+        if let Some(place) = log.syncs.iter().position(|(sync, _)| *sync == op) {
+            let (_, up_to) = log.syncs.remove(place);
+            if result == Ok(DiskDone::Done) {
+                log.reached = log.reached.max(up_to);
+                log.is_sealed = log.was_empty;
+                if log.is_sealed {
+                    self.coverage.count("disk: seal written");
+                }
+            }
+        }
+        if let Err(error) = &result {
+            self.coverage.count(match error {
+                DiskError::Full => "disk: full",
+                _ => "disk: operation failed",
+            });
+            if self.watchers.notes.is_some() {
+                let text = format!("gets an error for {op}: {error:?}");
+                self.note(What::Disk { node, text });
+            }
+        } else if is_wrong {
+            self.coverage.count("disk: short read");
+            if self.watchers.notes.is_some() {
+                self.note(What::Disk { node, text: format!("gets too few bytes for {op}") });
+            }
+        }
+        let wrong = match &result {
+            Err(DiskError::Full) => Some(Wrong::Full),
+            _ => is_wrong.then_some(Wrong::Failed),
+        };
+        if wrong == Some(Wrong::Full) {
+            self.check_patience(node);
+        }
+        if let Some(wrong) = wrong {
+            let now = self.now;
+            self.check(|checker| checker.harmed(now, node, wrong));
+        }
+        self.give(node, Input::Disk { op, result });
+    }
+
+    /// Checks that a node does not retry at once, again and again, when its disk is full.
+    fn check_patience(&mut self, node: usize) {
+        let now = self.now;
+        let refused = &mut self.nodes[node].refused;
+        if now.since(refused.0) >= REFUSALS_WITHIN {
+            *refused = (now, 0);
+        }
+        refused.1 += 1;
+        if refused.1 > REFUSALS {
+            let node = name(node);
+            let what = format!("{node} retries on its full disk {REFUSALS} times within {REFUSALS_WITHIN:?}");
+            self.blame(Violation { rule: "V7", what });
+        }
+    }
+
+    /// Checks that what a node reports as durable was synced.
+    pub(super) fn check_synced(&mut self, node: usize, durable: u64) {
+        let reached = self.nodes[node].log.reached();
+        if durable > reached {
+            let node = name(node);
+            let what = format!(
+                "{node} treats records up to r{durable} as durable, but has synced only up to r{reached}"
+            );
+            self.blame(Violation { rule: "S4", what });
+        }
+    }
+
+    // Disk faults.
+
+    pub(super) fn stall_disk(&mut self, node: usize, lasting: Duration) {
+        self.say(&[node], || format!("the disk of {} stalls", name(node)));
+        let until = self.now + lasting;
+        self.nodes[node].disk.stall(until);
+        let life = self.nodes[node].life;
+        self.schedule(until, Due::Disk { node, life });
+    }
+
+    /// Makes the disk of a node full, or gives it space again.
+    pub(crate) fn set_disk_full(&mut self, node: usize, is_full: bool) {
+        let state = if is_full { "is full" } else { "has space again" };
+        self.say(&[node], || format!("the disk of {} {state}", name(node)));
+        self.nodes[node].disk.set_full(is_full);
+    }
+
+    pub(super) fn fill_disk(&mut self, node: usize, lasting: Duration) {
+        self.set_disk_full(node, true);
+        self.undo_in(lasting, Undo::DiskRoom(node));
+    }
+
+    /// Returns whether the disk of a node may be damaged. A node that finds damage is admitted again by a
+    /// majority of the others. So the core is never damaged, and no node is before the whole core is
+    /// admitted. A node that is about to reset is not damaged either, since the new damage could not be told
+    /// from the old. Neither is a node that forced a new cluster, since nobody would admit it again.
+    fn may_be_damaged(&self, node: usize) -> bool {
+        let this = &self.nodes[node];
+        if self.up[node] && !this.opened && this.has_damaged_disk || this.forces_new_cluster {
+            return false;
+        }
+        let seated = self.setting.core.iter().all(|node| self.nodes[*node].was_member);
+        // If the members change, or a node forced a new cluster, the planned core may not be the one that
+        // remains. The same holds after one of the core was damaged meanwhile.
+        let is_damaged = |node: &usize| self.nodes[*node].has_damaged_disk;
+        let is_core_left = self.setting.reshape.is_none()
+            && !self.setting.core.iter().any(is_damaged)
+            && self.nodes.iter().all(|this| !this.forces_new_cluster);
+        let can_be_spared = match is_core_left {
+            true => !self.setting.core.contains(&node) && seated,
+            false => self.can_lose_state(node),
+        };
+        self.setting.ruin || can_be_spared
+    }
+
+    /// Damages the disk of a node, or of the next one that can be spared. With an odd `strength`, the node
+    /// also crashes now, so that it soon detects the damage.
+    pub(super) fn damage(&mut self, node: usize, harm: Harm, lasting: Duration, strength: u64) {
+        let Some(node) = self.spare(node) else { return };
+        let sealed = self.nodes[node].log.is_sealed;
+        let Some(what) = self.nodes[node].disk.strike(harm, sealed, &mut self.noise) else { return };
+        self.coverage.count(match harm {
+            Harm::Flip => "corruption: flipped bit",
+            Harm::Zero => "corruption: zeroed sector",
+            Harm::Misdirect => "corruption: misdirected write",
+            Harm::Lose => "corruption: lost file",
+        });
+        self.is_damaged(node, &what);
+        if strength & 1 == 1 {
+            self.die(node, Death::Crash, lasting);
+        }
+    }
+
+    /// Replaces a file of one node by that of another node.
+    pub(super) fn swap_files(&mut self, node: usize, other: usize, lasting: Duration, strength: u64) {
+        let Some(node) = self.spare(node) else { return };
+        let other = if other == node { (node + 1) % self.nodes.len() } else { other };
+        if other == node {
+            return;
+        }
+        // If both are damaged at once, the cluster has to be able to spare both.
+        let was_out = core::mem::replace(&mut self.nodes[node].has_damaged_disk, true);
+        let both = self.may_be_damaged(other);
+        self.nodes[node].has_damaged_disk = was_out;
+        let mut theirs = core::mem::take(&mut self.nodes[other].disk);
+        let swapped = self.nodes[node].disk.swap(&mut theirs, both, &mut self.noise);
+        self.nodes[other].disk = theirs;
+        let Some(what) = swapped else { return };
+        self.coverage.count("corruption: file of another node");
+        self.is_damaged(node, &what);
+        if both {
+            self.is_damaged(other, &what);
+        }
+        if strength & 1 == 1 {
+            self.die(node, Death::Crash, lasting);
+        }
+    }
+
+    fn spare(&self, node: usize) -> Option<usize> {
+        let nodes = self.nodes.len();
+        (node..node + nodes).map(|node| node % nodes).find(|node| self.may_be_damaged(*node))
+    }
+
+    fn is_damaged(&mut self, node: usize, what: &str) {
+        self.say(&[node], || format!("on the disk of {}, {what}", name(node)));
+        self.nodes[node].has_damaged_disk = true;
+        let now = self.now;
+        self.check(|checker| checker.harmed(now, node, Wrong::Damaged));
+    }
+
+    // What a node reports about its disk.
+
+    /// Handles reports of damage, and of a reset after damage. Returns whether the node has reported damage
+    /// that does not exist while the cluster cannot do without it.
+    pub(super) fn see_damage(&mut self, node: usize, events: &[Event]) -> bool {
+        for event in events {
+            if matches!(event, Event::Damaged(_)) {
+                self.nodes[node].damage_found_in = self.nodes[node].life;
+            }
+            match event {
+                Event::Damaged(_) if self.nodes[node].has_damaged_disk => {
+                    self.coverage.count("disk: corruption found")
+                }
+                Event::Damaged(_) => {
+                    // A read of a snapshot returned too few bytes. The node may reset for that, and then
+                    // counts as wiped.
+                    if !self.can_lose_state(node) {
+                        return true;
+                    }
+                    self.nodes[node].was_member = false;
+                }
+                Event::BegunAnew { .. } => self.has_reset(node),
+                _ => {}
+            }
+        }
+        false
+    }
+
+    /// May crash a node that has begun to reset. A reset is short, so that crashes at random times would
+    /// hardly ever hit it.
+    fn may_interrupt(&mut self, node: usize) {
+        if self.phase == 0 && self.noise.chance(1, 3) {
+            let steps = u32::try_from(self.noise.between(1, 16)).unwrap_or(1);
+            let after = self.draw_span(self.setting.disk) * steps;
+            let lasting = Duration::from_millis(self.noise.between(50, 1_500));
+            let life = self.nodes[node].life;
+            self.undo_in(after, Undo::Interrupt { node, life, lasting });
+        }
+    }
+
+    fn has_reset(&mut self, node: usize) {
+        let this = &mut self.nodes[node];
+        self.coverage.count(match this.damage_found_in == this.life {
+            true => "disk: damaged node reset",
+            false => "disk: interrupted reset of a damaged node continued",
+        });
+        (this.has_damaged_disk, this.was_member) = (false, false);
+        (this.was_reset, this.was_damaged) = (true, true);
+        this.forces_new_cluster = false;
+        this.log = Log::default();
+        this.disk.forget_damage();
+    }
+
+    /// Restores the directory of a node as it was when an earlier process run began. The node loses what it
+    /// has promised since, and cannot detect that. So this happens only in plans that expect nothing.
+    pub(super) fn put_back(&mut self, node: usize, lasting: Duration) {
+        if !self.setting.ruin || !self.up[node] {
+            return self.die(node, Death::Crash, lasting);
+        }
+        self.die(node, Death::PowerCut, lasting);
+        if self.nodes[node].disk.put_back() {
+            self.has_forgotten = true;
+            self.coverage.count("corruption: directory restored from an old copy");
+            self.is_damaged(node, "all files are restored from an old copy");
+        }
+    }
+}
+
+/// Describes an operation, for the trace.
+pub(crate) fn describe(what: &DiskOp) -> String {
+    match what {
+        DiskOp::List => "list its files".into(),
+        DiskOp::Create { file, size } => format!("create {file} of {size} bytes"),
+        DiskOp::Write { file, at, parts } => {
+            let size: usize = parts.iter().map(bytes::Bytes::len).sum();
+            format!("write {size} bytes at {at} of {file}")
+        }
+        DiskOp::Sync { file } => format!("sync {file}"),
+        DiskOp::Read { file, at, len } => format!("read {len} bytes at {at} of {file}"),
+        DiskOp::Remove { file } => format!("remove {file}"),
+        DiskOp::SetAside { file, under } => format!("quarantine {file} as number {under}"),
+    }
+}

@@ -1,0 +1,78 @@
+//! The options of simulated nodes.
+
+use diskeyval_core::{Config, Limits, Persistence, Settings};
+use diskeyval_host::SettingsExt;
+
+use super::clients;
+use super::net::node_id;
+use crate::schedule::plan::extra::ExtraSetting;
+use crate::schedule::plan::{Deed, Plan, Setting};
+
+/// The largest difference in clock rate where there are leases, in per mille.
+pub(crate) const DRIFT: u32 = 100;
+
+/// Returns the limits of simulated nodes, which are small enough to be reached.
+pub(crate) fn limits(log_bytes: usize) -> Limits {
+    let mut limits = Limits::default();
+    limits.max_key = 64;
+    limits.max_value = 32 << 10;
+    limits.max_writes = 64;
+    limits.max_reads = 64;
+    limits.max_write_bytes = 128 << 10;
+    limits.max_uncommitted = 128 << 10;
+    limits.append_window = 96 << 10;
+    limits.send_buffer = 384 << 10;
+    limits.max_strangers = 8;
+    limits.max_per_identity = 5;
+    limits.history_bytes = 3_000;
+    limits.log_bytes = log_bytes;
+    limits
+}
+
+/// Returns the host on which a node listens at first.
+pub(super) fn host_of(node: usize) -> String {
+    format!("host-{}", node + 1)
+}
+
+/// Returns the leader priority of a node. In one run of five, they differ.
+pub(crate) fn priority_of(setting: &Setting, node: usize) -> u8 {
+    match (setting.variant() % 5, (setting.variant() / 5 + node as u64) % 3) {
+        (2, 1) => 1,
+        (2, 2) => 2,
+        _ => 0,
+    }
+}
+
+/// Returns whether nodes leave entries for their next turn, as adapters do. A program that drives an engine by hand does not.
+pub(crate) fn applies_later(setting: &Setting) -> bool {
+    !setting.variant().is_multiple_of(7)
+}
+
+pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: &[Deed]) -> Settings {
+    let founders = setting.founders();
+    let own = node_id(setting.namesake(node));
+    let mut config = Config::new(own.as_str()).expect("a good name").listen(&hosts[node], 1);
+    for peer in (0..founders).filter(|peer| node_id(*peer) != own) {
+        config = config.peer(node_id(peer).as_str(), &hosts[peer], 1).expect("a good name");
+    }
+    config.join = node >= founders;
+    config.election_timeout = setting.election_timeout;
+    config.heartbeat = setting.heartbeat;
+    config.leader_priority = priority_of(setting, node);
+    config.max_clock_drift = (setting.lease && ExtraSetting::allows_leases(deeds, node)).then_some(DRIFT);
+    config.limits = limits(setting.log_bytes);
+    config.limits.state_bytes = ExtraSetting::quota_of(deeds, node);
+    config.clients = Plan::outside_clients(deeds)
+        .into_iter()
+        .chain(clients::CLIENTS_OF_TESTS)
+        .map(clients::access)
+        .collect();
+    let mut persistence = Persistence::in_dir("disk");
+    persistence.compact_every = setting.compact_every;
+    config.persistence = Some(persistence).filter(|_| !setting.memory);
+    let mut settings = config.validate().expect("a setting that was checked");
+    if applies_later(setting) {
+        settings.apply_later();
+    }
+    settings
+}

@@ -1,0 +1,81 @@
+//! Shows what happens next in a world, and adds faults to a world that runs. The explorer uses both.
+
+use super::net::Party;
+use super::{Due, World};
+use crate::schedule::plan::Deed;
+use crate::trace::observe::Time;
+
+/// Something that is about to happen to a node or a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Upcoming {
+    /// A message arrives from another node.
+    Message { from: usize, to: usize },
+    /// A message arrives between a node and a client outside the cluster, in either direction.
+    ClientMessage { client: usize, node: usize },
+    /// The disk of a node completes an operation.
+    Disk(usize),
+    /// A timer of a node fires.
+    Timer(usize),
+}
+
+impl World<'_, '_, '_> {
+    /// Returns the time of the next events.
+    pub(crate) fn next_step(&self) -> Option<Time> {
+        self.queue.peek().map(|entry| entry.at)
+    }
+
+    /// Returns what the events of that time do, in a fixed order.
+    pub(crate) fn upcoming(&self, at: Time) -> Vec<Upcoming> {
+        let due = self.queue.iter().filter(|entry| entry.at == at);
+        let mut upcoming: Vec<Upcoming> = due.filter_map(|entry| self.effect_of(&entry.due, at)).collect();
+        upcoming.sort_unstable();
+        upcoming.dedup();
+        upcoming
+    }
+
+    /// Returns `None` for events that are out of date, and for the end of a fault or a dial.
+    fn effect_of(&self, due: &Due, at: Time) -> Option<Upcoming> {
+        match *due {
+            Due::Arrive { conn, side } => {
+                let sides = &self.conns[conn].as_ref()?.sides;
+                sides[side].pipe.pieces.front().filter(|piece| piece.at <= at && sides[1 - side].open)?;
+                match (sides[side].party, sides[1 - side].party) {
+                    (Party::Node(from), Party::Node(to)) => {
+                        (!self.routes.is_blocked(from, to)).then_some(Upcoming::Message { from, to })
+                    }
+                    (Party::Node(node), Party::Client(client))
+                    | (Party::Client(client), Party::Node(node)) => {
+                        Some(Upcoming::ClientMessage { client, node })
+                    }
+                    _ => None,
+                }
+            }
+            Due::Disk { node, .. } => self.nodes[node].disk.completes_at(at).then_some(Upcoming::Disk(node)),
+            Due::Wake(node) => {
+                let this = &self.nodes[node];
+                let is_due = this.engine.as_ref()?.deadline()?.at <= this.clock.read(at);
+                (is_due && this.wakes_at == Some(at) && !this.frozen).then_some(Upcoming::Timer(node))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether the election timer of a node could fire at this time, with less jitter.
+    pub(crate) fn may_time_out(&self, node: usize, at: Time) -> bool {
+        let this = &self.nodes[node];
+        !this.frozen && this.engine.as_ref().is_some_and(|engine| engine.may_time_out(this.clock.reckon(at)))
+    }
+
+    /// Returns whether a power cut could lose data that a node has written.
+    pub(crate) fn has_unsynced_data(&self, node: usize) -> bool {
+        self.nodes[node].disk.has_unsynced_data()
+    }
+
+    /// Adds a fault to the plan. It must be later than now, and earlier than the next step, to happen as it would in a replay.
+    pub(crate) fn add(&mut self, deed: Deed) {
+        let at = Time(0) + deed.at;
+        assert!(self.now < at && self.next_step().is_none_or(|next| at < next), "a time of its own");
+        self.schedule(at, Due::Deed(self.deeds.len()));
+        self.deeds.push(deed);
+    }
+}

@@ -1,0 +1,3 @@
+//! What must hold in every run. The rules see what processes do, and change nothing.
+
+pub mod invariants;

@@ -1,0 +1,74 @@
+//! Checks reads of one key at a node.
+
+use bytes::Bytes;
+use diskeyval_core::{Read, Versioned};
+
+use super::{Clients, Found, Life, Then};
+use crate::rules::invariants::findings::Findings;
+use crate::trace::notes::name;
+
+impl Clients {
+    /// Checks a read that took no time: it has the state at the end of the node's last turn.
+    pub(crate) fn read_between_turns(
+        &mut self,
+        node: usize,
+        key: &Bytes,
+        read: Read,
+        found: Option<&Versioned>,
+        findings: &mut Findings,
+    ) {
+        self.lives[node].before = self.lives[node].applied;
+        self.read(
+            node,
+            Then { seen: self.seen, committed: self.store.applied() },
+            key,
+            read,
+            found,
+            findings,
+        );
+    }
+
+    pub(super) fn read(
+        &mut self,
+        node: usize,
+        then: Then,
+        key: &Bytes,
+        read: Read,
+        found: Option<&Versioned>,
+        findings: &mut Findings,
+    ) {
+        let Life { before, applied, .. } = self.lives[node];
+        // A node answers reads from its own state, which never goes back and includes the writes that it has
+        // answered.
+        if self.store.found_at(key, found, before, applied).is_none() {
+            findings.broken("E7", || {
+                let node = name(node);
+                format!(
+                    "{node} reads {}, which differs from its state at {before} to {applied}",
+                    Found(found)
+                )
+            });
+        }
+        if read != Read::Local {
+            let (Then { seen, committed: before }, committed) = (then, self.store.applied());
+            match self.store.found_at(key, found, seen, committed) {
+                Some(at) => self.seen = self.seen.max(at),
+                None => findings.broken("E1", || {
+                    format!(
+                        "{} reads {}, but {seen} was visible before the read started, and no state from there to {committed} has this value",
+                        name(node),
+                        Found(found)
+                    )
+                }),
+            }
+            if self.store.found_at(key, found, before, committed).is_none() {
+                // A leader that a majority has confirmed knows everything that is committed, whether any
+                // client has seen it or not.
+                findings.broken("E8", || {
+                    let node = name(node);
+                    format!("{node} reads {}, but {before} was committed before the request", Found(found))
+                });
+            }
+        }
+    }
+}

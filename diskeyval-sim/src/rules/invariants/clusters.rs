@@ -1,0 +1,189 @@
+//! Tracks several clusters: the one that was bootstrapped, and one for each node that was forced to start a
+//! new cluster. Each has its own log, leaders and clients.
+
+use std::collections::BTreeMap;
+
+use diskeyval_core::{ClusterId, EntryId, NodeId, Record};
+
+use super::clients::Clients;
+use super::facts::{Facts, LEAP};
+use super::findings::Findings;
+use crate::trace::notes::name;
+use crate::trace::observe::{Turn, incarnation};
+
+/// The reference models of one cluster.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Cluster {
+    pub(super) facts: Facts,
+    pub(super) clients: Clients,
+    /// The cluster id that its node reports.
+    cluster: Option<ClusterId>,
+}
+
+/// All clusters, and which node belongs to which.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Clusters {
+    clusters: Vec<Cluster>,
+    of: Vec<usize>,
+    /// The same for clients outside, unless it is the first cluster.
+    of_clients: BTreeMap<u64, usize>,
+    /// The same for each node when it last welcomed a client, unless it was the first cluster.
+    at_welcome: BTreeMap<(usize, u64), usize>,
+    /// The nodes that were asked to force a new cluster.
+    was_asked: Vec<bool>,
+}
+
+impl Clusters {
+    pub(super) fn new(names: &[NodeId], founders: usize) -> Clusters {
+        let (facts, clients) = (Facts::new(names, founders), Clients::new(names));
+        let nodes = names.len();
+        Clusters {
+            clusters: vec![Cluster { facts, clients, cluster: None }],
+            of: vec![0; nodes],
+            of_clients: BTreeMap::new(),
+            at_welcome: BTreeMap::new(),
+            was_asked: vec![false; nodes],
+        }
+    }
+
+    /// Returns the cluster that was bootstrapped.
+    pub(super) fn first(&self) -> &Cluster {
+        &self.clusters[0]
+    }
+
+    /// Returns the cluster of a client outside.
+    pub(super) fn of_client(&mut self, client: u64) -> &mut Cluster {
+        &mut self.clusters[self.of_clients.get(&client).copied().unwrap_or(0)]
+    }
+
+    pub(super) fn welcomes(&mut self, node: usize, client: u64) {
+        match self.of[node] {
+            0 => self.at_welcome.remove(&(node, client)),
+            cluster => self.at_welcome.insert((node, client), cluster),
+        };
+    }
+
+    /// Handles that a node serves a client from now on. Returns whether it belongs to another cluster than the last one.
+    pub(super) fn serves(&mut self, node: usize, client: u64) -> bool {
+        let next = self.at_welcome.get(&(node, client)).copied().unwrap_or(0);
+        let former = self.of_clients.insert(client, next).unwrap_or(0);
+        if former != next {
+            let requests = self.clusters[former].clients.client_leaves(client);
+            self.clusters[next].clients.client_enters(requests);
+        }
+        former != next
+    }
+
+    pub(super) fn all(&mut self) -> impl Iterator<Item = &mut Cluster> {
+        self.clusters.iter_mut()
+    }
+
+    /// Returns the cluster of a node.
+    pub(super) fn of(&mut self, node: usize) -> &mut Cluster {
+        &mut self.clusters[self.of[node]]
+    }
+
+    pub(super) fn tell(&mut self, node: usize) {
+        self.was_asked[node] = true;
+    }
+
+    pub(super) fn is_refused(&mut self, node: usize) {
+        self.was_asked[node] = false;
+    }
+
+    /// Records that a node may reset. A node that forced a new cluster and is damaged now may not know that
+    /// it has left the others.
+    pub(super) fn may_reset(&mut self, node: usize) {
+        self.clusters.iter_mut().for_each(|era| era.facts.may_reset(node));
+    }
+
+    /// Records that a node has quarantined all its data, of whichever cluster. The first cluster admits it
+    /// again.
+    pub(super) fn was_reset(&mut self, node: usize, findings: &mut Findings) {
+        self.clusters.iter_mut().for_each(|era| era.facts.was_reset(node, findings));
+        self.of[node] = 0;
+    }
+
+    /// Handles that a running node has replaced its log by a snapshot, which may be the start of a new
+    /// cluster.
+    pub(super) fn replaces_log(&mut self, node: usize, base: EntryId, findings: &mut Findings) {
+        let facts = &self.clusters[self.of[node]].facts;
+        let is_alone = self.was_asked[node] && facts.committed_at(base).is_none();
+        let Some(life) = facts.life(node).filter(|_| is_alone) else { return };
+        let (held, next) = (facts.held(node, base, findings), facts.new_cluster(node, base, life));
+        self.begin(node, base, next, held);
+    }
+
+    /// Assigns a node that opens to its cluster. Returns whether it starts a new one.
+    pub(super) fn opens(&mut self, node: usize, kept: &[Record], findings: &mut Findings) -> bool {
+        let base = kept.iter().rev().find_map(|record| match record {
+            Record::Base { last } => Some(*last),
+            _ => None,
+        });
+        let knows = |era: &Cluster| base.is_some_and(|base| era.facts.committed_at(base).is_some());
+        let life = incarnation(kept).filter(|_| self.was_asked[node]);
+        // Two nodes that force new clusters from equal logs begin with the same entry. A node that does so by
+        // its directory has a new incarnation then.
+        let is_another = self.of(node).facts.life(node) != life;
+        let is_alone =
+            |base: &EntryId| base.index.0 > LEAP && (is_another || !self.clusters.iter().any(knows));
+        if let (Some(base), Some(life)) = (base.filter(is_alone), life) {
+            let facts = &self.of(node).facts;
+            let held = facts.held(node, base, findings);
+            let mut next = facts.new_cluster(node, base, life);
+            next.begins_with(node, kept, findings);
+            self.begin(node, base, next, held);
+            return true;
+        }
+        // It was asked to force a new cluster, but crashed before that was durable. It still belongs to the
+        // former one.
+        let own = self.of[node];
+        let era =
+            if knows(&self.clusters[own]) { own } else { self.clusters.iter().rposition(knows).unwrap_or(0) };
+        if era != self.of[node] && self.of(node).facts.has_durable_cluster(node) {
+            findings.broken("S15", || {
+                format!("{} has forced a new cluster, but opens as a member of the former one", name(node))
+            });
+        }
+        self.of[node] = era;
+        false
+    }
+
+    fn begin(&mut self, node: usize, base: EntryId, facts: Facts, held: super::tree::Place) {
+        let former = &mut self.clusters[self.of[node]];
+        let log = former.facts.log(held);
+        let life = facts.life(node).unwrap_or_default();
+        let clients = former.clients.new_cluster(node, life, &log, base.index.0);
+        former.facts.crashed(node, false);
+        former.clients.crashed(node);
+        self.was_asked[node] = false;
+        self.of[node] = self.clusters.len();
+        self.clusters.push(Cluster { facts, clients, cluster: None });
+    }
+
+    /// Checks after a turn that no other cluster has the same id.
+    pub(super) fn check_cluster(&mut self, turn: &Turn<'_>, findings: &mut Findings) {
+        let era = self.of[turn.node];
+        if era == 0 || self.clusters[era].cluster.is_some() || !self.clusters[era].facts.is_up(turn.node) {
+            return;
+        }
+        let cluster = turn.engine.status().cluster_id;
+        let mut others = self.clusters.iter().map(|other| other.facts.cluster().or(other.cluster));
+        if cluster.is_none() || others.any(|other| other == cluster) {
+            findings.broken("S12", || {
+                format!("{} has forced a new cluster, but its cluster id is not new", name(turn.node))
+            });
+        }
+        self.clusters[era].cluster = cluster;
+    }
+
+    pub(super) fn crashed(&mut self, node: usize, wiped: bool) {
+        for era in &mut self.clusters {
+            era.facts.crashed(node, wiped);
+            era.clients.crashed(node);
+        }
+        if wiped {
+            self.of[node] = 0;
+        }
+    }
+}

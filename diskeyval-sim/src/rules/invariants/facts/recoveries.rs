@@ -1,0 +1,108 @@
+//! Nodes that were forced to start a new cluster because the quorum is lost for good. The new cluster has the
+//! whole state of the node, and begins at a revision that the former cluster never reaches.
+
+use diskeyval_core::inspect::What;
+use diskeyval_core::{ClusterId, EntryId, Incarnation, Record};
+
+use super::super::findings::Findings;
+use super::super::tree::Place;
+use super::{EMPTY, Facts, Image, NOTHING, Storage};
+use crate::trace::notes::name;
+
+/// The distance between the last entry of a node's log and the first of its new cluster.
+pub(crate) const LEAP: u64 = 1 << 40;
+
+impl Facts {
+    /// Records the end of the log from which a node starts a new cluster.
+    pub(crate) fn recovers_from(&mut self, at: usize, last: EntryId) {
+        self.nodes[at].recovers_from = last;
+    }
+
+    /// Returns the log from which a node starts a new cluster at `base`: everything in its memory if it runs;
+    /// otherwise what was durable, possibly with more of what was being written. Only after damage may it be
+    /// less, or an earlier log whose truncation was lost.
+    pub(crate) fn held(&self, at: usize, base: EntryId, findings: &mut Findings) -> Place {
+        let node = &self.nodes[at];
+        let durable = node.storage.map_or(EMPTY, |storage| self.storages[storage].durable.last);
+        let kept = base.index.0.saturating_sub(LEAP);
+        let mut logs = core::iter::once(durable).chain(node.pending.iter().map(|(_, image)| image.last));
+        let is_kept = |last: &Place| self.tree.index(*last) == kept;
+        let place = if node.up {
+            Some(node.now.last).filter(is_kept)
+        } else if node.is_damaged {
+            let earlier = node.storage.into_iter().flat_map(|storage| self.storages[storage].left.values());
+            let mut places = logs.chain(earlier.copied()).filter_map(|last| self.tree.at(last, kept));
+            places.find(|place| self.tree.entry(*place).term == node.recovers_from.term.0)
+        } else {
+            // Or a leader's snapshot has replaced the log, and the node crashed before it could report that.
+            let taken = self.committed_entry(kept).filter(|place| !self.tree.holds(durable, *place));
+            logs.find(is_kept).or(taken)
+        };
+        place.unwrap_or_else(|| {
+            findings.broken("S12", || {
+                let (node, last) = (name(at), self.tree.index(node.now.last));
+                format!("{node} forces a new cluster after entry {base}, which is not {LEAP} above its last entry {last}")
+            });
+            durable
+        })
+    }
+
+    /// Returns the current incarnation of a node.
+    pub(crate) fn life(&self, at: usize) -> Option<Incarnation> {
+        self.nodes[at].storage.map(|storage| self.storages[storage].incarnation)
+    }
+
+    /// Returns the entries of the log that ends here, in order.
+    pub(crate) fn log(&self, last: Place) -> Vec<&What> {
+        let places = core::iter::successors(Some(last), |place| Some(self.tree.parent(*place)));
+        let mut log: Vec<&What> =
+            places.take_while(|place| *place != EMPTY).map(|place| &self.tree.entry(place).what).collect();
+        log.reverse();
+        log
+    }
+
+    /// Returns the model of the new cluster, whose only node has this incarnation. What of it is durable is
+    /// not known yet.
+    pub(crate) fn new_cluster(&self, at: usize, base: EntryId, incarnation: Incarnation) -> Facts {
+        let mut next = Facts::new(&self.names, self.founders);
+        next.origin = base.index.0.saturating_sub(1);
+        let seats = vec![(self.names[at].clone(), Some(incarnation))];
+        // The cluster id is taken from the node's reports.
+        let genesis = What::Genesis { cluster: ClusterId::default(), seats };
+        let root = next.tree.root(base.index.0, base.term.0, genesis);
+        next.committed.push((root, base.term.0));
+        let former = self.nodes[at].storage.map(|storage| self.storages[storage].durable);
+        let durable = Image { is_named: true, last: EMPTY, ..former.unwrap_or(NOTHING) };
+        next.storages.push(Storage { node: at, incarnation, durable, left: Default::default() });
+        let now = Image { last: EMPTY, ..self.nodes[at].now };
+        let vitals = self.nodes[at].vitals;
+        // A node that had permission to reset before still has it.
+        for (node, former) in next.nodes.iter_mut().zip(&self.nodes) {
+            node.may_reset = former.may_reset;
+        }
+        let node = &mut next.nodes[at];
+        (node.up, node.storage, node.now, node.vitals) = (self.nodes[at].up, Some(0), now, vitals);
+        next
+    }
+
+    /// Records what the node finds at its first start in the new cluster.
+    pub(crate) fn begins_with(&mut self, at: usize, kept: &[Record], findings: &mut Findings) {
+        let found = self.found(at, kept, "S15", findings);
+        if let Some(storage) = self.nodes[at].storage {
+            self.storages[storage].durable = found;
+        }
+    }
+
+    /// Returns the id of the cluster, once it has bootstrapped.
+    pub(crate) fn cluster(&self) -> Option<ClusterId> {
+        match &self.tree.entry(self.committed_entry(1)?).what {
+            What::Genesis { cluster, .. } => Some(*cluster),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the new cluster of a node is durable.
+    pub(crate) fn has_durable_cluster(&self, at: usize) -> bool {
+        self.nodes[at].storage.is_some_and(|storage| self.storages[storage].durable.last != EMPTY)
+    }
+}

@@ -1,0 +1,43 @@
+//! Damaged nodes that reset: the other members must have everything that the node held.
+
+use super::super::findings::Findings;
+use super::{Facts, NOTHING};
+use crate::trace::notes::name;
+
+impl Facts {
+    /// Checks that a leader permits a reset only if a majority of the members, without that node, holds
+    /// everything that it has committed.
+    pub(super) fn check_reset_permission(&mut self, at: usize, to: usize, findings: &mut Findings) {
+        self.may_reset(to);
+        let commit = self.nodes[at].vitals.commit.0;
+        let Some(entry) = self.committed_entry(commit) else { return };
+        let configuration = self.tree.entry(self.nodes[at].now.last).configuration;
+        let holds = |storage: usize| self.tree.holds(self.storages[storage].durable.last, entry);
+        let is_held =
+            self.majority(configuration, |storage| self.storages[storage].node != to && holds(storage));
+        if !is_held {
+            findings.broken("D3", || {
+                let (leader, node) = (name(at), name(to));
+                format!("{leader} permits {node} to reset, but without it no majority has everything up to {commit}")
+            });
+        }
+    }
+
+    /// Records a permission to reset, which may come from another cluster.
+    pub(in crate::rules::invariants) fn may_reset(&mut self, to: usize) {
+        self.nodes[to].may_reset = true;
+    }
+
+    /// Records that a node has quarantined its data. The promises of the former storage remain; a new storage
+    /// follows.
+    pub(crate) fn was_reset(&mut self, at: usize, findings: &mut Findings) {
+        if !self.nodes[at].may_reset {
+            findings.broken("D3", || format!("{} resets without a permission", name(at)));
+        }
+        let node = &mut self.nodes[at];
+        node.storage = None;
+        node.is_damaged = false;
+        node.pending.clear();
+        node.now = NOTHING;
+    }
+}

@@ -1,0 +1,9 @@
+//! The input of a run: plans, their faults, and how a seed draws them.
+
+pub mod choice;
+#[cfg(feature = "testing")]
+pub mod draw;
+#[cfg(feature = "testing")]
+pub mod faults;
+#[cfg(feature = "testing")]
+pub mod plan;

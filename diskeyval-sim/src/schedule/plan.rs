@@ -1,0 +1,305 @@
+//! The input of a run: its settings, and every fault and client request, each with its time.
+//!
+//! The plan alone determines the run: the same plan always gives the same events. A seed is expanded into a
+//! plan ([`draw`](crate::draw)); a schedule file is a plan as text ([`text`]).
+
+#[cfg(feature = "arbitrary")]
+mod bytes;
+pub(crate) mod extra;
+pub mod text;
+
+use core::time::Duration;
+use std::collections::BTreeSet;
+
+use crate::schedule::choice::Choices;
+use crate::schedule::faults::Fault;
+
+/// Clients with this number or a higher one are programs outside the cluster. They choose their nodes themselves.
+pub const OUTSIDE: u64 = 1001;
+
+/// A [`Request::Scan`] of a key with this number or a higher one reads the keys of batches in pages of one or two keys.
+pub const PAGES: u64 = 1000;
+
+/// A [`Fault::PausedClient`] with this bit in its strength ends the process of the client. The next one begins after the pause.
+pub const ENDS_PROCESS: u64 = 1 << 16;
+
+/// A [`Fault::SlowLink`] with this bit in its strength holds back all messages from the target to the second node, also those
+/// in transit. Schedules call it `hold`.
+pub const HOLDS: u64 = 1 << 16;
+
+/// A [`Fault::Transfer`] with this bit in its strength makes the election timer of the target due, if less jitter would have.
+/// Schedules call it `time-out`. It needs an [exact](Setting::is_exact) run.
+pub const TIMES_OUT: u64 = 1 << 16;
+
+/// The bit of [`Setting::noise`] that makes a run [exact](Setting::is_exact).
+pub const EXACT: u64 = 1 << 63;
+
+/// Everything that decides a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Plan {
+    /// The settings, which stay the same for the whole run.
+    pub setting: Setting,
+    /// The faults and client requests, ordered by time.
+    pub deeds: Vec<Deed>,
+}
+
+impl Plan {
+    /// Returns whether nodes may lose acknowledged state without any way to detect it. No rule can hold then.
+    pub fn forgets(&self) -> bool {
+        self.setting.ruin && self.has(Fault::PutBack)
+    }
+
+    /// Returns whether a node may force a new cluster. Clients then get answers from two clusters.
+    pub fn parts(&self) -> bool {
+        self.has(Fault::Recover)
+    }
+
+    /// Returns whether nothing changes the rate or the time of a clock. In the recovery phase, flapping nodes have wrong clocks.
+    pub(crate) fn has_even_clocks(&self) -> bool {
+        let is_skewed = self.setting.rest == Rest::Flapping && !self.setting.lease;
+        !is_skewed
+            && ![Fault::ClockRate, Fault::ClockStep, Fault::ClockStop]
+                .into_iter()
+                .any(|fault| self.has(fault))
+    }
+
+    /// Returns the numbers of the clients outside the cluster.
+    pub(crate) fn outside_clients(deeds: &[Deed]) -> Vec<u64> {
+        let asks = deeds.iter().filter_map(|deed| match &deed.what {
+            What::Ask(ask) => Some(ask.client),
+            What::Disturb(_) => None,
+        });
+        let clients: BTreeSet<u64> = asks.filter(|client| *client >= OUTSIDE).collect();
+        clients.into_iter().collect()
+    }
+
+    fn has(&self, fault: Fault) -> bool {
+        self.deeds.iter().any(|deed| matches!(&deed.what, What::Disturb(what) if what.fault == fault))
+    }
+}
+
+/// The settings of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Setting {
+    /// The seed of the small random choices: how long each delay is, where a stream is split.
+    pub noise: u64,
+    /// The number of nodes, 1 to 7.
+    pub nodes: usize,
+    /// The length of the fault phase, in simulated time.
+    pub hostile: Duration,
+    /// The nodes that stay up and connected in the recovery phase; a majority. `rest` describes the others.
+    pub core: Vec<usize>,
+    /// What happens to the other nodes in the recovery phase.
+    pub rest: Rest,
+    /// Whether the leader must then stay the same for fifty more election timeouts.
+    pub steady: bool,
+    /// The election timeout of every node.
+    pub election_timeout: Duration,
+    /// The heartbeat interval of every node.
+    pub heartbeat: Duration,
+    /// The minimum and maximum network latency between nodes.
+    pub delay: (Duration, Duration),
+    /// How many of a thousand writes to a connection are split into pieces.
+    pub torn: u64,
+    /// The minimum and maximum latency of a disk operation.
+    pub disk: (Duration, Duration),
+    /// The number of bytes that a connection buffers before its sender has to wait.
+    pub buffer: usize,
+    /// The number of bytes of log that a node may hold. If it is small, writes are refused once the log is
+    /// full.
+    pub log_bytes: usize,
+    /// Whether leaders use leases. Clock rates then differ by no more than leases allow, unless a fault
+    /// changes them.
+    pub lease: bool,
+    /// Whether nodes run in memory only. A node that crashes loses its state, so only nodes that the cluster
+    /// can spare crash.
+    pub memory: bool,
+    /// How the members change, if they do.
+    pub reshape: Option<Reshape>,
+    /// A node writes a snapshot after this many bytes of log.
+    pub compact_every: u64,
+    /// Nodes that start later than the others, and when.
+    pub late: Vec<(usize, Duration)>,
+    /// Whether a majority may lose its disks. The recovery phase then only checks that no second cluster
+    /// forms.
+    pub doomed: bool,
+    /// Whether the disks of all nodes may be damaged, and directories replaced by old copies. The recovery
+    /// phase then expects no progress. Once a directory was replaced, the only check left is that nothing
+    /// panics.
+    pub ruin: bool,
+}
+
+impl Setting {
+    /// Returns whether the run leaves nothing to chance, as those of the [explorer](crate::explore) do. Each delay is the
+    /// shortest, all clocks show the same, each node has a fixed jitter, and the strength of a power cut says what the disk keeps.
+    pub fn is_exact(&self) -> bool {
+        self.noise & EXACT != 0
+    }
+
+    /// Returns the number that selects variants of a run, such as different leader priorities.
+    pub(crate) fn variant(&self) -> u64 {
+        self.noise & !EXACT
+    }
+
+    /// Returns the source of the small random choices.
+    pub(crate) fn choices(&self) -> Choices<'static> {
+        if self.is_exact() { Choices::from_bytes(&[]) } else { Choices::from_seed(self.noise) }
+    }
+
+    /// Returns the number of initial members, which are the first nodes.
+    pub fn founders(&self) -> usize {
+        self.nodes - self.reshape.map_or(0, |reshape| reshape.spare + usize::from(reshape.twin))
+    }
+
+    /// Returns the number of the node whose name `node` uses: its own, unless it is the twin of the first.
+    pub fn namesake(&self, node: usize) -> usize {
+        let is_twin = self.reshape.is_some_and(|reshape| reshape.twin) && node + 1 == self.nodes;
+        if is_twin { 0 } else { node }
+    }
+}
+
+/// How the members change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Reshape {
+    /// The number of nodes that are not initial members and join later. They are the last ones.
+    pub spare: usize,
+    /// The minimum number of voters. With three or more, nodes may lose their disks, too.
+    pub least: usize,
+    /// Whether the last node is another process under the name of the first.
+    pub twin: bool,
+}
+
+/// What happens to the nodes outside the core in the recovery phase.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rest {
+    /// They work normally.
+    Fine,
+    /// They are down.
+    Dead,
+    /// They are up, but disconnected from the others.
+    CutOff,
+    /// They receive nothing, but can send.
+    Deaf,
+    /// They receive everything, but cannot send.
+    Mute,
+    /// Their connections break again and again, and their clocks run at a wrong rate.
+    Flapping,
+}
+
+impl Rest {
+    /// All variants.
+    pub const ALL: &'static [Rest] =
+        &[Rest::Fine, Rest::Dead, Rest::CutOff, Rest::Deaf, Rest::Mute, Rest::Flapping];
+}
+
+/// A fault or a client request, with its time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Deed {
+    /// The time since the start of the run.
+    pub at: Duration,
+    /// The fault or the request.
+    pub what: What,
+}
+
+/// A fault or a client request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum What {
+    /// A client sends a request to a node.
+    Ask(Ask),
+    /// A fault begins, and ends after a while.
+    ///
+    /// Schedules also have faults and settings that [`Fault`] and [`Setting`] lack. Each of those is a [`Fault::CutLink`] whose
+    /// second node does not exist. Keep such a deed as it is, or leave it out; its `Display` output says what it is.
+    Disturb(Disturbance),
+}
+
+/// A client request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ask {
+    /// The number of the client. See [`OUTSIDE`].
+    pub client: u64,
+    /// The node that gets the request, unless the client is outside the cluster.
+    pub node: usize,
+    /// The number of the key.
+    pub key: u64,
+    /// The operation.
+    pub request: Request,
+    /// The timeout of the request.
+    pub budget: Duration,
+}
+
+/// The requests of the standard workload. Values are unique.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Request {
+    /// A linearizable read.
+    Get,
+    /// A linearizable read that uses a lease, if the leader has one, instead of a quorum round.
+    GetLease,
+    /// A read of the node's own state, which may be stale.
+    GetLocal,
+    /// A linearizable view of all keys. See [`PAGES`].
+    Scan,
+    /// A backup of what the node has applied.
+    Backup,
+    /// A watch of the key, from where the client's last one ended, at any node.
+    Watch,
+    /// A watch of all keys, in the same way.
+    WatchAll,
+    /// Sets the key to a new value.
+    Set,
+    /// Sets the key to a new value of this many bytes.
+    SetLarge(usize),
+    /// Deletes the key.
+    Delete,
+    /// Sets the key to a new value if it is absent.
+    Create,
+    /// Sets the key to a new value if it still has the value that this client last saw.
+    Swap,
+    /// The same, comparing the revision.
+    SwapRevision,
+    /// Adds one to the counter with the number of the key.
+    Add,
+    /// Changes the key and its neighbours in one batch. Some operations expect what this client last saw.
+    Batch,
+    /// Sets the key to a new value, and lets it expire after a while, or with a lease of the node.
+    SetExpiring,
+    /// Requests a lease.
+    Lease,
+    /// Ends a lease of the node.
+    EndLease,
+}
+
+/// A fault that lasts for a while.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Disturbance {
+    /// The kind of fault.
+    pub fault: Fault,
+    /// The nodes that it affects.
+    pub nodes: Targets,
+    /// How long it lasts.
+    pub lasting: Duration,
+    /// Its strength; the meaning depends on the kind.
+    pub strength: u64,
+}
+
+/// The nodes that a fault affects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Targets {
+    /// The first node.
+    pub one: Target,
+    /// The second node, for faults between two.
+    pub other: Target,
+    /// A set of nodes as bits, for faults between groups.
+    pub group: u64,
+}
+
+/// A node, named by its number or by its role when the fault begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Target {
+    /// The node with this number.
+    Node(usize),
+    /// The leader at that time.
+    Leader,
+    /// A candidate at that time, or the leader if there is none.
+    Candidate,
+}

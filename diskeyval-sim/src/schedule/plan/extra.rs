@@ -1,0 +1,186 @@
+//! The faults and settings that are not in [`Fault`] and [`Setting`](super::Setting).
+//!
+//! The public types of a plan are exhaustive, so they cannot grow. Each further fault or setting is declared here, with typed
+//! parameters, and is [packed](packing) into one deed of the plan. So everything that takes a plan works with these, too: schedule
+//! files, shrinking, the explorer. Programs write them as lines of a schedule.
+
+mod packing;
+mod parameter;
+
+use core::fmt;
+use core::time::Duration;
+
+use super::text::{parse_span, read_target, write_span};
+use super::{Deed, Target};
+#[cfg(doc)]
+use crate::schedule::faults::Fault;
+use packing::kinds;
+pub(crate) use parameter::Group;
+
+const SHORT: core::ops::RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(1);
+
+kinds! {
+    /// A fault or a workload. Each also has a target and a duration.
+    enum ExtraFault {
+        /// The target gets `rate` writes a second, whether it answers or not. They set `keys` keys in turn, to `size` bytes.
+        Load = "load" { rate: u32 [1..=10_000], size: u32 [0..=32 << 10], keys: u32 [1..=1 << 20] },
+        /// The target gets writes of `keys` keys, which live for the duration.
+        Burst = "burst" { keys: u32 [1..=100_000] },
+        /// The links of the target take `delay` longer, and carry `rate` bytes a second in each direction.
+        FarLink = "far-link" { delay: Duration [SHORT], rate: u32 [1_000..=u32::MAX] },
+        /// The next process that has had a lock or lease for `steps` steps is paused, for the duration longer than that lives. If there
+        /// is none `within` a time, any holder is paused.
+        PauseHolder = "pause-holder" { steps: u32, within: Duration },
+        /// The same, but the process is cut off.
+        CutHolder = "cut-holder" { steps: u32, within: Duration },
+        /// After `writes` writes of programs, the next one gets no answer, for the duration longer than its time limit.
+        LoseAnswer = "lose-answer" { writes: u32 },
+    }
+}
+
+kinds! {
+    /// A setting. A plan without it has the default.
+    enum ExtraSetting {
+        /// In the recovery phase, a follower has to catch up with `bytes` of data under load, over a far link. It has lost its
+        /// disk if it is `empty`.
+        CatchUp = "catch-up" {
+            bytes: u32 [0..=16 << 20],
+            delay: Duration [SHORT],
+            rate: u32 [200_000..=u32::MAX],
+            empty: bool,
+        },
+        /// In the recovery phase, so many keys expire at the same time.
+        MassExpiry = "mass-expiry" { keys: u32 [1..=100_000] },
+        /// The nodes of the group have this quota. A later line overrides an earlier one.
+        Quota = "quota" { group: Group, bytes: u32 [1 << 10..=16 << 20] },
+        /// The nodes of the group use no lease reads, although the others do.
+        NoLease = "no-lease" { group: Group },
+        /// In the recovery phase, the links of the leader carry `rate` bytes a second, and the largest values are written.
+        NarrowLinks = "narrow-links" { rate: u32 [12_000..=u32::MAX] },
+        /// In the recovery phase, so many small writes change one large value at once.
+        SmallChanges = "small-changes" { writes: u32 [1..=60] },
+    }
+}
+
+/// A further fault or setting of a plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Extra {
+    Fault { fault: ExtraFault, target: Target, lasting: Duration },
+    Setting(ExtraSetting),
+}
+
+impl ExtraFault {
+    /// Returns the deed that begins this fault.
+    pub(crate) fn deed(self, at: Duration, target: Target, lasting: Duration) -> Deed {
+        Deed { at, what: Extra::Fault { fault: self, target, lasting }.pack() }
+    }
+
+    /// Parses the words after the time of a line. Returns `None` if they name no such fault.
+    pub(super) fn read(at: Duration, words: &[&str]) -> Option<Result<Deed, String>> {
+        let (name, rest) = words.split_first().filter(|(name, _)| ExtraFault::NAMES.contains(name))?;
+        let [target, "for", lasting, parameters @ ..] = rest else {
+            return Some(Err(format!("`{name}` needs a target and a duration: say `{name} n1 for 1s …`")));
+        };
+        let fault = ExtraFault::parse(name, parameters)?;
+        Some(fault.and_then(|fault| Ok(fault.deed(at, read_target(target)?, parse_span(lasting)?))))
+    }
+}
+
+impl ExtraSetting {
+    /// Returns the deed that stands for this setting. Its time means nothing.
+    pub(crate) fn deed(self) -> Deed {
+        Deed { at: Duration::ZERO, what: Extra::Setting(self).pack() }
+    }
+
+    /// Returns the quota of a node.
+    pub(crate) fn quota_of(deeds: &[Deed], node: usize) -> Option<usize> {
+        let quotas = ExtraSetting::all_of(deeds).filter_map(|setting| match setting {
+            ExtraSetting::Quota { group, bytes } if group.contains(node) => Some(bytes as usize),
+            _ => None,
+        });
+        quotas.last()
+    }
+
+    /// Returns whether a node uses lease reads if the plan has them.
+    pub(crate) fn allows_leases(deeds: &[Deed], node: usize) -> bool {
+        !ExtraSetting::all_of(deeds)
+            .any(|setting| matches!(setting, ExtraSetting::NoLease { group } if group.contains(node)))
+    }
+
+    /// Returns the settings among the deeds of a plan.
+    pub(crate) fn all_of(deeds: &[Deed]) -> impl Iterator<Item = ExtraSetting> {
+        deeds.iter().filter_map(|deed| match Extra::unpack(&deed.what)? {
+            Extra::Setting(setting) => Some(setting),
+            Extra::Fault { .. } => None,
+        })
+    }
+}
+
+impl fmt::Display for Extra {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Extra::Fault { fault, target, lasting } => {
+                write!(f, "{} {target} for {}{}", fault.name(), write_span(*lasting), fault.parameters())
+            }
+            Extra::Setting(setting) => write!(f, "{}{}", setting.name(), setting.parameters()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schedule::plan::{Disturbance, Plan, Targets, What};
+
+    fn parse(lines: &str) -> Result<Plan, String> {
+        Plan::parse(&format!("diskeyval schedule 1\n{lines}")).map_err(|misread| misread.to_string())
+    }
+
+    #[test]
+    fn a_line_is_parsed_to_typed_parameters_and_written_again() {
+        let lines = "catch-up bytes 500000 delay 40ms rate 4294967295 empty yes\n\
+            at 1s load leader for 2s rate 200 size 1000 keys 4\n";
+        let plan = parse(lines).expect("a schedule");
+        let delay = Duration::from_millis(40);
+        let setting = ExtraSetting::CatchUp { bytes: 500_000, delay, rate: u32::MAX, empty: true };
+        let fault = ExtraFault::Load { rate: 200, size: 1000, keys: 4 };
+        let fault = Extra::Fault { fault, target: Target::Leader, lasting: Duration::from_secs(2) };
+        let extras = plan.deeds.iter().map(|deed| Extra::unpack(&deed.what));
+        assert!(extras.eq([Some(Extra::Setting(setting)), Some(fault)]));
+        assert!(plan.to_string().ends_with(lines), "{plan}");
+    }
+
+    #[test]
+    fn a_wrong_line_is_refused_with_what_is_expected() {
+        for (line, expected) in [
+            ("at 1s load n1 for 1s rate 0 size 1 keys 1", "`rate` is 1 to 10000"),
+            ("at 1s load n1 for 1s size 1 rate 1 keys 1", "`rate … size … keys …`"),
+            ("at 1s burst n1 keys 1", "a target and a duration"),
+            ("at 1s burst n4 for 1s keys 1", "none of the 3"),
+            ("at 1s far-link n1 for 1s delay 1ns rate 1000", "whole microseconds"),
+            ("mass-expiry keys 1 more", "`keys …`"),
+        ] {
+            let why = parse(line).expect_err(line);
+            assert!(why.contains(expected), "{line}: {why}");
+        }
+    }
+
+    #[test]
+    fn no_line_of_another_fault_is_taken_for_one_of_these() {
+        let deed = ExtraFault::Burst { keys: 1 }.deed(Duration::ZERO, Target::Leader, Duration::ZERO);
+        let What::Disturb(Disturbance { fault, nodes, strength, .. }) = deed.what else { panic!("{deed}") };
+        let Targets { one, other, group } = nodes;
+        assert!(
+            parse(&format!("at 0s {fault} {one} {other} group {group:b} for 0s strength {strength}"))
+                .is_err()
+        );
+    }
+
+    #[test]
+    fn the_reference_of_schedules_has_every_name() {
+        let reference = include_str!("../../../../docs/schedules.md");
+        for name in ExtraFault::NAMES.iter().chain(ExtraSetting::NAMES) {
+            assert!(reference.contains(&format!("- `{name} ")), "{name}");
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! Searches for violations: in many seeds, in smaller plans, in all runs of a scope, and in all crashes of a disk.
+
+pub mod explore;
+pub mod hunt;
+pub mod images;
+pub mod shrink;
+#[cfg(feature = "proptest")]
+pub mod strategies;

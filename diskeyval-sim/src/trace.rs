@@ -1,0 +1,10 @@
+//! The output of a run: its events, their counts and pictures, and the interface of checkers.
+
+#[cfg(feature = "testing")]
+pub mod coverage;
+pub mod notes;
+#[cfg(feature = "testing")]
+pub mod observe;
+pub mod picture;
+pub(crate) mod time;
+pub mod timeline;

@@ -1,0 +1,257 @@
+//! Programs that use locks, updates, watches and Redis clients at every node and remote client, and their rules.
+//!
+//! They are the functions that an adapter offers, on simulated time. Seeds from [`FIRST`] on have them instead of the standard
+//! clients.
+
+mod dropping;
+mod programs;
+mod ready_parts;
+mod redis;
+mod redis_port;
+
+use core::time::Duration;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use diskeyval_core::host::Lock;
+use diskeyval_core::{Answer, Ticket};
+
+use crate::schedule::choice::Choices;
+use crate::schedule::draw::Wishes;
+use crate::schedule::draw::programs::aim_faults;
+use crate::schedule::plan::{Ask, Deed, Plan, Request, Setting, What};
+use crate::trace::observe::Violation;
+use crate::workload::program::{Hands, Program};
+use crate::workload::tasks::{Place, Processes};
+
+/// The first seed whose nodes run these programs. They end at twice this number.
+pub const FIRST: u64 = 1 << 62;
+
+/// A plan whose noise is at least this has these programs.
+const MARK: u64 = 1 << 32;
+
+/// Lets the nodes of a plan run these programs.
+pub(crate) fn adapt(mut plan: Plan, wishes: &Wishes) -> Plan {
+    plan.setting.noise |= MARK;
+    // A program must be able to finish, and so must the cluster that serves it.
+    (plan.setting.ruin, plan.setting.doomed) = (false, false);
+    // A client outside the cluster exists if it asks for something.
+    let clients = Plan::outside_clients(&plan.deeds);
+    plan.deeds.retain(|deed| matches!(&deed.what, What::Disturb(_)));
+    let ask = |client| Ask { client, node: 0, key: 0, request: Request::Get, budget: Duration::from_secs(1) };
+    let asks = clients.into_iter().map(|client| Deed { at: Duration::ZERO, what: What::Ask(ask(client)) });
+    plan.deeds.splice(..0, asks);
+    let choices = &mut Choices::from_seed(plan.setting.noise);
+    if choices.chance(1, 2) {
+        aim_faults(choices, wishes, &mut plan);
+    }
+    plan
+}
+
+/// Returns whether the nodes of a run have these programs.
+pub(crate) fn are_in(setting: &Setting) -> bool {
+    setting.noise & MARK != 0
+}
+
+/// The programs of all nodes and clients.
+pub(crate) struct Procedures {
+    processes: Processes,
+    /// The clients outside the cluster.
+    clients: Vec<u64>,
+    book: Rc<RefCell<Book>>,
+}
+
+/// What all processes have done, as an observer of all of them sees it.
+#[derive(Default)]
+struct Book {
+    /// Whether clocks differ by no more than locks allow.
+    has_even_clocks: bool,
+    /// The locks that processes hold, or believe to hold.
+    held: Vec<(Place, Rc<Lock>)>,
+    /// The highest token of any lock.
+    token: u64,
+    /// The numbers that updates and transactions have got.
+    counted: BTreeSet<(&'static str, u64)>,
+    /// The revisions of all acknowledged writes of each copied key.
+    written: BTreeMap<u64, Vec<u64>>,
+    /// The highest revision of an account that any process has read.
+    accounts_changed: u64,
+    /// The number of values that were made.
+    values: u64,
+    /// How often each program has completed a round since a majority is undisturbed.
+    rounds: BTreeMap<&'static str, u32>,
+    is_calm: bool,
+    violation: Option<Violation>,
+}
+
+impl Book {
+    fn blame(&mut self, rule: &'static str, what: String) {
+        self.violation.get_or_insert(Violation { rule, what });
+    }
+
+    /// Returns a number that no other value has.
+    fn unique(&mut self) -> u64 {
+        self.values += 1;
+        self.values
+    }
+
+    fn complete(&mut self, program: &'static str) {
+        if self.is_calm {
+            *self.rounds.entry(program).or_default() += 1;
+        }
+    }
+
+    /// Returns the programs that still have to complete rounds.
+    fn behind(&self) -> impl Iterator<Item = &'static str> {
+        let all =
+            programs::ALL.iter().chain(ready_parts::ALL).chain(dropping::ALL).chain(redis::ALL).copied();
+        // Scripts need Lua.
+        let all = all.filter(|program| cfg!(feature = "simulator") || !program.ends_with("script"));
+        all.filter(|program| self.rounds.get(program).is_none_or(|rounds| *rounds < 3))
+    }
+
+    /// A process has got the lock.
+    fn acquired(&mut self, place: Place, lock: &Rc<Lock>) {
+        if lock.lease().is_lost() {
+            self.blame("H1", format!("{place} gets a lock that it has lost already"));
+        }
+        let others = self.held.iter().filter(|(_, other)| !other.lease().is_lost());
+        if let (Some((other, _)), true) = (others.into_iter().next(), self.has_even_clocks) {
+            let what = format!("{place} gets the lock, and {other} holds it, too");
+            self.blame("H1", what);
+        }
+        // A process whose clock stood still may learn of its turn after its lease has ended. Its token is then rejected.
+        if lock.token() <= self.token && self.has_even_clocks {
+            let what = format!("{place} gets the lock with the token {} after {}", lock.token(), self.token);
+            self.blame("H2", what);
+        }
+        self.token = self.token.max(lock.token());
+        self.held.push((place, lock.clone()));
+        self.complete("lock");
+    }
+
+    fn releases(&mut self, lock: &Rc<Lock>) {
+        self.held.retain(|(_, other)| !Rc::ptr_eq(other, lock));
+    }
+
+    /// A program has replaced a number by the next one.
+    fn counted(&mut self, what: &'static str, number: u64) {
+        if !self.counted.insert((what, number)) {
+            self.blame("H3", format!("two acknowledged changes by {what} have made the number {number}"));
+        }
+        self.complete(what);
+    }
+
+    /// A copy has all keys up to a revision.
+    fn copied(&mut self, place: Place, copy: &BTreeMap<Vec<u8>, u64>, revision: u64) {
+        for (key, written) in &self.written {
+            let last = written.iter().filter(|written| **written <= revision).max();
+            let found = copy.get(&programs::copied_key(*key));
+            if last > found {
+                let what = format!(
+                    "the copy of {place} at revision {revision} has {key} of revision {found:?}, and {last:?} was acknowledged"
+                );
+                return self.blame("H4", what);
+            }
+        }
+        self.complete("copy");
+    }
+}
+
+impl Procedures {
+    pub(crate) fn new(plan: &Plan) -> Procedures {
+        let book = Book { has_even_clocks: plan.has_even_clocks(), ..Book::default() };
+        let clients = Plan::outside_clients(&plan.deeds);
+        Procedures { processes: Processes::default(), clients, book: Rc::new(RefCell::new(book)) }
+    }
+
+    fn begin_process(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
+        let seed = hands.choices().below(u64::MAX);
+        let process = self.processes.begin(place);
+        programs::begin(process, place, seed, &self.book);
+        ready_parts::begin(process, place, seed, &self.book);
+        dropping::begin(process, place, seed, &self.book);
+        // Only nodes have a port for Redis clients.
+        if let Place::Node(_) = place {
+            redis::begin(process, place, seed, &self.book);
+        }
+        self.processes.schedule_woken(hands);
+    }
+
+    fn end_process(&mut self, place: Place) {
+        self.book.borrow_mut().held.retain(|(other, _)| *other != place);
+        self.processes.end(place);
+    }
+}
+
+impl Program for Procedures {
+    fn listens(&self) -> bool {
+        false
+    }
+
+    fn begin(&mut self, hands: &mut Hands<'_, '_>) {
+        for client in self.clients.clone() {
+            self.begin_process(hands, Place::Client(client));
+        }
+    }
+
+    fn up(&mut self, hands: &mut Hands<'_, '_>, node: usize) {
+        self.begin_process(hands, Place::Node(node));
+    }
+
+    fn down(&mut self, _: &mut Hands<'_, '_>, node: usize) {
+        self.end_process(Place::Node(node));
+    }
+
+    fn client_down(&mut self, hands: &mut Hands<'_, '_>, client: u64) {
+        self.end_process(Place::Client(client));
+        self.begin_process(hands, Place::Client(client));
+    }
+
+    fn wake(&mut self, hands: &mut Hands<'_, '_>, client: u64) {
+        self.processes.is_due(hands, Place::Client(client));
+    }
+
+    fn wake_node(&mut self, hands: &mut Hands<'_, '_>, node: usize, _: u64) {
+        self.processes.is_due(hands, Place::Node(node));
+    }
+
+    fn lease(&mut self, hands: &mut Hands<'_, '_>, node: usize, number: u64, valid_until: Option<Duration>) {
+        self.processes.lease(hands, Place::Node(node), number, valid_until);
+    }
+
+    fn client_lease(
+        &mut self,
+        hands: &mut Hands<'_, '_>,
+        client: u64,
+        number: u64,
+        valid_until: Option<Duration>,
+    ) {
+        self.processes.lease(hands, Place::Client(client), number, valid_until);
+    }
+
+    fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, ticket: Ticket, answer: &Answer) {
+        self.processes.answered(hands, node, ticket, answer);
+    }
+
+    fn client_answered(&mut self, hands: &mut Hands<'_, '_>, ticket: Ticket, answer: &Answer) {
+        self.processes.client_answered(hands, ticket, answer);
+    }
+
+    fn calm(&mut self, _: &mut Hands<'_, '_>) {
+        self.book.borrow_mut().is_calm = true;
+    }
+
+    fn check(&self) -> Result<(), Violation> {
+        self.book.borrow().violation.clone().map_or(Ok(()), Err)
+    }
+
+    fn done(&self) -> bool {
+        self.book.borrow().behind().next().is_none()
+    }
+
+    fn waits_for(&self) -> Option<String> {
+        Some(format!("rounds of {:?}", self.book.borrow().behind().collect::<Vec<_>>()))
+    }
+}

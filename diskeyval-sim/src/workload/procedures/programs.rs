@@ -1,0 +1,159 @@
+//! What the programs do.
+
+use core::time::Duration;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use diskeyval_core::host::{Handle, Lock, WatchEvent};
+use diskeyval_core::{Error, Refusal};
+
+use super::Book;
+use crate::schedule::choice::Choices;
+use crate::workload::tasks::{Place, Process};
+
+pub(super) type Shared = Rc<RefCell<Book>>;
+
+/// What has to go on once a majority is undisturbed.
+pub(super) const ALL: &[&str] = &["lock", "update", "copy"];
+
+/// The pause of a program after an error.
+pub(super) const PAUSE: Duration = Duration::from_millis(50);
+
+/// How long a process takes part in an election.
+const CANDIDATE: Duration = Duration::from_secs(3);
+
+/// How long a holder may take to learn that its key is deleted: several renewals of its lease.
+const NOTICED_WITHIN: Duration = Duration::from_secs(2);
+
+/// The number of keys that are copied.
+const COPIED: u64 = 4;
+
+pub(super) fn copied_key(key: u64) -> Vec<u8> {
+    format!("copied/{key}").into_bytes()
+}
+
+/// Starts the programs of a process. `seed` decides their pauses.
+pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Shared) {
+    let handle = &process.handle.clone();
+    let choices = |program: u64| Choices::from_seed(seed.wrapping_add(program));
+    process.spawn(take_locks(handle.clone(), place, choices(1), book.clone()));
+    process.spawn(count(handle.clone(), choices(2), book.clone()));
+    process.spawn(keep_copy(handle.clone(), place, book.clone()));
+    process.spawn(write(handle.clone(), choices(3), book.clone()));
+    process.spawn(lose_locks(handle.clone(), place, choices(5), book.clone()));
+}
+
+/// Returns a pause up to a number of milliseconds.
+pub(super) fn span(choices: &mut Choices<'_>, longest: u64) -> Duration {
+    Duration::from_millis(choices.between(1, longest))
+}
+
+/// Takes a lock again and again, and holds it for a while.
+async fn take_locks(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
+    loop {
+        let ttl = Duration::from_millis(*choices.pick(&[300, 1_000, 3_000]));
+        let taken = match choices.below(4) {
+            0 => handle.try_lock("one", ttl).await,
+            1 => handle.lock_timeout("one", ttl, span(&mut choices, 2_000)).await,
+            2 => handle.lock("one", ttl).await.map(Some),
+            _ => take_part(&handle, &mut choices).await,
+        };
+        if let Err(Error::Refused(Refusal::NotYet { .. })) = taken {
+            // Nobody can have a lock while a member runs the release before.
+            book.borrow_mut().complete("lock");
+        }
+        if let Ok(Some(lock)) = taken {
+            let lock = Rc::new(lock);
+            book.borrow_mut().acquired(place, &lock);
+            lock.lease().wait_lost(span(&mut choices, 400)).await;
+            book.borrow_mut().releases(&lock);
+            if let Some(lock) = Rc::into_inner(lock)
+                && choices.chance(1, 2)
+            {
+                // Whether it was lost before does not matter.
+                let _ = lock.unlock().await;
+            }
+        }
+        handle.sleep(span(&mut choices, 300)).await;
+    }
+}
+
+/// Takes part in an election for a while, as a loop with `select!` and a tick does.
+async fn take_part(handle: &Handle, choices: &mut Choices<'_>) -> Result<Option<Lock>, Error> {
+    let (mut campaign, end) = (handle.campaign("one", Duration::from_millis(600)), handle.now() + CANDIDATE);
+    while handle.now() < end {
+        if let Some(elected) = handle.within(span(choices, 500), campaign.next()).await {
+            return elected.transpose();
+        }
+    }
+    Ok(None)
+}
+
+/// Takes a lock that no other process wants, and deletes its key. The holder has to learn that, or fail to renew its lease.
+async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
+    let name = format!("of-{place}");
+    loop {
+        handle.sleep(span(&mut choices, 3_000)).await;
+        let Ok(Some(lock)) = handle.try_lock(name.clone(), Duration::from_millis(600)).await else {
+            continue;
+        };
+        let key = format!("lock/{}/{name}/{:016x}", name.len(), lock.lease().id().0);
+        if handle.delete(key).await.is_ok() && !lock.lease().wait_lost(NOTICED_WITHIN).await {
+            book.borrow_mut().blame("H7", format!("{place} still holds a lock whose key was deleted"));
+        }
+    }
+}
+
+/// Counts by updates.
+async fn count(handle: Handle, mut choices: Choices<'static>, book: Shared) {
+    loop {
+        let mut next = 0;
+        let counted = handle.update("count", |found| {
+            next = number(found.unwrap_or_default()) + 1;
+            format!("{next} {}", book.borrow_mut().unique())
+        });
+        if counted.await.is_ok() {
+            book.borrow_mut().counted("update", next);
+        }
+        handle.sleep(span(&mut choices, 500)).await;
+    }
+}
+
+/// Returns the number at the beginning of a value. What follows makes the value unique, as the rules of the store expect.
+pub(super) fn number(text: &[u8]) -> u64 {
+    let digits = text.iter().take_while(|byte| byte.is_ascii_digit());
+    digits.fold(0, |number, digit| number * 10 + u64::from(digit - b'0'))
+}
+
+/// Changes the keys that are copied.
+async fn write(handle: Handle, mut choices: Choices<'static>, book: Shared) {
+    loop {
+        let key = choices.below(COPIED);
+        let value = format!("v{}", book.borrow_mut().unique());
+        if let Ok(commit) = handle.set(copied_key(key), value).await {
+            book.borrow_mut().written.entry(key).or_default().push(commit.revision);
+        }
+        handle.sleep(span(&mut choices, 300)).await;
+    }
+}
+
+/// Keeps a copy of some keys.
+async fn keep_copy(handle: Handle, place: Place, book: Shared) {
+    loop {
+        let Ok(mut watcher) = handle.watch_prefix("copied/").await else {
+            handle.sleep(PAUSE).await;
+            continue;
+        };
+        let mut copy = BTreeMap::new();
+        while let Some(event) = watcher.next().await {
+            match event {
+                WatchEvent::Update(update) => drop(copy.insert(update.key.to_vec(), update.revision)),
+                _ => copy.clear(),
+            }
+            if watcher.is_complete() {
+                book.borrow_mut().copied(place, &copy, watcher.position().revision());
+            }
+        }
+    }
+}

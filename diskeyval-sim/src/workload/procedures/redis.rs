@@ -1,0 +1,256 @@
+//! Redis clients of each node. Each program repeats one round, which ends early at an error or a closed connection.
+
+use core::time::Duration;
+
+use diskeyval_core::host::Handle;
+use diskeyval_core::{Index, Op, Read};
+
+use super::programs::{Shared, number, span};
+use super::redis_port::{Port, Reply};
+use crate::schedule::choice::Choices;
+use crate::workload::tasks::{Place, Process};
+
+/// What has to go on once a majority is undisturbed.
+pub(super) const ALL: &[&str] = &["transaction", "script", "watch", "slow script", "expiry", "edit"];
+
+/// Moves a value to the other of two keys, and returns how often it has moved. If it were lost, a number would come again.
+const MOVE: &str = "local from, to = KEYS[1], KEYS[2] \
+    if redis.call('exists', to) == 1 then from, to = to, from end \
+    local moves = (redis.call('getdel', from) or '0'):match('%d+') + 1 \
+    return redis.call('set', to, moves .. '-' .. ARGV[1], 'nx') and moves";
+
+/// The number of clients of a node that run [`MOVE`] at once.
+const MOVERS: usize = 3;
+
+/// A value of this size is changed by patches.
+const LARGE: usize = 1100;
+
+/// A node without a leader is looked at so often. After [`LOOKS`] times it has disconnected its clients.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+const LOOKS: u32 = 32;
+
+/// Starts the port of a node, and its clients. `seed` decides what they do.
+pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Shared) {
+    let (handle, port) = (process.handle.clone(), Port::new(&process.handle));
+    let client = |program: u64| Client {
+        handle: handle.clone(),
+        port: port.clone(),
+        place,
+        choices: Choices::from_seed(seed.wrapping_add(program)),
+        book: book.clone(),
+        is_of_level_three: false,
+    };
+    process.spawn(port.clone().serve());
+    process.spawn(client(30).count());
+    process.spawn(client(31).take_turns());
+    process.spawn(client(32).stay_idle());
+}
+
+struct Client {
+    handle: Handle,
+    port: Port,
+    place: Place,
+    choices: Choices<'static>,
+    book: Shared,
+    /// The node has applied an entry of level 3.
+    is_of_level_three: bool,
+}
+
+impl Client {
+    async fn count(mut self) {
+        loop {
+            self.move_by_scripts().await;
+            self.count_by_transaction().await;
+            self.handle.sleep(span(&mut self.choices, 500)).await;
+        }
+    }
+
+    async fn take_turns(mut self) {
+        loop {
+            self.watch_absent_key().await;
+            self.edit_and_listen().await;
+            self.run_slow_script().await;
+            self.set_the_clock().await;
+            self.handle.sleep(span(&mut self.choices, 1_500)).await;
+        }
+    }
+
+    fn unique(&self) -> u64 {
+        self.book.borrow_mut().unique()
+    }
+
+    fn blame(&self, rule: &'static str, what: &str) {
+        self.book.borrow_mut().blame(rule, format!("at {}, {what}", self.place));
+    }
+
+    /// Returns `None` for an error. While a member runs 0.1.0, the cluster takes no batches, and a refusal completes the round.
+    fn accept<'a>(&self, program: &'static str, reply: &'a Reply) -> Option<&'a Reply> {
+        if matches!(reply, Reply::Error(why) if why.contains("takes no batches")) {
+            self.book.borrow_mut().complete(program);
+        }
+        (!reply.is_error()).then_some(reply)
+    }
+
+    /// Counts by a transaction that reads first, and reads both keys that such transactions change.
+    async fn count_by_transaction(&self) -> Option<()> {
+        let client = self.port.connect();
+        let [Reply::Text(_), Reply::Array(values)] = client.ask(["WATCH a b", "MGET a b"]).await? else {
+            return None;
+        };
+        if values[0] != values[1] {
+            self.blame("H5", &format!("two keys that only change together are read as {values:?}"));
+        }
+        let next = if let Reply::Text(value) = &values[0] { number(value.as_bytes()) + 1 } else { 1 };
+        let value = format!("{next}-{}", self.unique());
+        let [.., done] =
+            client.ask(["MULTI", &format!("SET a {value}"), &format!("SET b {value}"), "EXEC"]).await?;
+        if let Reply::Array(_) = self.accept("transaction", &done)? {
+            self.book.borrow_mut().counted("transaction", next);
+        }
+        Some(())
+    }
+
+    async fn move_by_scripts(&self) {
+        let movers = [(); MOVERS].map(|()| self.port.connect());
+        for mover in &movers {
+            mover.send(&[&format!("EVAL \"{MOVE}\" 2 left right {}", self.unique())]);
+        }
+        for mover in &movers {
+            match mover.next().await.as_ref().and_then(|reply| self.accept("script", reply)) {
+                Some(Reply::Number(moves)) => self.book.borrow_mut().counted("script", moves.unsigned_abs()),
+                Some(_) => self.blame("H6", "a value that scripts move between two keys is in both"),
+                None => {}
+            }
+        }
+    }
+
+    /// Watches an absent key, which the program then sets and deletes: before `EXEC`, or at the same time.
+    async fn watch_absent_key(&mut self) -> Option<()> {
+        let (client, id) = (self.port.connect(), self.unique());
+        let (watched, written) = (format!("absent/{id}"), format!("watcher/{}", self.place));
+        // Below level 3, a commit cannot see what happens during `EXEC`.
+        let status = self.handle.status().await.ok()?;
+        self.is_of_level_three |= status.level == 3 && status.last_applied == status.last_index;
+        let [Reply::Text(_)] = client.ask([&format!("WATCH {watched}")]).await? else { return None };
+        let come_and_go =
+            || self.handle.batch([Op::set(watched.clone(), format!("w{id}")), Op::delete(watched.clone())]);
+        if self.choices.chance(1, 3) {
+            self.handle.set(watched.clone(), format!("w{id}")).await.ok()?;
+            self.handle.delete(watched.clone()).await.ok()?;
+            let [.., done] = client.ask(["MULTI", &format!("GET {written}"), "EXEC"]).await?;
+            if let Reply::Array(_) = self.accept("watch", &done)? {
+                self.blame("H12", "`EXEC` succeeds after a watched key has come and gone");
+            }
+        } else {
+            let value = format!("w{}", self.unique());
+            client.send(&["MULTI", &format!("SET {written} {value}"), "EXEC"]);
+            self.handle.sleep(span(&mut self.choices, 20)).await;
+            let changed = come_and_go().await;
+            let [_, _, done] = [client.next().await?, client.next().await?, client.next().await?];
+            if let Reply::Array(_) = self.accept("watch", &done)? {
+                let committed = self.handle.get_with(written, Read::Linearizable).await.ok()??;
+                if self.is_of_level_three
+                    && committed.value == value
+                    && changed.ok()?.revision < committed.revision
+                {
+                    self.blame("H12", "a transaction commits after a watched key has come and gone");
+                }
+            }
+        }
+        self.book.borrow_mut().complete("watch");
+        Some(())
+    }
+
+    /// Changes a large value by several commands of one transaction, while another client listens to the events of its key.
+    async fn edit_and_listen(&self) -> Option<()> {
+        let (editor, subscriber, id) = (self.port.connect(), self.port.connect(), self.unique());
+        let (key, value) = (format!("edited/{id}"), format!("{id:-<LARGE$}"));
+        let [Reply::Array(_)] = subscriber.ask([&format!("SUBSCRIBE __keyspace@0__:{key}")]).await? else {
+            return None;
+        };
+        let [set] = editor.ask([&format!("SET {key} {value}")]).await?;
+        self.accept("edit", &set)?;
+        let edits = [format!("APPEND {key} >"), format!("SETRANGE {key} 0 <")];
+        let [.., done] = editor.ask(["MULTI", &edits[0], &edits[1], "EXEC"]).await?;
+        let [found] = editor.ask([&format!("GET {key}")]).await?;
+        let [deleted] = editor.ask([&format!("DEL {key}")]).await?;
+        self.accept("edit", &done)?;
+        if *self.accept("edit", &found)? != Reply::Text(format!("<{}>", &value[1..])) {
+            self.blame("H17", "a value lacks one of the edits of its transaction");
+        }
+        self.accept("edit", &deleted)?;
+        let mut events = Vec::new();
+        while events.last().is_none_or(|event| event != "del") {
+            let Reply::Array(message) = subscriber.next().await? else { return None };
+            let Some(Reply::Text(event)) = message.last() else { return None };
+            events.push(event.clone());
+        }
+        if events != ["set", "append", "setrange", "del"] {
+            self.blame("H15", &format!("four commands report the events {events:?}"));
+        }
+        self.book.borrow_mut().complete("edit");
+        Some(())
+    }
+
+    /// Runs a script inside of a transaction, at times on a machine that is too slow for the script.
+    async fn run_slow_script(&mut self) -> Option<()> {
+        let (client, key) = (self.port.connect(), format!("slow/{}", self.place));
+        let (set, script) =
+            (format!("SET {key} s{}", self.unique()), "EVAL \"for i = 1, 2000 do end return 1\" 0");
+        self.port.slow_scripts(*self.choices.pick(&[0, 1, 500]));
+        let replies = client.ask(["MULTI", &set, script, "EXEC"]).await;
+        self.port.slow_scripts(0);
+        let [.., done] = replies?;
+        if matches!(self.accept("slow script", &done)?, Reply::Array(replies) if replies.iter().any(Reply::is_error))
+        {
+            self.blame("H13", &format!("a slow machine tears a transaction: {done:?}"));
+        }
+        self.book.borrow_mut().complete("slow script");
+        Some(())
+    }
+
+    /// Lets a key expire at a date, and then sets the time of day.
+    async fn set_the_clock(&mut self) -> Option<()> {
+        const TTL: Duration = Duration::from_secs(600);
+        const STEP: Duration = Duration::from_secs(3_600);
+        let (client, key) = (self.port.connect(), format!("dated/{}", self.place));
+        let expire = format!("PEXPIREAT {key} {}", (self.port.date() + TTL).as_millis());
+        let (set, ttl) = (format!("SET {key} d{}", self.unique()), format!("TTL {key}"));
+        let [set, expires] = client.ask([&set, &expire]).await?;
+        self.accept("expiry", &expires).and(self.accept("expiry", &set))?;
+        let began = self.handle.now();
+        // The date follows the node's clock, which may have jumped before `PEXPIREAT`.
+        let [Reply::Number(before @ 300..)] = client.ask([&ttl]).await? else { return None };
+        self.port.step_date(STEP, self.choices.chance(1, 2));
+        let [Reply::Number(left)] = client.ask([&ttl]).await? else { return None };
+        // A faulty clock says nothing about the time that has passed. No fault lasts for an eighth of the time to live.
+        let passed = if self.book.borrow().has_even_clocks {
+            self.handle.now().since(began) * 2 + Duration::from_secs(3)
+        } else {
+            TTL / 8
+        };
+        if left.abs_diff(before) > passed.as_secs() {
+            self.blame("H14", &format!("a key of {before} s has {left} s left after the clock was set"));
+        }
+        self.book.borrow_mut().complete("expiry");
+        Some(())
+    }
+
+    /// Stays connected without a request, and counts how long the node knows no leader.
+    async fn stay_idle(self) {
+        loop {
+            let (client, mut looks) = (self.port.connect(), 0);
+            let mut applied = Index::default();
+            while !client.is_closed() {
+                if looks == LOOKS {
+                    self.blame("H16", "a client stays connected to a node without a majority");
+                }
+                self.handle.sleep(LOOK_EVERY).await;
+                let Ok(status) = self.handle.status().await else { return };
+                // A leader between two looks would have committed an entry, or is still known.
+                let is_alone = status.leader.is_none() && status.last_applied == applied;
+                (looks, applied) = (if is_alone { looks + 1 } else { 0 }, status.last_applied);
+            }
+        }
+    }
+}
