@@ -2,3 +2,5 @@
 
 pub(crate) mod clock;
 pub(crate) mod disk;
+pub(crate) mod network;
+pub(crate) mod queue;

@@ -7,3 +7,5 @@ pub mod draw;
 pub mod faults;
 #[cfg(feature = "testing")]
 pub mod plan;
+#[cfg(feature = "testing")]
+pub(crate) mod steps;

@@ -6,5 +6,7 @@ pub mod notes;
 #[cfg(feature = "testing")]
 pub mod observe;
 pub mod picture;
+#[cfg(feature = "testing")]
+pub(crate) mod recorders;
 pub(crate) mod time;
 pub mod timeline;

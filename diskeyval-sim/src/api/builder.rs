@@ -410,7 +410,7 @@ impl Sim {
         if let Some(notes) = notes {
             watchers.notes = Some(Box::new(|note| notes.push(note)));
         }
-        let mut ran = run_program(plan, plan.setting.choices(), program, watchers);
+        let mut ran = run_program(plan, program, watchers);
         let violation = ran.violation.filter(|violation| !self.off.contains(&violation.rule));
         ran.violation = violation.map(|violation| setbacks.explain(violation, Time(0) + ran.simulated));
         ran

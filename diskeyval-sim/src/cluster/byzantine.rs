@@ -8,34 +8,29 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
+use diskeyval_core::inspect::Vitals;
 use diskeyval_core::inspect::forge::{self, Mask};
-use diskeyval_core::inspect::{Ear, Vitals};
 use diskeyval_core::{
-    ClusterId, Command, EntryId, Incarnation, Index, Input, Instant, MemberChange, NodeId, Origin, RoleName,
-    Standing, Status, Term,
+    ClusterId, Command, ConnId, EntryId, Incarnation, Index, Input, MemberChange, NodeId, Origin, Standing,
+    Status, Term,
 };
 
-use super::net::{Party, conn_of};
 use super::{Due, World};
+use crate::env::network::{self, End, Party};
+use crate::rules::conduct::{Intruder, Intruders};
 use crate::trace::notes::{What, name};
-use crate::trace::observe::Violation;
 
 /// A Byzantine peer, its connection, and the messages that it has not sent yet.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct ByzantinePeer {
-    conn: usize,
+    end: End,
     victim: usize,
-    /// The process run of the victim when the peer connected, and the victim's clock at that time.
+    /// The process run of the victim when the peer connected.
     life: u32,
-    began: Instant,
     kind: Kind,
     words: Vec<Bytes>,
-    ear: Ear,
     /// How many times it has sent something.
     times: u32,
-    /// How many times the connection was open although its timeout had passed. Once is allowed, since the
-    /// victim may be about to wake.
-    late: u32,
 }
 
 /// What a Byzantine peer does.
@@ -78,16 +73,9 @@ const KINDS: [(Kind, &str); 16] = [
     (Kind::ClaimWithoutReading, "a non-member claims a later configuration and reads nothing"),
 ];
 
-/// The answers to requests.
-const ANSWERS: &[&str] =
-    &["refused", "read-at", "read-refused", "not-transferred", "members-changed", "members-not-changed"];
-
 /// The number of connections in a crowd. It exceeds a node's limits of unauthenticated connections and of
 /// connections from one node.
 const CROWD: usize = 12;
-
-/// By how many terms a candidate that is no member is ahead. No other node reaches such a term by then.
-const LEAP: u64 = 1_000;
 
 /// The time within which a node must close the connection after an invalid message.
 const HANG_UP: Duration = Duration::from_millis(500);
@@ -133,14 +121,14 @@ impl Kind {
     }
 }
 
-impl World<'_, '_, '_> {
+impl World<'_> {
     /// Connects a Byzantine peer to `victim`. It may use the certificate of `other`.
-    pub(super) fn connect_byzantine_peer(&mut self, victim: usize, other: usize, strength: u64) {
-        let (kind, text) = KINDS[usize::try_from(strength).unwrap_or(0) % KINDS.len()];
+    pub(super) fn connect_byzantine_peer(&mut self, victim: usize, other: usize, kind: usize) {
+        let (kind, text) = KINDS[kind % KINDS.len()];
         let other = if other == victim { (victim + 1) % self.nodes.len() } else { other };
         // A node accepts no connections before it has opened.
         let met = self.nodes[victim].was_member && self.nodes[victim].opened;
-        if !self.up[victim] || self.nodes[victim].frozen || other == victim || !met {
+        if !self.is_up(victim) || self.nodes[victim].frozen || other == victim || !met {
             return;
         }
         // An unbound member slot is taken by any process that has the certificate. (The victim's own binding
@@ -161,7 +149,7 @@ impl World<'_, '_, '_> {
             return;
         }
         self.coverage.count(text);
-        if self.watchers.notes.is_some() {
+        if self.is_traced {
             let text = format!("a Byzantine peer connects to {}: {text}", name(victim));
             self.note(What::Disturb { nodes: vec![victim], text });
         }
@@ -210,19 +198,17 @@ impl World<'_, '_, '_> {
 
     fn add_byzantine_peer(&mut self, kind: Kind, victim: usize, who: Identity, words: Vec<Bytes>) {
         let peer = self.byzantine_peers.len();
-        let (left, right) = self.connect(Party::Byzantine(peer), Party::Node(victim));
-        self.byzantine_peers.push(ByzantinePeer {
-            conn: conn_of(left).0,
+        let end = self.network.connect(Party::Byzantine(peer), Party::Node(victim));
+        let (life, clock) = (self.nodes[victim].life, self.nodes[victim].clock.reckon(self.now));
+        self.byzantine_peers.push(ByzantinePeer { end, victim, life, kind, words, times: 0 });
+        let (is_invalid, sends_requests) = (kind.is_invalid_at_once(), kind == Kind::FalseClaim);
+        self.conduct
+            .intruders
+            .connects(Intruder { victim, text: kind.text(), is_invalid, sends_requests }, clock);
+        self.give(
             victim,
-            life: self.nodes[victim].life,
-            began: self.nodes[victim].clock.reckon(self.now),
-            kind,
-            words,
-            ear: Ear::default(),
-            times: 0,
-            late: 0,
-        });
-        self.give(victim, Input::Opened { conn: right, who, origin: Origin::Accepted });
+            Input::Opened { conn: ConnId(end.other().number()), who, origin: Origin::Accepted },
+        );
         self.schedule_in(Duration::from_millis(1), Due::ByzantineStep(peer));
     }
 
@@ -273,7 +259,7 @@ impl World<'_, '_, '_> {
             // The beginning of a long frame.
             Kind::SlowClaim => words.push(forge::bomb(1 << 16)),
             Kind::FalseClaim => {
-                let leapt = Term(term.0 + LEAP);
+                let leapt = Term(term.0 + Intruders::LEAP);
                 words.extend([
                     forge::claim(leapt, mask.configuration),
                     forge::open_session(),
@@ -293,32 +279,40 @@ impl World<'_, '_, '_> {
         words
     }
 
-    /// Sends its messages, and then checks that the victim has closed the connection.
+    /// Sends its messages, and then looks whether the victim has closed the connection.
     pub(super) fn step_byzantine_peer(&mut self, peer: usize) {
-        let ByzantinePeer { conn, victim, kind, times, .. } = self.byzantine_peers[peer];
+        let ByzantinePeer { end, victim, kind, times, .. } = self.byzantine_peers[peer];
         self.byzantine_peers[peer].times += 1;
+        let clock = self.nodes[victim].clock.reckon(self.now);
         if times == 0 {
             // By now the victim has handled the new connection.
-            self.byzantine_peers[peer].began = self.nodes[victim].clock.reckon(self.now);
+            self.conduct.intruders.is_accepted(peer, clock);
             for word in core::mem::take(&mut self.byzantine_peers[peer].words) {
                 self.hash.update(&word);
-                self.put(conn, 0, (victim, victim), word, Vec::new());
+                self.with_network(|network, now, noise| network.send(now, end, word, Vec::new(), noise));
             }
         }
         match kind {
             _ if kind.stays_until_timeout() && self.is_connected(peer) && times < 40 => {
-                self.put(conn, 0, (victim, victim), kind.keep_alive(), Vec::new());
-                self.must_have_timed_out(peer);
+                self.with_network(|network, now, noise| {
+                    network.send(now, end, kind.keep_alive(), Vec::new(), noise)
+                });
+                if self.is_awake(victim) {
+                    let checked = self.conduct.intruders.trickles(
+                        peer,
+                        clock,
+                        self.nodes[victim].settings.rpc_timeout(),
+                    );
+                    self.judge(checked);
+                }
                 self.schedule_in(TRICKLE, Due::ByzantineStep(peer));
             }
             _ if times == 0 => self.schedule_in(HANG_UP, Due::ByzantineStep(peer)),
             _ => {
-                if kind.is_invalid_at_once() && self.is_connected(peer) {
-                    let what =
-                        format!("{} has not closed a connection, although {}", name(victim), kind.text());
-                    self.blame(Violation { rule: "R1", what });
+                if self.is_connected(peer) {
+                    self.judge(self.conduct.intruders.is_still_open(peer));
                 }
-                self.notify_broken(conn, 1);
+                self.with_network(|network, now, _| network.happen(now, network::Due::Broken(end.other())));
             }
         }
     }
@@ -326,77 +320,32 @@ impl World<'_, '_, '_> {
     /// Returns whether the victim, in the same process and never paused, still has the connection. A node
     /// that has halted handles no connections: in a real process their sockets are closed by then.
     fn is_connected(&self, peer: usize) -> bool {
-        let ByzantinePeer { conn, victim, life, .. } = self.byzantine_peers[peer];
+        let ByzantinePeer { end, victim, life, .. } = self.byzantine_peers[peer];
         let node = &self.nodes[victim];
-        let open = self.conns[conn].as_ref().is_some_and(|conn| conn.sides[1].open);
+        let open = self.network.is_open(end.other());
         let has_halted =
             || node.engine.as_ref().is_some_and(|it| matches!(it.status().standing, Standing::Halted(_)));
-        open && self.up[victim] && node.life == life && node.thawed_at < self.now && !has_halted()
+        open && self.is_up(victim) && node.life == life && node.thawed_at < self.now && !has_halted()
     }
 
-    /// Checks that the node has closed a connection without a hello, or without a complete frame, after its
-    /// timeout by its own clock.
-    fn must_have_timed_out(&mut self, peer: usize) {
-        let ByzantinePeer { victim, began, kind, .. } = self.byzantine_peers[peer];
-        let waited = self.nodes[victim].clock.reckon(self.now).since(began);
-        let within = self.nodes[victim].settings.rpc_timeout() + Duration::from_secs(1);
-        if waited <= within || !self.is_connected(peer) || !self.is_awake(victim) {
-            return;
-        }
-        self.byzantine_peers[peer].late += 1;
-        if self.byzantine_peers[peer].late > 1 {
-            let what = format!(
-                "{} has kept a connection open for {waited:?}, although {}: the limit is {within:?}",
-                name(victim),
-                kind.text()
-            );
-            self.blame(Violation { rule: "R1", what });
-        }
-    }
-
-    /// Checks that a leader does not follow a peer that is no member and claims to know newer members: it is
-    /// in contact with a majority. `before` is the state of the node before its last turn, and how many times
-    /// it had lost its quorum.
-    pub(super) fn must_not_follow_a_nonmember(&mut self, node: usize, before: (Vitals, u64)) {
-        let (former, quorums_lost) = before;
-        let Some(engine) = self.nodes[node].engine.as_ref() else { return };
-        let term = engine.vitals().term;
+    /// Shows the turn of a node that has led before it, in a run with Byzantine peers.
+    pub(super) fn see_former_leader(&mut self, node: usize, before: (Vitals, u64)) {
         // After a pause, it may have stepped down first, since its disk had not responded for so long.
-        let was_paused = self.nodes[node].thawed_at >= self.now;
-        let has_leapt = former.role == RoleName::Leader && term.0 >= former.term.0 + LEAP && !was_paused;
-        let others = (0..self.nodes.len()).filter(|other| *other != node);
-        let is_first = || {
-            self.former_term < term
-                && others.filter_map(|other| self.vitals(other)).all(|vitals| vitals.term < term)
+        let Some(engine) = self.engine(node).filter(|_| self.nodes[node].thawed_at < self.now) else {
+            return;
         };
-        if has_leapt && engine.metrics().quorum_lost == quorums_lost && is_first() {
-            let what = format!(
-                "the leader {} enters term {term} because of a message from a non-member",
-                name(node)
-            );
-            self.blame(Violation { rule: "R5", what });
-        }
+        let others = (0..self.nodes.len()).filter(|other| *other != node);
+        let terms = others.filter_map(|other| self.vitals(other)).map(|vitals| vitals.term);
+        self.judge(self.conduct.intruders.has_led(node, engine, before, terms));
     }
 
-    /// Returns whether the peer reads what it is sent.
-    pub(super) fn reads(&self, peer: usize) -> bool {
-        self.byzantine_peers[peer].kind != Kind::ClaimWithoutReading
-    }
-
-    /// Checks what a node sends to a Byzantine peer: only its hello, that the member of the certificate was
-    /// removed, and a goodbye.
-    pub(super) fn check_reply(&mut self, peer: usize, bytes: Bytes) {
-        let ByzantinePeer { victim, kind, ear, .. } = &mut self.byzantine_peers[peer];
-        ear.push(bytes);
-        let (victim, wrong, has_false_claim) =
-            (*victim, kind.is_invalid_at_once(), *kind == Kind::FalseClaim);
-        while let Some(word) = self.byzantine_peers[peer].ear.next_word() {
-            let is_answer = has_false_claim && ANSWERS.contains(&word.kind());
-            if is_answer || wrong && !matches!(word.kind(), "welcome" | "goodbye" | "removed") {
-                let text = self.byzantine_peers[peer].kind.text();
-                let what = format!("{} sends `{word}` to a Byzantine peer, although {text}", name(victim));
-                self.blame(Violation { rule: "R5", what });
-            }
+    /// Takes what the victim sends at its end of the connection.
+    pub(super) fn send_to_byzantine_peer(&mut self, peer: usize, end: End, bytes: Bytes) {
+        let ByzantinePeer { victim, kind, .. } = self.byzantine_peers[peer];
+        if kind != Kind::ClaimWithoutReading {
+            self.nodes[victim].inbox.push(Input::Drained { conn: ConnId(end.number()), bytes: bytes.len() });
         }
+        let checked = self.conduct.intruders.gets(peer, bytes);
+        self.judge(checked);
     }
 }

@@ -5,21 +5,18 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
-use diskeyval_core::inspect::Word;
 use diskeyval_core::{
     Address, Answer, ClientAccess, ClientConfig, ClientEngine, DialError, DialId, Effect, Event, Input,
-    Origin, Request, Seed, Ticket,
+    Request, Seed, Ticket,
 };
 
-use super::net::{Party, conn_of};
-use super::process_runs::Wakes;
-use super::wires::is_accusation;
 use super::{Due, Time, World};
 use crate::env::clock::Clock;
+use crate::env::network::{End, Mark, Party};
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::Setting;
 use crate::trace::notes::{What, name};
-use crate::trace::observe::{ClientTurn, Violation};
+use crate::trace::observe::ClientTurn;
 
 /// How long the cluster remembers a client that says nothing. A pause can be longer.
 const SESSION_TTL: Duration = Duration::from_secs(3);
@@ -29,12 +26,11 @@ pub(crate) const CLIENTS_OF_TESTS: Range<u64> = 2001..2017;
 
 /// A client.
 #[derive(Clone, Hash)]
-pub(crate) struct Client {
-    number: u64,
+pub(super) struct Client {
+    pub(super) number: u64,
     /// How many processes it has had before.
     ended: u32,
     pub(super) engine: ClientEngine,
-    pub(super) woken: Wakes,
     clock: Clock,
     pub(super) inbox: Vec<Input>,
     /// It has something to handle now.
@@ -99,7 +95,6 @@ impl Client {
             number,
             ended: 0,
             engine: open(number, 0, hosts, setting, noise),
-            woken: Wakes::default(),
             clock: Clock::new(noise.below(1 << 42)),
             inbox: Vec::new(),
             is_ready: true,
@@ -115,18 +110,18 @@ impl Client {
     }
 
     /// Returns whether it has this number, and a node serves it.
-    pub(crate) fn is_connected_as(&self, number: u64) -> bool {
+    pub(super) fn is_connected_as(&self, number: u64) -> bool {
         self.number == number && self.engine.is_connected()
     }
 
     /// Returns what its clock shows, and whether it is paused, if it has this number.
-    pub(crate) fn clock_of(&self, number: u64, now: Time) -> Option<(Duration, bool)> {
+    pub(super) fn clock_of(&self, number: u64, now: Time) -> Option<(Duration, bool)> {
         let shown = || Duration::from_nanos(self.clock.reckon(now).as_nanos());
         (self.number == number).then(|| (shown(), self.is_paused))
     }
 }
 
-impl World<'_, '_, '_> {
+impl World<'_> {
     pub(super) fn give_client(&mut self, client: usize, input: Input) {
         self.clients[client].inbox.push(input);
         self.clients[client].is_ready = true;
@@ -153,21 +148,12 @@ impl World<'_, '_, '_> {
             match effect {
                 Effect::Send { conn, bytes } => {
                     self.hash.update(&bytes);
-                    let ((conn, side), length) = (conn_of(conn), bytes.len());
-                    let words = self.hear(client, conn, side, &bytes);
-                    self.put(conn, side, (0, 0), bytes, words);
-                    self.give_credit(conn, side, length);
+                    let end = End::of(conn.0);
+                    let marks = self.hear_of_client(client, end, &bytes);
+                    self.with_network(|network, now, noise| network.send(now, end, bytes, marks, noise));
                 }
                 Effect::Dial { dial, address, within, .. } => self.dial_from(client, dial, &address, within),
-                Effect::Close { conn, why } => {
-                    let (conn, side) = conn_of(conn);
-                    if is_accusation(&why) {
-                        let what =
-                            format!("{} closes a valid connection: {why}", self.clients[client].name());
-                        self.blame(Violation { rule: "L2", what });
-                    }
-                    self.close(conn, side);
-                }
+                Effect::Close { conn, why } => self.close(End::of(conn.0), &why),
                 Effect::Answer { ticket, answer } => {
                     if matches!(answer, Answer::Stopped) {
                         lost_session = None;
@@ -212,7 +198,9 @@ impl World<'_, '_, '_> {
             ClientDue::Wake if this.wakes_at == Some(self.now) => {
                 this.wakes_at = None;
                 this.is_ready = true;
-                self.check_client_rest(client);
+                let why = || this.engine.deadline().map(|deadline| deadline.why);
+                let checked = self.conduct.pace.client_wakes(self.now, this.number, why);
+                self.judge(checked);
             }
             ClientDue::Wake => {}
             ClientDue::Resume => {
@@ -234,9 +222,9 @@ impl World<'_, '_, '_> {
     // Connections.
 
     fn dial_from(&mut self, client: usize, dial: DialId, address: &Address, within: Duration) {
-        let to = self.hosts.iter().position(|host| host == address.host());
-        let takes = self.draw_span(self.setting.delay) + self.draw_span(self.setting.delay);
-        let to = to.filter(|to| !self.nodes[*to].frozen && (self.up[*to] || !self.nodes[*to].silent));
+        let to = self.node_at(address);
+        let takes = self.noise.span(self.setting.delay) + self.noise.span(self.setting.delay);
+        let to = to.filter(|to| !self.nodes[*to].is_mute());
         let (after, to) = if to.is_none() || takes > within { (within, None) } else { (takes, to) };
         let process = self.clients[client].ended;
         self.schedule_in(after, Due::Client(client, ClientDue::Dialled(process, dial, to)));
@@ -245,46 +233,31 @@ impl World<'_, '_, '_> {
     fn client_dialled(&mut self, client: usize, dial: DialId, to: Option<usize>) {
         let why = match to {
             None => DialError::Silent,
-            Some(to) if !self.up[to] => DialError::Refused,
+            Some(to) if !self.is_up(to) => DialError::Refused,
             Some(to) => {
                 self.coverage.count("client: connected");
-                let (left, right) = self.connect(Party::Client(client), Party::Node(to));
                 let who = Identity::Client(self.clients[client].name());
-                self.give(to, Input::Opened { conn: right, who, origin: Origin::Accepted });
-                let who = Identity::Node(self.names[to].clone());
-                return self
-                    .give_client(client, Input::Opened { conn: left, who, origin: Origin::Dialled(dial) });
+                return self.connect(Party::Client(client), who, dial, to);
             }
         };
         self.give_client(client, Input::DialFailed { dial, why });
     }
 
-    /// Returns the numbers and kinds of the messages between a client and its node that end in these bytes.
-    pub(super) fn hear(
-        &mut self,
-        client: usize,
-        conn: usize,
-        side: usize,
-        bytes: &Bytes,
-    ) -> Vec<(u64, usize)> {
-        let Some(this) = &mut self.conns[conn] else { return Vec::new() };
-        let sign = if matches!(this.sides[side].party, Party::Client(_)) { "->" } else { "<-" };
-        let sender = this.sides[side].party;
-        let ear = &mut this.sides[side].pipe.ear;
-        ear.push(bytes.clone());
-        let words: Vec<Word> = core::iter::from_fn(|| ear.next_word()).collect();
-        let mut numbers = Vec::new();
-        for word in words {
-            self.words += 1;
-            let number = self.words;
-            numbers.push((number, word.index()));
-            self.tell_of_client(client, || format!("{sign} {word} (w{number})"));
-            if let (Party::Node(node), true) = (sender, word.welcomes_client()) {
+    /// Returns the marks of the messages between a client and its node that end in these bytes.
+    pub(super) fn hear_of_client(&mut self, client: usize, end: End, bytes: &Bytes) -> Vec<Mark> {
+        let sender = self.network.party(end);
+        let sign = if matches!(sender, Some(Party::Client(_))) { "->" } else { "<-" };
+        let mut marks = Vec::new();
+        self.hear(end, bytes);
+        while let Some((mark, word)) = self.next_word(end) {
+            marks.push(mark);
+            self.tell_of_client(client, || format!("{sign} {word} (w{})", mark.0));
+            if let (Some(Party::Node(node)), true) = (sender, word.welcomes_client()) {
                 let (at, client) = (self.now, self.clients[client].number);
                 self.check(|checker| checker.client_welcomed(at, node, client));
             }
         }
-        numbers
+        marks
     }
 
     /// Breaks the connections between a node and all clients.
@@ -293,32 +266,27 @@ impl World<'_, '_, '_> {
     }
 
     fn cut_clients_if(&mut self, node: usize, is_cut: impl Fn(usize) -> bool) {
-        let is_of_client = |conn: &usize| {
-            let sides = self.conns[*conn].as_ref().map(|conn| &conn.sides);
-            sides.is_some_and(|sides| {
-                sides.iter().any(|side| matches!(side.party, Party::Client(client) if is_cut(client)))
-            })
-        };
-        let cut: Vec<usize> = self.nodes[node].conns.iter().copied().filter(is_of_client).collect();
+        let cut =
+            self.network.connections(node, |peer| matches!(peer, Party::Client(client) if is_cut(client)));
         if !cut.is_empty() {
             self.say(&[node], || format!("{} loses its connections to clients", name(node)));
         }
-        self.break_connections(cut);
+        self.with_network(|network, now, noise| network.cut(now, &cut, noise));
     }
 
     // Pauses and restarts.
 
-    /// Returns the client that a fault of this strength affects.
-    fn client_of(&self, strength: u64) -> Option<usize> {
-        usize::try_from(strength.checked_rem(self.clients.len() as u64)?).ok()
+    /// Returns the client that a fault names by this count.
+    fn client_of(&self, count: u64) -> Option<usize> {
+        usize::try_from(count.checked_rem(self.clients.len() as u64)?).ok()
     }
 
     /// Ends the process of a client without warning. The next one begins later.
-    pub(super) fn restart_client(&mut self, strength: u64, lasting: Duration) {
-        let Some(client) = self.client_of(strength) else { return };
+    pub(super) fn restart_client(&mut self, count: u64, lasting: Duration) {
+        let Some(client) = self.client_of(count) else { return };
         self.tell_of_client(client, || format!("dies, and starts again after {lasting:?}"));
         self.coverage.count("client: restarted");
-        let hosts = self.hosts.clone();
+        let hosts = self.hosts();
         self.end_client(client, &hosts);
         self.schedule_in(lasting, Due::Client(client, ClientDue::Resume));
     }
@@ -327,13 +295,13 @@ impl World<'_, '_, '_> {
     pub(crate) fn begin_client_at(&mut self, number: u64, node: usize) {
         let Some(client) = self.clients.iter().position(|client| client.number == number) else { return };
         self.tell_of_client(client, || format!("starts again, and knows the address of {}", name(node)));
-        self.end_client(client, &[self.hosts[node].clone()]);
+        self.end_client(client, &[self.nodes[node].host.clone()]);
         self.schedule(self.now, Due::Client(client, ClientDue::Resume));
     }
 
     /// Ends the process of a client. The next one knows these nodes, and waits until it is resumed.
     fn end_client(&mut self, client: usize, hosts: &[String]) {
-        self.drop_client_connections(client);
+        self.with_network(|network, now, _| network.drop_all(now, Party::Client(client), false));
         let this = &mut self.clients[client];
         this.ended += 1;
         this.engine = open(this.number, this.ended, hosts, &self.setting, &mut self.noise);
@@ -345,8 +313,8 @@ impl World<'_, '_, '_> {
         self.with_program(|program, hands| program.client_down(hands, number));
     }
 
-    pub(super) fn pause_client(&mut self, strength: u64, lasting: Duration) {
-        let Some(client) = self.client_of(strength) else { return };
+    pub(super) fn pause_client(&mut self, count: u64, lasting: Duration) {
+        let Some(client) = self.client_of(count) else { return };
         if !self.clients[client].is_paused {
             self.clients[client].is_paused = true;
             self.tell_of_client(client, || format!("is paused for {lasting:?}"));
@@ -367,9 +335,10 @@ impl World<'_, '_, '_> {
         }
     }
 
-    /// Starts a client that a test has asked for.
+    /// Starts a client, which knows the addresses of all nodes.
     pub(super) fn add_client(&mut self, number: u64) {
-        self.clients.push(Client::new(number, &self.hosts, &self.setting, &mut self.noise));
+        let client = Client::new(number, &self.hosts(), &self.setting, &mut self.noise);
+        self.clients.push(client);
     }
 
     pub(super) fn resume_clients(&mut self) {
@@ -394,7 +363,7 @@ impl World<'_, '_, '_> {
         });
         let now = self.now;
         self.clients[client].waiting += 1;
-        self.asked_for_batches = true;
+        self.conduct.upgrades.needs_new_entries();
         self.check(|checker| checker.client_asked(now, number, ticket, &request));
         self.give_client(client, Input::Ask { ticket, request, budget });
         // It handles the request now, not at the next event.
@@ -416,7 +385,7 @@ impl World<'_, '_, '_> {
     }
 
     fn tell_of_client(&mut self, client: usize, text: impl FnOnce() -> String) {
-        if self.watchers.notes.is_some() {
+        if self.is_traced {
             let client = self.clients[client].number;
             self.note(What::Client { client, text: text() });
         }

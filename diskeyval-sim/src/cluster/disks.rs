@@ -6,13 +6,10 @@ use diskeyval_core::{DiskDone, DiskError, DiskOp, Event, FileName, Input, OpId};
 
 use super::process_runs::Death;
 use super::{Due, Undo, World};
-use crate::env::disk::{Completed, Harm};
+use crate::env::disk::{Completed, describe};
+use crate::schedule::steps::Harm;
 use crate::trace::notes::{What, name};
-use crate::trace::observe::{Violation, Wrong};
-
-/// No node has a reason to ask a full disk for space more often than this.
-const REFUSALS: u32 = 100;
-const REFUSALS_WITHIN: Duration = Duration::from_secs(1);
+use crate::trace::observe::Wrong;
 
 /// Follows the log of a node through the disk operations that it requests. It is an independent check of what
 /// the node reports as durable.
@@ -45,7 +42,7 @@ impl Log {
     }
 }
 
-impl World<'_, '_, '_> {
+impl World<'_> {
     /// Queues the operations that a node requests in one turn.
     pub(super) fn ask_disk(&mut self, node: usize, ops: &mut Vec<(OpId, DiskOp)>) {
         let last = self.nodes[node].engine.as_ref().map_or(0, |engine| engine.journal().1);
@@ -55,8 +52,8 @@ impl World<'_, '_, '_> {
             // A write only reaches the cache, which takes no time.
             let takes = match &what {
                 DiskOp::Write { .. } => Duration::ZERO,
-                DiskOp::List | DiskOp::Read { .. } => self.draw_span(self.setting.disk) / 4,
-                _ => self.draw_span(self.setting.disk),
+                DiskOp::List | DiskOp::Read { .. } => self.noise.span(self.setting.disk) / 4,
+                _ => self.noise.span(self.setting.disk),
             };
             let is_awaited = !matches!((&what, ops.peek()), (DiskOp::Write { .. }, Some(_)));
             let now = self.now;
@@ -70,7 +67,7 @@ impl World<'_, '_, '_> {
     }
 
     fn look_at_op(&mut self, node: usize, op: OpId, what: &DiskOp, last: u64) {
-        if self.watchers.notes.is_some() {
+        if self.is_traced {
             self.note(What::Disk { node, text: format!("asks its disk to {} ({op})", describe(what)) });
         }
         let this = &mut self.nodes[node];
@@ -132,13 +129,13 @@ impl World<'_, '_, '_> {
                 DiskError::Full => "disk: full",
                 _ => "disk: operation failed",
             });
-            if self.watchers.notes.is_some() {
+            if self.is_traced {
                 let text = format!("gets an error for {op}: {error:?}");
                 self.note(What::Disk { node, text });
             }
         } else if is_wrong {
             self.coverage.count("disk: short read");
-            if self.watchers.notes.is_some() {
+            if self.is_traced {
                 self.note(What::Disk { node, text: format!("gets too few bytes for {op}") });
             }
         }
@@ -147,40 +144,14 @@ impl World<'_, '_, '_> {
             _ => is_wrong.then_some(Wrong::Failed),
         };
         if wrong == Some(Wrong::Full) {
-            self.check_patience(node);
+            let checked = self.conduct.pace.finds_disk_full(self.now, node);
+            self.judge(checked);
         }
         if let Some(wrong) = wrong {
             let now = self.now;
             self.check(|checker| checker.harmed(now, node, wrong));
         }
         self.give(node, Input::Disk { op, result });
-    }
-
-    /// Checks that a node does not retry at once, again and again, when its disk is full.
-    fn check_patience(&mut self, node: usize) {
-        let now = self.now;
-        let refused = &mut self.nodes[node].refused;
-        if now.since(refused.0) >= REFUSALS_WITHIN {
-            *refused = (now, 0);
-        }
-        refused.1 += 1;
-        if refused.1 > REFUSALS {
-            let node = name(node);
-            let what = format!("{node} retries on its full disk {REFUSALS} times within {REFUSALS_WITHIN:?}");
-            self.blame(Violation { rule: "V7", what });
-        }
-    }
-
-    /// Checks that what a node reports as durable was synced.
-    pub(super) fn check_synced(&mut self, node: usize, durable: u64) {
-        let reached = self.nodes[node].log.reached();
-        if durable > reached {
-            let node = name(node);
-            let what = format!(
-                "{node} treats records up to r{durable} as durable, but has synced only up to r{reached}"
-            );
-            self.blame(Violation { rule: "S4", what });
-        }
     }
 
     // Disk faults.
@@ -211,7 +182,7 @@ impl World<'_, '_, '_> {
     /// from the old. Neither is a node that forced a new cluster, since nobody would admit it again.
     fn may_be_damaged(&self, node: usize) -> bool {
         let this = &self.nodes[node];
-        if self.up[node] && !this.opened && this.has_damaged_disk || this.forces_new_cluster {
+        if self.is_up(node) && !this.opened && this.has_damaged_disk || this.forces_new_cluster {
             return false;
         }
         let seated = self.setting.core.iter().all(|node| self.nodes[*node].was_member);
@@ -228,9 +199,9 @@ impl World<'_, '_, '_> {
         self.setting.ruin || can_be_spared
     }
 
-    /// Damages the disk of a node, or of the next one that can be spared. With an odd `strength`, the node
-    /// also crashes now, so that it soon detects the damage.
-    pub(super) fn damage(&mut self, node: usize, harm: Harm, lasting: Duration, strength: u64) {
+    /// Damages the disk of a node, or of the next one that can be spared. A node that also
+    /// `crashes` now detects the damage soon.
+    pub(super) fn damage(&mut self, node: usize, harm: Harm, lasting: Duration, crashes: bool) {
         let Some(node) = self.spare(node) else { return };
         let sealed = self.nodes[node].log.is_sealed;
         let Some(what) = self.nodes[node].disk.strike(harm, sealed, &mut self.noise) else { return };
@@ -241,13 +212,13 @@ impl World<'_, '_, '_> {
             Harm::Lose => "corruption: lost file",
         });
         self.is_damaged(node, &what);
-        if strength & 1 == 1 {
+        if crashes {
             self.die(node, Death::Crash, lasting);
         }
     }
 
     /// Replaces a file of one node by that of another node.
-    pub(super) fn swap_files(&mut self, node: usize, other: usize, lasting: Duration, strength: u64) {
+    pub(super) fn swap_files(&mut self, node: usize, other: usize, lasting: Duration, crashes: bool) {
         let Some(node) = self.spare(node) else { return };
         let other = if other == node { (node + 1) % self.nodes.len() } else { other };
         if other == node {
@@ -266,7 +237,7 @@ impl World<'_, '_, '_> {
         if both {
             self.is_damaged(other, &what);
         }
-        if strength & 1 == 1 {
+        if crashes {
             self.die(node, Death::Crash, lasting);
         }
     }
@@ -316,7 +287,7 @@ impl World<'_, '_, '_> {
     fn may_interrupt(&mut self, node: usize) {
         if self.phase == 0 && self.noise.chance(1, 3) {
             let steps = u32::try_from(self.noise.between(1, 16)).unwrap_or(1);
-            let after = self.draw_span(self.setting.disk) * steps;
+            let after = self.noise.span(self.setting.disk) * steps;
             let lasting = Duration::from_millis(self.noise.between(50, 1_500));
             let life = self.nodes[node].life;
             self.undo_in(after, Undo::Interrupt { node, life, lasting });
@@ -339,7 +310,7 @@ impl World<'_, '_, '_> {
     /// Restores the directory of a node as it was when an earlier process run began. The node loses what it
     /// has promised since, and cannot detect that. So this happens only in plans that expect nothing.
     pub(super) fn put_back(&mut self, node: usize, lasting: Duration) {
-        if !self.setting.ruin || !self.up[node] {
+        if !self.setting.ruin || !self.is_up(node) {
             return self.die(node, Death::Crash, lasting);
         }
         self.die(node, Death::PowerCut, lasting);
@@ -348,21 +319,5 @@ impl World<'_, '_, '_> {
             self.coverage.count("corruption: directory restored from an old copy");
             self.is_damaged(node, "all files are restored from an old copy");
         }
-    }
-}
-
-/// Describes an operation, for the trace.
-pub(crate) fn describe(what: &DiskOp) -> String {
-    match what {
-        DiskOp::List => "list its files".into(),
-        DiskOp::Create { file, size } => format!("create {file} of {size} bytes"),
-        DiskOp::Write { file, at, parts } => {
-            let size: usize = parts.iter().map(bytes::Bytes::len).sum();
-            format!("write {size} bytes at {at} of {file}")
-        }
-        DiskOp::Sync { file } => format!("sync {file}"),
-        DiskOp::Read { file, at, len } => format!("read {len} bytes at {at} of {file}"),
-        DiskOp::Remove { file } => format!("remove {file}"),
-        DiskOp::SetAside { file, under } => format!("quarantine {file} as number {under}"),
     }
 }

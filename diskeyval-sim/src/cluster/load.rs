@@ -5,10 +5,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use diskeyval_core::{Batch, Command, Op, Request, Ticket};
 
-use super::aims::Aim;
 use super::{Due, Time, World};
-use crate::schedule::plan::extra::ExtraFault;
-use crate::trace::notes::name;
 use crate::workload::program::BUDGET;
 
 /// The first byte of the keys of a load.
@@ -27,25 +24,7 @@ pub(super) enum Load {
     Burst { node: usize, left: u32, ttl: Duration },
 }
 
-impl World<'_, '_, '_> {
-    pub(super) fn begin_extra_fault(&mut self, fault: ExtraFault, node: usize, lasting: Duration) {
-        self.coverage.count_extra_fault(fault);
-        match fault {
-            ExtraFault::Load { rate, size, keys } => {
-                self.say(&[node], || format!("{} gets {rate} writes of {size} bytes a second", name(node)));
-                self.go_on_with(Load::Writes { node, until: self.now + lasting, rate, size, keys });
-            }
-            ExtraFault::Burst { keys } => self.go_on_with(Load::Burst { node, left: keys, ttl: lasting }),
-            ExtraFault::FarLink { delay, rate } => {
-                self.move_away(node, delay, rate);
-                self.undo_in(lasting, super::Undo::FarLink(node));
-            }
-            ExtraFault::PauseHolder { .. } | ExtraFault::CutHolder { .. } | ExtraFault::LoseAnswer { .. } => {
-                self.aims.push(Aim { fault, since: self.now, beyond: lasting });
-            }
-        }
-    }
-
+impl World<'_> {
     /// Sends the next requests of a workload of the fault phase, and schedules the rest.
     pub(super) fn go_on_with(&mut self, load: Load) {
         if self.phase > 0 {

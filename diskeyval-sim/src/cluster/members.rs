@@ -10,24 +10,30 @@ use diskeyval_core::inspect::Members;
 use diskeyval_core::{Incarnation, Member, MemberChange, NodeId, Request};
 
 use super::process_runs::Death;
-use super::{Node, Undo, World, settings};
+use super::{Node, Undo, World, options};
+use crate::schedule::steps::Change;
 use crate::trace::notes::name;
 
 /// The longest that a change may take. It is over when the recovery phase has settled.
 const CHANGE_WITHIN: Duration = Duration::from_secs(3);
 
-impl World<'_, '_, '_> {
+impl World<'_> {
     /// Returns the address at which others reach a node.
     pub(crate) fn address_of(&self, node: usize) -> String {
-        format!("{}:1", self.hosts[node])
+        format!("{}:1", self.nodes[node].host)
+    }
+
+    /// Returns where each node listens.
+    pub(super) fn hosts(&self) -> Vec<String> {
+        self.nodes.iter().map(|node| node.host.clone()).collect()
     }
 
     /// Restarts a node on another host.
     pub(crate) fn move_node(&mut self, node: usize) {
         self.kill(node, Death::Process);
-        self.hosts[node].push_str("-b");
+        self.nodes[node].host.push_str("-b");
         self.say(&[node], || format!("{} moves to another address", name(node)));
-        self.nodes[node].settings = settings(&self.setting, node, &self.hosts, &self.deeds);
+        self.nodes[node].settings = options::of_member(&self.setting, &self.variants, node, &self.hosts());
         self.start(node);
     }
 
@@ -38,7 +44,7 @@ impl World<'_, '_, '_> {
         other: usize,
         group: &[usize],
         lasting: Duration,
-        strength: u64,
+        (change, with_addresses): (Change, bool),
     ) {
         let Some(reshape) = self.setting.reshape else { return };
         // A node that forced a new cluster would add the members of the old one to it.
@@ -54,7 +60,7 @@ impl World<'_, '_, '_> {
         // The request may omit the address: the node then connects by itself.
         let address = |node: &NodeId| {
             let place = self.names.iter().position(|name| name == node)?;
-            (strength & 8 > 0).then(|| self.address_of(place).parse().expect("a good address"))
+            with_addresses.then(|| self.address_of(place).parse().expect("a good address"))
         };
         let member = |node: &NodeId| Member { node: node.clone(), address: address(node) };
         let reconfigure = |mut wanted: Vec<NodeId>| {
@@ -66,13 +72,13 @@ impl World<'_, '_, '_> {
             }
             MemberChange::Reconfigure { members: wanted.iter().map(member).collect() }
         };
-        let change = match strength % 6 {
-            0 | 1 => reconfigure(group.iter().map(|node| self.names[*node].clone()).collect()),
-            2 => MemberChange::AddLearner { member: member(&node) },
-            3 => MemberChange::Promote { node },
-            4 => MemberChange::Remove { node },
-            _ if voters.contains(&node) => reconfigure(voters.clone()),
-            _ => reconfigure(voters.iter().cloned().chain([node]).collect()),
+        let change = match change {
+            Change::ToGroup => reconfigure(group.iter().map(|node| self.names[*node].clone()).collect()),
+            Change::AddLearner => MemberChange::AddLearner { member: member(&node) },
+            Change::Promote => MemberChange::Promote { node },
+            Change::Remove => MemberChange::Remove { node },
+            Change::AddVoter if voters.contains(&node) => reconfigure(voters.clone()),
+            Change::AddVoter => reconfigure(voters.iter().cloned().chain([node]).collect()),
         };
         if let MemberChange::Remove { node } = &change
             && reshape.least > 1

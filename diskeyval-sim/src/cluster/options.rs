@@ -1,12 +1,12 @@
 //! The options of simulated nodes.
 
-use diskeyval_core::{Config, Limits, Persistence, Settings};
+use diskeyval_core::{Config, Limits, NodeId, Persistence, Settings};
 use diskeyval_host::SettingsExt;
 
 use super::clients;
-use super::net::node_id;
-use crate::schedule::plan::extra::ExtraSetting;
-use crate::schedule::plan::{Deed, Plan, Setting};
+use crate::schedule::plan::Setting;
+use crate::schedule::steps::Variants;
+use crate::trace::notes::name;
 
 /// The largest difference in clock rate where there are leases, in per mille.
 pub(crate) const DRIFT: u32 = 100;
@@ -34,21 +34,13 @@ pub(super) fn host_of(node: usize) -> String {
     format!("host-{}", node + 1)
 }
 
-/// Returns the leader priority of a node. In one run of five, they differ.
-pub(crate) fn priority_of(setting: &Setting, node: usize) -> u8 {
-    match (setting.variant() % 5, (setting.variant() / 5 + node as u64) % 3) {
-        (2, 1) => 1,
-        (2, 2) => 2,
-        _ => 0,
-    }
+/// Returns the id of a node with fixed peers.
+pub(crate) fn node_id(node: usize) -> NodeId {
+    NodeId::new(&name(node)).expect("a good name")
 }
 
-/// Returns whether nodes leave entries for their next turn, as adapters do. A program that drives an engine by hand does not.
-pub(crate) fn applies_later(setting: &Setting) -> bool {
-    !setting.variant().is_multiple_of(7)
-}
-
-pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: &[Deed]) -> Settings {
+/// Returns the options of a node with fixed peers.
+pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hosts: &[String]) -> Settings {
     let founders = setting.founders();
     let own = node_id(setting.namesake(node));
     let mut config = Config::new(own.as_str()).expect("a good name").listen(&hosts[node], 1);
@@ -58,12 +50,14 @@ pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: 
     config.join = node >= founders;
     config.election_timeout = setting.election_timeout;
     config.heartbeat = setting.heartbeat;
-    config.leader_priority = priority_of(setting, node);
-    config.max_clock_drift = (setting.lease && ExtraSetting::allows_leases(deeds, node)).then_some(DRIFT);
+    config.leader_priority = variants.priority_of(node);
+    config.max_clock_drift = (setting.lease && variants.allows_leases(node)).then_some(DRIFT);
     config.limits = limits(setting.log_bytes);
-    config.limits.state_bytes = ExtraSetting::quota_of(deeds, node);
-    config.clients = Plan::outside_clients(deeds)
-        .into_iter()
+    config.limits.state_bytes = variants.quota_of(node);
+    config.clients = variants
+        .outside_clients
+        .iter()
+        .copied()
         .chain(clients::CLIENTS_OF_TESTS)
         .map(clients::access)
         .collect();
@@ -71,7 +65,7 @@ pub(super) fn settings(setting: &Setting, node: usize, hosts: &[String], deeds: 
     persistence.compact_every = setting.compact_every;
     config.persistence = Some(persistence).filter(|_| !setting.memory);
     let mut settings = config.validate().expect("a setting that was checked");
-    if applies_later(setting) {
+    if variants.applies_later {
         settings.apply_later();
     }
     settings

@@ -2,14 +2,13 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Engine, Input, Request, RoleName, Term, Ticket};
+use diskeyval_core::{Answer, Engine, Input, Instant, Request, Ticket};
 use diskeyval_host::EngineExt;
 
-use super::{Due, Node, World};
-use crate::schedule::plan::extra::ExtraSetting;
+use super::{Client, Due, Node, World};
 use crate::trace::notes::What;
 use crate::trace::observe::Time;
-use crate::workload::program::{Hands, Program, Wish};
+use crate::workload::program::{Hands, Machines, Program, Wish};
 use crate::workload::tasks::{Place, is_write};
 
 /// After this time, a timer that fired in a paused process is tried again.
@@ -18,32 +17,30 @@ const PAUSED: Duration = Duration::from_millis(5);
 /// A node that its program has stopped starts again after this time.
 const RESTART: Duration = Duration::from_millis(200);
 
-impl<'c> World<'_, '_, 'c> {
+impl World<'_> {
     /// Calls the program. Its requests are carried out at the end of the step.
-    pub(crate) fn with_program(&mut self, call: impl FnOnce(&mut dyn Program, &mut Hands<'_, 'c>)) {
+    pub(crate) fn with_program(&mut self, call: impl FnOnce(&mut dyn Program, &mut Hands<'_, 'static>)) {
         let mut hands = Hands {
             now: self.now,
-            up: &self.up,
-            nodes: &self.nodes,
-            clients: &self.clients,
-            told: self.watchers.notes.is_some(),
+            machines: &Seen { nodes: &self.nodes, clients: &self.clients },
+            told: self.is_traced,
             at_rest: self.program_has_ended,
             has_aims: !self.aims.is_empty(),
             choices: &mut self.noise,
             next_ticket: &mut self.next_ticket,
             wishes: &mut self.wishes,
         };
-        call(self.program, &mut hands);
+        call(self.guests.program_mut(), &mut hands);
     }
 
     /// Returns whether the program is done.
     pub(crate) fn program_is_done(&self) -> bool {
-        self.program.done()
+        self.guests.program().done()
     }
 
     /// Returns what the program waits for, if it says so.
     pub(crate) fn program_waits_for(&self) -> Option<String> {
-        self.program.waits_for()
+        self.guests.program().waits_for()
     }
 
     /// Ends the program: its timers no longer fire, and it sends no requests, so that the cluster becomes
@@ -54,7 +51,7 @@ impl<'c> World<'_, '_, 'c> {
     }
 
     pub(crate) fn carry_out_requests(&mut self) {
-        for wish in core::mem::take(&mut self.wishes) {
+        for wish in core::mem::take(&mut *self.wishes) {
             match wish {
                 Wish::Wake { after, tag } => self.schedule_in(after, Due::Program(tag)),
                 Wish::WakeNode { node, after, tag } => {
@@ -65,7 +62,7 @@ impl<'c> World<'_, '_, 'c> {
                 Wish::AddClient(client) => self.add_client(client),
                 Wish::Stop(node) => self.stop(node, RESTART),
                 Wish::Holds { place, ttl, step } => self.aim_at_holder(place, ttl, step),
-                Wish::Dropped(Place::Node(node), ticket) if self.up[node] => {
+                Wish::Dropped(Place::Node(node), ticket) if self.is_up(node) => {
                     let now = self.now;
                     self.check(|checker| checker.dropped(now, node, ticket));
                     self.give(node, Input::Dropped { ticket });
@@ -79,10 +76,10 @@ impl<'c> World<'_, '_, 'c> {
                     self.ask_client(client, ticket, request, budget);
                 }
                 Wish::Ask { client, node, ticket, request, budget } => {
-                    if !self.up[node] {
+                    if !self.is_up(node) {
                         continue;
                     }
-                    if self.watchers.notes.is_some() {
+                    if self.is_traced {
                         let text = crate::workload::clients::describe(&request);
                         self.note(What::Ask { client, ticket: ticket.0, node, text });
                     }
@@ -94,7 +91,9 @@ impl<'c> World<'_, '_, 'c> {
                     }
                     let now = self.now;
                     self.nodes[node].waiting += 1;
-                    self.asked_for_batches |= matches!(request, Request::Batch(_) | Request::Lease { .. });
+                    if matches!(request, Request::Batch(_) | Request::Lease { .. }) {
+                        self.conduct.upgrades.needs_new_entries();
+                    }
                     self.check(|checker| checker.asked(now, node, ticket, &request));
                     self.give(node, Input::Ask { ticket, request, budget });
                     // The node handles the request now, not at the next event.
@@ -118,7 +117,7 @@ impl<'c> World<'_, '_, 'c> {
         self.coverage.count("read: between two turns");
         self.check(|checker| checker.read_between_turns(now, node, key, *read, found.as_ref()));
         let answer = Answer::Read(Ok(found));
-        if self.watchers.notes.is_some() {
+        if self.is_traced {
             self.note(What::Answer { ticket: ticket.0, node, text: crate::workload::clients::tell(&answer) });
         }
         self.with_program(|program, hands| program.answered(hands, node, ticket, &answer));
@@ -129,13 +128,13 @@ impl<'c> World<'_, '_, 'c> {
 
     /// Returns whether a node answers reads by a lease while it leads.
     pub(crate) fn uses_leases(&self, node: usize) -> bool {
-        self.setting.lease && ExtraSetting::allows_leases(&self.deeds, node)
+        self.setting.lease && self.variants.allows_leases(node)
     }
 
     /// Fires a timer of the program. It is dropped if the process has ended since, and delayed if the process
     /// is paused.
     pub(super) fn wake_program(&mut self, node: usize, life: u32, tag: u64) {
-        if !self.up[node] || self.nodes[node].life != life {
+        if !self.is_up(node) || self.nodes[node].life != life {
             return;
         }
         if self.nodes[node].frozen {
@@ -145,20 +144,30 @@ impl<'c> World<'_, '_, 'c> {
     }
 }
 
-impl Node {
-    /// Returns its engine, while its process runs.
-    pub(crate) fn engine(&self) -> Option<&Engine> {
-        self.engine.as_ref()
+/// The processes, as a program sees them.
+struct Seen<'w> {
+    nodes: &'w [Node],
+    clients: &'w [Client],
+}
+
+impl Machines for Seen<'_> {
+    fn nodes(&self) -> usize {
+        self.nodes.len()
     }
 
-    /// Returns what its clock shows.
-    pub(crate) fn clock(&self, now: Time) -> Duration {
-        Duration::from_nanos(self.clock.read(now).as_nanos())
+    fn engine(&self, node: usize) -> Option<&Engine> {
+        self.nodes.get(node)?.engine()
     }
 
-    /// Returns the term in which it leads, or still assumes to lead.
-    pub(crate) fn leads(&self) -> Option<Term> {
-        let vitals = self.engine.as_ref()?.vitals();
-        (vitals.role == RoleName::Leader).then_some(vitals.term)
+    fn clock(&self, node: usize, now: Time) -> Option<Instant> {
+        Some(self.nodes.get(node)?.clock.read(now))
+    }
+
+    fn client_clock(&self, number: u64, now: Time) -> Option<(Duration, bool)> {
+        self.clients.iter().find_map(|client| client.clock_of(number, now))
+    }
+
+    fn is_connected(&self, number: u64) -> bool {
+        self.clients.iter().any(|client| client.is_connected_as(number))
     }
 }

@@ -13,8 +13,6 @@ use super::World;
 use super::disks::Log;
 use super::process_runs::Death;
 use crate::rules::invariants::LEAP;
-use crate::schedule::faults::Fault;
-use crate::schedule::plan::{Deed, What};
 use crate::trace::notes::name;
 
 /// How long it may take to write the state.
@@ -23,17 +21,16 @@ const GO_ON_WITHIN: Duration = Duration::from_secs(2);
 /// A recovery that is interrupted is so after fewer disk operations than this.
 const MOST_OPS: u64 = 40;
 
-impl World<'_, '_, '_> {
-    /// With an odd `strength`, the node is crashed and its directory is recovered.
-    pub(super) fn force_new_cluster(&mut self, node: usize, lasting: Duration, strength: u64) {
+impl World<'_> {
+    /// With `by_directory`, the node is crashed and its directory is recovered.
+    pub(super) fn force_new_cluster(&mut self, node: usize, lasting: Duration, by_directory: bool) {
         let is_twin = |other: usize| other != node && self.names[other] == self.names[node];
         let another =
             (0..self.nodes.len()).any(|other| is_twin(other) || self.nodes[other].forces_new_cluster);
         if another || !self.nodes[node].was_member || !self.can_lose_state(node) {
             return;
         }
-        let by_directory = strength & 1 == 1 && !self.setting.memory;
-        if !by_directory && self.up[node] {
+        if !by_directory && self.is_up(node) {
             self.nodes[node].forces_new_cluster = true;
             self.say(&[node], || format!("{} is asked to force a new cluster", name(node)));
             self.ask(node, Request::Recover, GO_ON_WITHIN);
@@ -98,12 +95,6 @@ impl World<'_, '_, '_> {
             }
             Err(Error::Unknown(_)) => {}
         }
-    }
-
-    /// Returns whether the plan forces a new cluster.
-    pub(crate) fn may_have_two_clusters(&self) -> bool {
-        let forces = |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::Recover);
-        self.deeds.iter().any(forces)
     }
 
     /// Returns whether a running node belongs to a cluster of its own.

@@ -1,8 +1,9 @@
 //! Shows what happens next in a world, and adds faults to a world that runs. The explorer uses both.
 
-use super::net::Party;
 use super::{Due, World};
+use crate::env::network::{self, Party};
 use crate::schedule::plan::Deed;
+use crate::schedule::steps::Step;
 use crate::trace::observe::Time;
 
 /// Something that is about to happen to a node or a client.
@@ -18,16 +19,16 @@ pub(crate) enum Upcoming {
     Timer(usize),
 }
 
-impl World<'_, '_, '_> {
+impl World<'_> {
     /// Returns the time of the next events.
     pub(crate) fn next_step(&self) -> Option<Time> {
-        self.queue.peek().map(|entry| entry.at)
+        self.queue.next_time()
     }
 
     /// Returns what the events of that time do, in a fixed order.
     pub(crate) fn upcoming(&self, at: Time) -> Vec<Upcoming> {
-        let due = self.queue.iter().filter(|entry| entry.at == at);
-        let mut upcoming: Vec<Upcoming> = due.filter_map(|entry| self.effect_of(&entry.due, at)).collect();
+        let mut upcoming: Vec<Upcoming> =
+            self.queue.events_at(at).filter_map(|due| self.effect_of(due, at)).collect();
         upcoming.sort_unstable();
         upcoming.dedup();
         upcoming
@@ -36,20 +37,13 @@ impl World<'_, '_, '_> {
     /// Returns `None` for events that are out of date, and for the end of a fault or a dial.
     fn effect_of(&self, due: &Due, at: Time) -> Option<Upcoming> {
         match *due {
-            Due::Arrive { conn, side } => {
-                let sides = &self.conns[conn].as_ref()?.sides;
-                sides[side].pipe.pieces.front().filter(|piece| piece.at <= at && sides[1 - side].open)?;
-                match (sides[side].party, sides[1 - side].party) {
-                    (Party::Node(from), Party::Node(to)) => {
-                        (!self.routes.is_blocked(from, to)).then_some(Upcoming::Message { from, to })
-                    }
-                    (Party::Node(node), Party::Client(client))
-                    | (Party::Client(client), Party::Node(node)) => {
-                        Some(Upcoming::ClientMessage { client, node })
-                    }
-                    _ => None,
+            Due::Network(network::Due::Arrive(end)) => match self.network.delivers(end, at)? {
+                (Party::Node(from), Party::Node(to)) => Some(Upcoming::Message { from, to }),
+                (Party::Node(node), Party::Client(client)) | (Party::Client(client), Party::Node(node)) => {
+                    Some(Upcoming::ClientMessage { client, node })
                 }
-            }
+                _ => None,
+            },
             Due::Disk { node, .. } => self.nodes[node].disk.completes_at(at).then_some(Upcoming::Disk(node)),
             Due::Wake(node) => {
                 let this = &self.nodes[node];
@@ -72,10 +66,10 @@ impl World<'_, '_, '_> {
     }
 
     /// Adds a fault to the plan. It must be later than now, and earlier than the next step, to happen as it would in a replay.
-    pub(crate) fn add(&mut self, deed: Deed) {
+    pub(crate) fn add(&mut self, deed: &Deed) {
         let at = Time(0) + deed.at;
         assert!(self.now < at && self.next_step().is_none_or(|next| at < next), "a time of its own");
-        self.schedule(at, Due::Deed(self.deeds.len()));
-        self.deeds.push(deed);
+        self.schedule(at, Due::Step(self.steps.len()));
+        self.steps.push(Step::of(deed, &self.setting).expect("a fault"));
     }
 }

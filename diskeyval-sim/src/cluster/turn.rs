@@ -3,11 +3,13 @@
 use core::time::Duration;
 
 use diskeyval_core::inspect::{Said, Word};
-use diskeyval_core::{Answer, DiskOp, Effect, Event, Fault, Instant, NodeId, OpId, Record, RoleName, Ticket};
+use diskeyval_core::{Answer, DiskOp, Effect, Event, Fault, Instant, OpId, Record, RoleName, Ticket};
 
-use super::{World, net};
-use crate::trace::notes::{What, name};
-use crate::trace::observe::{Turn, Violation};
+use super::{World, ask_checkers};
+use crate::env::network::End;
+use crate::rules::conduct::check_synced;
+use crate::trace::notes::What;
+use crate::trace::observe::Turn;
 
 /// The results of one turn. The buffers are reused, so that most turns allocate nothing.
 #[derive(Clone, Default)]
@@ -20,40 +22,36 @@ pub(super) struct Scratch {
     ops: Vec<(OpId, DiskOp)>,
 }
 
-impl World<'_, '_, '_> {
+impl World<'_> {
     pub(super) fn take_turn(&mut self, node: usize) {
         let this = &mut self.nodes[node];
         let Some(engine) = &mut this.engine else { return };
-        let mut scratch = core::mem::take(&mut self.scratch);
+        let mut scratch = core::mem::take(&mut *self.scratch);
         let role = this.last.map_or(RoleName::Follower, |vitals| vitals.role);
         let with_byzantine_peers =
             this.last.filter(|_| role == RoleName::Leader && !self.byzantine_peers.is_empty());
         let before = with_byzantine_peers.map(|vitals| (vitals, engine.metrics().quorum_lost));
         let clock = this.clock.look(self.now);
-        let inputs = self.watchers.recorders.is_some().then(|| this.inbox.clone());
+        let inputs = self.guests.recorders().is_some().then(|| this.inbox.clone());
         let mut turn = engine.turn(clock);
         self.coverage.count_inputs(this.inbox.len());
         for input in this.inbox.drain(..) {
             turn.input(input);
         }
         scratch.effects.extend(turn.end());
-        if let (Some(recorders), Some(inputs)) = (&mut self.watchers.recorders, inputs) {
+        if let (Some(recorders), Some(inputs)) = (self.guests.recorders(), inputs) {
             recorders.turn(node, (self.now, clock), &inputs, &scratch.effects, engine);
         }
         let mut halted = None;
         for effect in scratch.effects.drain(..) {
             match effect {
-                Effect::Send { conn, bytes } => self.send(node, conn, bytes, &mut scratch.words),
+                Effect::Send { conn, bytes } => self.send(node, End::of(conn.0), bytes, &mut scratch.words),
                 Effect::Disk { op, what } => scratch.ops.push((op, what)),
                 Effect::Answer { ticket, answer } => scratch.answers.push((ticket, answer)),
                 Effect::Event(event) => scratch.events.push(event),
                 Effect::Lease { handle, valid_until } => scratch.leases.push((handle, valid_until)),
                 Effect::Dial { dial, address, within, .. } => self.dial(node, dial, &address, within),
-                Effect::Close { conn, why } => {
-                    let (conn, side) = net::conn_of(conn);
-                    self.check_blame(node, conn, side, &why);
-                    self.close(conn, side);
-                }
+                Effect::Close { conn, why } => self.close(End::of(conn.0), &why),
                 Effect::Halt { fault } => halted = Some(fault),
                 _ => unreachable!("an effect that this simulator does not know"),
             }
@@ -63,17 +61,10 @@ impl World<'_, '_, '_> {
         self.see_members(node);
         self.ask_disk(node, &mut scratch.ops);
         self.watch(node, role, &scratch, halted.as_ref());
-        self.must_end_transfer(node);
-        self.record_contacts(node);
-        self.must_have_a_quorum(node);
         if let Some(before) = before {
-            self.must_not_follow_a_nonmember(node, before);
+            self.see_former_leader(node, before);
         }
         self.count_lease_reads(node);
-        self.must_not_be_too_new(node);
-        if role != RoleName::Leader {
-            self.must_be_understood(node);
-        }
         let misled = self.see_damage(node, &scratch.events);
         for (number, valid_until) in &scratch.leases {
             let valid_until = valid_until.map(|at| Duration::from_nanos(at.as_nanos()));
@@ -100,48 +91,12 @@ impl World<'_, '_, '_> {
         }
         scratch.words.clear();
         scratch.leases.clear();
-        self.scratch = scratch;
+        *self.scratch = scratch;
         match halted {
             Some(Fault::Storage(_)) => self.has_halted(node),
             Some(Fault::Superseded) => self.was_superseded(node),
             _ if misled => self.restart_misled(node),
             _ => self.set_alarm(node),
-        }
-    }
-
-    /// Checks that the program of the release before gets no log entry that it does not understand, from its peers or its disk,
-    /// and that no node writes one unasked.
-    fn must_not_be_too_new(&mut self, node: usize) {
-        let this = &self.nodes[node];
-        if !self.asked_for_batches && this.engine.as_ref().is_some_and(|engine| engine.level() > 1) {
-            let what = format!("{} has a new kind of log entry, but there was no batch", name(node));
-            self.blame(Violation { rule: "U2", what });
-        }
-        let this = &self.nodes[node];
-        if this.is_old && this.engine.as_ref().is_some_and(|engine| engine.level() > 1) {
-            let what = format!("{} has a log entry that its older program does not understand", name(node));
-            self.blame(Violation { rule: "U1", what });
-        }
-    }
-
-    /// Checks that a new leader has a majority that understands its log. It could commit nothing.
-    fn must_be_understood(&mut self, node: usize) {
-        let Some(engine) = self.nodes[node].engine.as_ref() else { return };
-        if engine.level() < 2 || !engine.is_leader() {
-            return;
-        }
-        // A node that was restarted since may have voted for it before. Of two processes with one id, either may hold the seat.
-        let is_old = |id: &NodeId| {
-            let mut processes = self.names.iter().zip(&self.nodes).filter(|(name, _)| *name == id);
-            processes.all(|(_, node)| {
-                node.is_old && self.now.since(node.old_since) > self.setting.election_timeout
-            })
-        };
-        let Some(members) = engine.members() else { return };
-        let old = members.seats.iter().filter(|(id, _)| is_old(id)).count();
-        if members.seats.len() - old <= members.seats.len() / 2 {
-            let what = format!("{} is elected, but {old} voters do not understand its log", name(node));
-            self.blame(Violation { rule: "U3", what });
         }
     }
 
@@ -155,7 +110,7 @@ impl World<'_, '_, '_> {
     /// Adds the new records of a node to the trace, if one is wanted.
     fn note_records(&mut self, node: usize) {
         let Some(engine) = &self.nodes[node].engine else { return };
-        if self.watchers.notes.is_some() && !engine.journal().0.is_empty() {
+        if self.is_traced && !engine.journal().0.is_empty() {
             let text = engine.journal().0.iter().map(describe).collect::<Vec<_>>().join(", ");
             let record = engine.journal().1;
             self.note(What::Store { node, record, text });
@@ -185,31 +140,10 @@ impl World<'_, '_, '_> {
         } else if durable > this.durable {
             this.durable = durable;
             if !self.setting.memory {
-                self.check_synced(node, durable);
+                self.judge(check_synced(node, durable, self.nodes[node].log.reached()));
             }
             self.check(|checker| checker.stored(now, node, durable));
             self.note(What::Durable { node, record: durable });
-        }
-    }
-
-    /// Checks that a leader accepts writes again one election timeout after it began to hand over, even if
-    /// the transfer failed.
-    fn must_end_transfer(&mut self, node: usize) {
-        let this = &mut self.nodes[node];
-        let Some(engine) = this.engine.as_ref().filter(|engine| engine.vitals().hands_over) else {
-            this.hands_over = None;
-            return;
-        };
-        let (now, nth) = (this.clock.reckon(self.now), engine.metrics().transfers_started);
-        let (since, _) = *this.hands_over.take_if(|(_, former)| *former == nth).get_or_insert((now, nth));
-        this.hands_over = Some((since, nth));
-        if now.since(since) >= self.setting.election_timeout {
-            let lasting = now.since(since);
-            let what = format!(
-                "the leader {} has refused writes for {lasting:?} because of a transfer of leadership",
-                name(node)
-            );
-            self.blame(Violation { rule: "V9", what });
         }
     }
 
@@ -246,11 +180,11 @@ impl World<'_, '_, '_> {
             leases: &scratch.leases,
             halted,
         };
-        for checker in &mut self.watchers.checkers {
-            if let Err(violation) = checker.turn(&turn) {
-                self.violation.get_or_insert(violation);
-            }
-        }
+        let checked = ask_checkers(&mut self.guests, |checker| checker.turn(&turn));
+        let members = this.members.as_ref().filter(|_| !this.forces_new_cluster);
+        let conduct = self.conduct.turn(&turn, role == RoleName::Leader, &self.names, members);
+        self.violation = self.violation.take().or(checked.err());
+        self.judge(conduct);
         if before != Some(vitals) {
             self.coverage.count_role(role, vitals.role);
             self.hash_event(1, (node as u64) << 8 | vitals.role as u64, vitals.term.0);
@@ -260,7 +194,7 @@ impl World<'_, '_, '_> {
                 vitals.last.index.0 << 32 | vitals.last.term.0,
             );
         }
-        if self.watchers.notes.is_some() {
+        if self.is_traced {
             let changed =
                 before.is_none_or(|before| (before.role, before.term) != (vitals.role, vitals.term));
             if changed {

@@ -15,7 +15,6 @@ use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, OpId};
 use crate::schedule::choice::Choices;
 use crate::trace::observe::Time;
 use file::{File, Luck};
-pub(crate) use harm::Harm;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Disk {
@@ -325,6 +324,22 @@ impl Disk {
         for job in &mut self.queue {
             job.due = job.due.min(now);
         }
+    }
+}
+
+/// Describes an operation, for the trace.
+pub(crate) fn describe(what: &DiskOp) -> String {
+    match what {
+        DiskOp::List => "list its files".into(),
+        DiskOp::Create { file, size } => format!("create {file} of {size} bytes"),
+        DiskOp::Write { file, at, parts } => {
+            let size: usize = parts.iter().map(bytes::Bytes::len).sum();
+            format!("write {size} bytes at {at} of {file}")
+        }
+        DiskOp::Sync { file } => format!("sync {file}"),
+        DiskOp::Read { file, at, len } => format!("read {len} bytes at {at} of {file}"),
+        DiskOp::Remove { file } => format!("remove {file}"),
+        DiskOp::SetAside { file, under } => format!("quarantine {file} as number {under}"),
     }
 }
 

@@ -39,7 +39,6 @@ use findings::Findings;
 use limits::Caps;
 use memory::Memory;
 use promises::Promises;
-pub(crate) use store::KEYS_OF_A_TICK;
 
 /// Every rule, with its description. Rules that only the schedule of a run can check (how soon a leader is
 /// elected, for example) are not here.

@@ -23,16 +23,16 @@ use diskeyval_core::{
 };
 
 use crate::checker::history::History;
-use crate::cluster::{DRIFT, Watchers, World, applies_later, limits};
+use crate::cluster::{DRIFT, State, Watchers, World, limits, node_id};
 use crate::rules::invariants::Invariants;
-use crate::schedule::choice::Choices;
 use crate::schedule::plan::extra::ExtraSetting;
 use crate::schedule::plan::{Plan, Rest, Setting};
+use crate::schedule::steps::Variants;
 use crate::trace::coverage::Coverage;
 use crate::trace::notes::{Note, What, name};
 use crate::trace::observe::{Checker, Time, Violation};
 use crate::workload::clients::Clients;
-use crate::workload::procedures::{self, Procedures};
+use crate::workload::procedures::Procedures;
 use crate::workload::program::Program;
 
 /// The result of a run.
@@ -105,20 +105,17 @@ pub fn run_without(plan: &Plan, wanted: Wanted<'_>, off: &[&str]) -> Ran {
 
 /// Returns the checkers for a plan.
 pub(crate) fn invariants(plan: &Plan) -> Invariants {
-    let setting = &plan.setting;
-    let names: Vec<NodeId> = (0..setting.nodes)
-        .map(|node| NodeId::new(&name(setting.namesake(node))).expect("a good name"))
-        .collect();
-    let quotas: Option<Vec<usize>> =
-        (0..setting.nodes).map(|node| ExtraSetting::quota_of(&plan.deeds, node)).collect();
+    let (setting, variants) = (&plan.setting, Variants::of(plan));
+    let names: Vec<NodeId> = (0..setting.nodes).map(|node| node_id(setting.namesake(node))).collect();
+    let quotas: Option<Vec<usize>> = (0..setting.nodes).map(|node| variants.quota_of(node)).collect();
     let invariants = Invariants::new(&names, setting.founders(), limits(setting.log_bytes))
         .with_quota(quotas.and_then(|quotas| quotas.into_iter().max()))
-        .with_bounded_turns(applies_later(setting))
+        .with_bounded_turns(variants.applies_later)
         .with_expiry(setting.election_timeout, plan.has_even_clocks());
     match setting.lease && plan.has_even_clocks() {
-        true => invariants.with_leases(setting.election_timeout * (1000 - DRIFT) / 1000).without_leases_of(
-            (0..setting.nodes).filter(|node| !ExtraSetting::allows_leases(&plan.deeds, *node)),
-        ),
+        true => invariants
+            .with_leases(setting.election_timeout * (1000 - DRIFT) / 1000)
+            .without_leases_of((0..setting.nodes).filter(|node| !variants.allows_leases(*node))),
         false => invariants,
     }
 }
@@ -129,13 +126,12 @@ pub fn run_watched<'w>(plan: &Plan, checkers: Vec<&'w mut dyn Checker>, wanted: 
 }
 
 pub(crate) fn run_observed(plan: &Plan, watchers: Watchers<'_>, with_history: bool) -> Ran {
-    if procedures::are_in(&plan.setting) {
-        return run_program(plan, plan.setting.choices(), &mut Procedures::new(plan), watchers);
+    if plan.setting.has_programs() {
+        return run_program(plan, &mut Procedures::new(plan), watchers);
     }
-    let mut clients = Clients::new(&plan.setting);
+    let mut clients = Clients::new(&Variants::of(plan));
     clients.history = with_history.then(Vec::new);
-    let noise = plan.setting.choices();
-    let mut ran = run_program(plan, noise, &mut clients, watchers);
+    let mut ran = run_program(plan, &mut clients, watchers);
     clients.close();
     ran.asked = clients.asked;
     ran.unknown = clients.unknown;
@@ -155,51 +151,31 @@ pub(crate) fn run_observed(plan: &Plan, watchers: Watchers<'_>, with_history: bo
 }
 
 /// Runs a plan with a user's program on top of the store.
-pub(crate) fn run_program(
-    plan: &Plan,
-    noise: Choices<'_>,
-    program: &mut dyn Program,
-    mut watchers: Watchers<'_>,
-) -> Ran {
-    let mut ran = Ran {
-        violation: None,
-        coverage: Coverage::default(),
-        digest: 0,
-        simulated: Duration::ZERO,
+pub(crate) fn run_program(plan: &Plan, program: &mut dyn Program, watchers: Watchers<'_>) -> Ran {
+    let world: &mut World<'_> = &mut State::new(plan, (program, watchers));
+    let result = caught::catch(|| go(world)).unwrap_or_else(|what| Err(Violation { rule: "assert", what }));
+    if let Err(Violation { rule, what }) = &result {
+        world.note(What::Violation { node: None, rule: (*rule).to_owned(), text: what.clone() });
+    }
+    Ran {
+        violation: result.err(),
+        coverage: core::mem::take(&mut world.coverage),
+        digest: world.digest(),
+        simulated: world.now.since(Time(0)),
         asked: 0,
         unknown: 0,
         most_in_flight: 0,
         history: None,
-    };
-    let caught = caught::catch(|| {
-        let mut world = World::new(plan.setting.clone(), plan.deeds.clone(), noise, program, &mut watchers);
-        let result = go(&mut world);
-        if let Err(violation) = &result {
-            let (rule, text) = (violation.rule.to_owned(), violation.what.clone());
-            world.note(What::Violation { node: None, rule, text });
-        }
-        ran.coverage = core::mem::take(&mut world.coverage);
-        ran.digest = world.digest();
-        ran.simulated = world.now.since(Time(0));
-        result.err()
-    });
-    ran.violation = caught.unwrap_or_else(|panic| {
-        let what = panic.clone();
-        let violation = What::Violation { node: None, rule: "assert".into(), text: panic };
-        watchers.tell(violation);
-        ran.simulated = watchers.now.since(Time(0));
-        Some(Violation { rule: "assert", what })
-    });
-    ran
+    }
 }
 
-fn go(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
+fn go(world: &mut World<'_>) -> Result<(), Violation> {
     world.begin();
     finish(world)
 }
 
 /// Runs the rest of the fault phase, and the recovery phase.
-pub(crate) fn finish(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
+pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     loop {
         let hostile = world.setting.hostile;
         world.run(Time(0) + hostile, |_| false)?;
@@ -298,8 +274,8 @@ pub(crate) fn finish(world: &mut World<'_, '_, '_>) -> Result<(), Violation> {
 }
 
 /// Runs the steps under load that the settings ask for.
-fn work_under_load(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
-    for setting in world.extra_settings() {
+fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+    for setting in world.variants.extras.clone() {
         match setting {
             ExtraSetting::CatchUp { bytes, delay, rate, empty } => {
                 let member = catch_up::Member { bytes, delay, rate, empty };
@@ -319,7 +295,7 @@ fn work_under_load(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bound
 }
 
 /// Returns the leader, and a follower whose data the others can spare, if all nodes are members of the present release.
-fn leader_and_spare_follower(world: &World<'_, '_, '_>, core: &[usize]) -> Option<(usize, usize)> {
+fn leader_and_spare_follower(world: &World<'_>, core: &[usize]) -> Option<(usize, usize)> {
     let setting = &world.setting;
     let is_simple = setting.reshape.is_none() && core.len() == setting.nodes && !world.has_old_programs();
     let (leader, _) = world.leader().filter(|_| is_simple && settled(world, core))?;
@@ -329,10 +305,9 @@ fn leader_and_spare_follower(world: &World<'_, '_, '_>, core: &[usize]) -> Optio
 
 /// Returns the members once there is no change in progress. All other nodes are up, too, and must not disturb
 /// them.
-fn the_members(world: &mut World<'_, '_, '_>, bounds: &Bounds) -> Result<Vec<usize>, Violation> {
-    let are_settled = |world: &World<'_, '_, '_>| {
-        world.members_in_the_end().is_some_and(|members| settled(world, &members))
-    };
+fn the_members(world: &mut World<'_>, bounds: &Bounds) -> Result<Vec<usize>, Violation> {
+    let are_settled =
+        |world: &World<'_>| world.members_in_the_end().is_some_and(|members| settled(world, &members));
     must(world, "V1", bounds.leader + bounds.members, "the membership changes do not end", are_settled)?;
     Ok(world.members_in_the_end().unwrap_or_default())
 }
@@ -367,12 +342,12 @@ impl Bounds {
 }
 
 /// Runs until a condition holds, which must be within a time limit.
-fn must<'w, 'k, 'c>(
-    world: &mut World<'w, 'k, 'c>,
+fn must<'w>(
+    world: &mut World<'w>,
     rule: &'static str,
     within: Duration,
     otherwise: &str,
-    goal: impl FnMut(&World<'w, 'k, 'c>) -> bool,
+    goal: impl FnMut(&World<'w>) -> bool,
 ) -> Result<(), Violation> {
     let until = world.now + within;
     if world.run(until, goal)? {
@@ -382,20 +357,20 @@ fn must<'w, 'k, 'c>(
 }
 
 /// Returns the violation of a time limit, with the state of all nodes.
-fn too_late(world: &World<'_, '_, '_>, rule: &'static str, within: Duration, otherwise: &str) -> Violation {
+fn too_late(world: &World<'_>, rule: &'static str, within: Duration, otherwise: &str) -> Violation {
     let stands = (0..world.setting.nodes).map(|node| stand(world, node)).collect::<Vec<_>>().join("; ");
     let comes_to = explained(world);
     Violation { rule, what: format!("{otherwise} within {within:?}: {stands}. The nodes report: {comes_to}") }
 }
 
 /// Explains the statuses of all nodes that are up.
-fn explained(world: &World<'_, '_, '_>) -> Explanation {
+fn explained(world: &World<'_>) -> Explanation {
     let living = (0..world.setting.nodes).filter_map(|node| world.engine(node));
     explain(&living.map(Engine::status).collect::<Vec<_>>())
 }
 
 /// Describes the state of a node.
-fn stand(world: &World<'_, '_, '_>, node: usize) -> String {
+fn stand(world: &World<'_>, node: usize) -> String {
     let Some(engine) = world.engine(node) else { return format!("{} is down", name(node)) };
     let vitals = engine.vitals();
     let leader = engine.leader().map_or("nobody", |id| id.as_str());
@@ -404,17 +379,17 @@ fn stand(world: &World<'_, '_, '_>, node: usize) -> String {
     format!("{} is {role} t{term}, follows {leader}, last {last}, commit {commit}{seat}", name(node))
 }
 
-fn everybody(world: &World<'_, '_, '_>) -> Vec<usize> {
+fn everybody(world: &World<'_>) -> Vec<usize> {
     (0..world.setting.nodes).collect()
 }
 
-fn highest_term(world: &World<'_, '_, '_>, core: &[usize]) -> u64 {
+fn highest_term(world: &World<'_>, core: &[usize]) -> u64 {
     let together = core.iter().filter(|node| !world.has_own_cluster(**node));
     together.filter_map(|node| world.vitals(*node)).map(|vitals| vitals.term.0).max().unwrap_or(0)
 }
 
 /// Returns whether all nodes of the core follow the same leader and are admitted.
-fn settled(world: &World<'_, '_, '_>, core: &[usize]) -> bool {
+fn settled(world: &World<'_>, core: &[usize]) -> bool {
     let Some((leader, term)) = world.leader() else { return false };
     let follows = |node: &usize| {
         let Some(engine) = world.engine(*node) else { return false };
@@ -424,9 +399,9 @@ fn settled(world: &World<'_, '_, '_>, core: &[usize]) -> bool {
     core.iter().all(follows)
 }
 
-fn converge(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+fn converge(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
     let last = core.iter().filter_map(|node| world.vitals(*node)).map(|vitals| vitals.last.index).max();
-    let within = |world: &mut World<'_, '_, '_>| {
+    let within = |world: &mut World<'_>| {
         must(world, "V3", bounds.converged, "the surviving majority does not converge", |world| {
             converged(world, core)
         })
@@ -445,7 +420,7 @@ fn converge(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bounds) -> R
     within(world)
 }
 
-fn converged(world: &World<'_, '_, '_>, core: &[usize]) -> bool {
+fn converged(world: &World<'_>, core: &[usize]) -> bool {
     let state = |node: &usize| {
         let engine = world.engine(*node)?;
         let vitals = engine.vitals();
@@ -456,7 +431,7 @@ fn converged(world: &World<'_, '_, '_>, core: &[usize]) -> bool {
 }
 
 /// Checks that every node of the core accepts new writes, several at once, and reads the last one back.
-fn go_on(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+fn go_on(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
     for node in core {
         let write = |nth: usize| {
             let (key, value) = (OWN_KEY.into(), format!("{nth} last words to {}", name(*node)).into());
@@ -464,7 +439,7 @@ fn go_on(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bounds) -> Resu
         };
         let read = Request::Get { key: OWN_KEY.into(), read: Read::Linearizable };
         let writes = [1, 2, 3].map(|nth| world.ask(*node, write(nth), bounds.request * 2));
-        let taken = |world: &World<'_, '_, '_>| writes.iter().all(|write| world.own_answer(*write).is_some());
+        let taken = |world: &World<'_>| writes.iter().all(|write| world.own_answer(*write).is_some());
         let otherwise = format!("{} has not accepted new writes", name(*node));
         must(world, "V2", bounds.request, &otherwise, taken)?;
         let read = world.ask(*node, read, bounds.request * 2);
@@ -490,7 +465,7 @@ fn go_on(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bounds) -> Resu
 }
 
 /// Checks that only one connection remains between two nodes.
-fn one_connection(world: &World<'_, '_, '_>, core: &[usize]) -> Result<(), Violation> {
+fn one_connection(world: &World<'_>, core: &[usize]) -> Result<(), Violation> {
     for one in core {
         for other in core.iter().filter(|other| *other < one) {
             let connections = world.connections(*one, *other);

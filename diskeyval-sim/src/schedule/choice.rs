@@ -1,5 +1,8 @@
 //! The source of all random choices: a seed, bytes, or an enumeration of all possibilities.
 
+#[cfg(feature = "testing")]
+use core::time::Duration;
+
 /// A source of choices.
 #[derive(Clone, Debug)]
 pub struct Choices<'c> {
@@ -72,6 +75,13 @@ impl<'c> Choices<'c> {
     /// Returns a number in `from..=to`.
     pub fn between(&mut self, from: u64, to: u64) -> u64 {
         from + self.below(to - from + 1)
+    }
+
+    /// Returns a duration in `from..=to`.
+    #[cfg(feature = "testing")]
+    pub(crate) fn span(&mut self, (from, to): (Duration, Duration)) -> Duration {
+        let nanos = |span: Duration| u64::try_from(span.as_nanos()).expect("a setting that was checked");
+        Duration::from_nanos(self.between(nanos(from), nanos(to)))
     }
 
     /// Returns a number in `0..bound`, as an index.

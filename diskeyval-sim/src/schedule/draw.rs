@@ -14,14 +14,16 @@ use core::time::Duration;
 
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
+use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::{
     Ask, Deed, Disturbance, OUTSIDE, Plan, Request, Reshape, Rest, Setting, Target, Targets, What,
 };
-use crate::workload::clients::BATCHED_KEYS;
-use crate::workload::procedures;
 
 /// The first seed of the runs under load: with large values, far links, and masses of keys. They end at twice this number.
 pub const FIRST_UNDER_LOAD: u64 = 1 << 61;
+
+/// The same for the runs with the programs with locks.
+pub(crate) const FIRST_WITH_PROGRAMS: u64 = 1 << 62;
 
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,8 +42,8 @@ pub struct Wishes {
 pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     let mut choices = Choices::from_seed(seed);
     let begins_at = |first: u64| (first..2 * first).contains(&seed);
-    let mut plan = if begins_at(procedures::FIRST) {
-        procedures::adapt(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() }), wishes)
+    let mut plan = if begins_at(FIRST_WITH_PROGRAMS) {
+        programs::with_programs(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() }), wishes)
     } else if begins_at(FIRST_UNDER_LOAD) {
         load::draw(&mut choices, wishes)
     } else {

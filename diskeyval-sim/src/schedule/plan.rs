@@ -34,6 +34,18 @@ pub const TIMES_OUT: u64 = 1 << 16;
 /// The bit of [`Setting::noise`] that makes a run [exact](Setting::is_exact).
 pub const EXACT: u64 = 1 << 63;
 
+/// The bit of [`Setting::noise`] that lets the nodes run the [programs with locks](crate::procedures).
+pub(crate) const PROGRAMS: u64 = 1 << 32;
+
+/// The keys of batches begin with this number. The history leaves them out, since it has one key an operation.
+pub(crate) const BATCHED_KEYS: u64 = 100;
+
+/// The usual timeout of a request.
+pub(crate) const BUDGET: Duration = Duration::from_secs(2);
+
+/// The most keys that expire with one entry.
+pub(crate) const KEYS_OF_A_TICK: u32 = 4096;
+
 /// Everything that decides a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
@@ -134,6 +146,11 @@ impl Setting {
     /// shortest, all clocks show the same, each node has a fixed jitter, and the strength of a power cut says what the disk keeps.
     pub fn is_exact(&self) -> bool {
         self.noise & EXACT != 0
+    }
+
+    /// Returns whether the nodes run the programs with locks, and not the standard clients.
+    pub(crate) fn has_programs(&self) -> bool {
+        self.noise & PROGRAMS != 0
     }
 
     /// Returns the number that selects variants of a run, such as different leader priorities.

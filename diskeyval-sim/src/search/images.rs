@@ -29,7 +29,7 @@ use open::{Outcome, open};
 use record::{Move, ROT, Step};
 pub use record::{Recording, record};
 
-use crate::cluster::disks::describe;
+use crate::env::disk::describe;
 use crate::scenario::run::caught::catch;
 
 /// For every n-th image, the opening is interrupted at every operation.

@@ -18,7 +18,6 @@ const ROLES: [&str; 4] = ["follower", "pre-candidate", "candidate", "leader"];
 pub struct Coverage {
     words: Vec<[u64; 4]>,
     roles: [[u64; 4]; 4],
-    faults: Vec<u64>,
     /// Turns with no input, with one, and with several. A turn is too frequent to look up a name for it.
     turns: [u64; 3],
     named: BTreeMap<&'static str, u64>,
@@ -182,15 +181,9 @@ impl Coverage {
         self.roles[from as usize][to as usize] += 1;
     }
 
-    pub(crate) fn count_fault(&mut self, fault: Fault) {
-        if self.faults.is_empty() {
-            self.faults = vec![0; Fault::ALL.len()];
-        }
-        self.faults[fault as usize] += 1;
-    }
-
-    pub(crate) fn count_extra_fault(&mut self, fault: ExtraFault) {
-        *self.named.entry(fault.name()).or_default() += 1;
+    /// Counts a fault by its name in schedules.
+    pub(crate) fn count_fault(&mut self, name: &'static str) {
+        *self.named.entry(name).or_default() += 1;
     }
 
     pub(crate) fn count_inputs(&mut self, inputs: usize) {
@@ -285,10 +278,6 @@ impl Coverage {
         for (mine, its) in self.roles.iter_mut().zip(&other.roles) {
             mine.iter_mut().zip(its).for_each(|(mine, its)| *mine += its);
         }
-        if !other.faults.is_empty() {
-            self.faults.resize(Fault::ALL.len(), 0);
-            self.faults.iter_mut().zip(&other.faults).for_each(|(mine, its)| *mine += its);
-        }
         self.turns.iter_mut().zip(other.turns).for_each(|(mine, its)| *mine += its);
         for (name, count) in &other.named {
             *self.named.entry(name).or_default() += count;
@@ -298,10 +287,7 @@ impl Coverage {
     /// Returns everything that should happen, with its count.
     pub fn rows(&self) -> Vec<(String, u64)> {
         let mut rows = Vec::new();
-        for (at, fault) in Fault::ALL.iter().enumerate() {
-            rows.push((format!("fault: {fault}"), self.faults.get(at).copied().unwrap_or(0)));
-        }
-        for fault in ExtraFault::NAMES {
+        for fault in Fault::ALL.iter().map(|fault| fault.name()).chain(ExtraFault::NAMES.iter().copied()) {
             rows.push((format!("fault: {fault}"), self.named.get(fault).copied().unwrap_or(0)));
         }
         for (from, counts) in self.roles.iter().enumerate() {

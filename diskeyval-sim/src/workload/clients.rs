@@ -11,7 +11,8 @@ use diskeyval_core::{
 };
 
 use crate::checker::history::{self, Action, Operation, Record};
-use crate::schedule::plan::{self, Ask};
+use crate::schedule::plan::{self, Ask, BATCHED_KEYS};
+use crate::schedule::steps::Variants;
 use crate::trace::notes::name;
 use crate::trace::observe::Time;
 use crate::workload::program::{BUDGET, Hands, Program};
@@ -53,9 +54,6 @@ struct Pending {
     seen: Option<Versioned>,
 }
 
-/// The keys of batches begin with this number. The history leaves them out, since it has one key an operation.
-pub(crate) const BATCHED_KEYS: u64 = 100;
-
 fn key(key: u64) -> Bytes {
     match key.checked_sub(BATCHED_KEYS) {
         Some(key) => Bytes::from(format!("b{key}")),
@@ -89,9 +87,8 @@ impl Hash for Clients {
 }
 
 impl Clients {
-    pub(crate) fn new(setting: &plan::Setting) -> Clients {
-        // In one run of three, no program watches for changes. Only then do leaders delay commit messages.
-        Clients { wants_no_events: setting.variant() % 3 == 1, ..Clients::default() }
+    pub(crate) fn new(variants: &Variants) -> Clients {
+        Clients { wants_no_events: !variants.wants_events, ..Clients::default() }
     }
 
     fn value(&mut self, size: usize) -> Bytes {

@@ -17,42 +17,14 @@ use std::rc::Rc;
 use diskeyval_core::host::Lock;
 use diskeyval_core::{Answer, Ticket};
 
-use crate::schedule::choice::Choices;
-use crate::schedule::draw::Wishes;
-use crate::schedule::draw::programs::aim_faults;
-use crate::schedule::plan::{Ask, Deed, Plan, Request, Setting, What};
+use crate::schedule::draw::FIRST_WITH_PROGRAMS;
+use crate::schedule::plan::Plan;
 use crate::trace::observe::Violation;
 use crate::workload::program::{Hands, Program};
 use crate::workload::tasks::{Place, Processes};
 
 /// The first seed whose nodes run these programs. They end at twice this number.
-pub const FIRST: u64 = 1 << 62;
-
-/// A plan whose noise is at least this has these programs.
-const MARK: u64 = 1 << 32;
-
-/// Lets the nodes of a plan run these programs.
-pub(crate) fn adapt(mut plan: Plan, wishes: &Wishes) -> Plan {
-    plan.setting.noise |= MARK;
-    // A program must be able to finish, and so must the cluster that serves it.
-    (plan.setting.ruin, plan.setting.doomed) = (false, false);
-    // A client outside the cluster exists if it asks for something.
-    let clients = Plan::outside_clients(&plan.deeds);
-    plan.deeds.retain(|deed| matches!(&deed.what, What::Disturb(_)));
-    let ask = |client| Ask { client, node: 0, key: 0, request: Request::Get, budget: Duration::from_secs(1) };
-    let asks = clients.into_iter().map(|client| Deed { at: Duration::ZERO, what: What::Ask(ask(client)) });
-    plan.deeds.splice(..0, asks);
-    let choices = &mut Choices::from_seed(plan.setting.noise);
-    if choices.chance(1, 2) {
-        aim_faults(choices, wishes, &mut plan);
-    }
-    plan
-}
-
-/// Returns whether the nodes of a run have these programs.
-pub(crate) fn are_in(setting: &Setting) -> bool {
-    setting.noise & MARK != 0
-}
+pub const FIRST: u64 = FIRST_WITH_PROGRAMS;
 
 /// The programs of all nodes and clients.
 pub(crate) struct Procedures {

@@ -36,10 +36,10 @@ use bytes::Bytes;
 pub use diskeyval_core::{
     Answer, Change, Command, Doubt, Error, Event, Expect, Outcome, Read, Refusal, Request, Ticket, Versioned,
 };
+use diskeyval_core::{Engine, Instant};
 
-use crate::cluster;
 use crate::schedule::choice::Choices;
-use crate::schedule::plan::Ask;
+use crate::schedule::plan::{self, Ask};
 use crate::trace::observe::{Time, Violation};
 use crate::workload::tasks::Place;
 
@@ -169,9 +169,7 @@ pub trait Program {
 pub struct Hands<'h, 'c> {
     /// The simulated time. No process has access to it; use [`Hands::clock`] for what a process sees.
     pub now: Time,
-    pub(crate) up: &'h [bool],
-    pub(crate) nodes: &'h [cluster::Node],
-    pub(crate) clients: &'h [cluster::Client],
+    pub(crate) machines: &'h (dyn Machines + Sync),
     /// Whether the events are recorded.
     pub(crate) told: bool,
     /// Whether the program is done, and sends no more requests.
@@ -181,6 +179,17 @@ pub struct Hands<'h, 'c> {
     pub(crate) choices: &'h mut Choices<'c>,
     pub(crate) next_ticket: &'h mut u64,
     pub(crate) wishes: &'h mut Vec<Wish>,
+}
+
+/// The processes of a run, as far as a program sees them.
+pub(crate) trait Machines {
+    fn nodes(&self) -> usize;
+    /// Returns the engine of a node that is up.
+    fn engine(&self, node: usize) -> Option<&Engine>;
+    fn clock(&self, node: usize, now: Time) -> Option<Instant>;
+    /// Returns what the clock of a client outside the cluster shows, and whether the client is paused.
+    fn client_clock(&self, number: u64, now: Time) -> Option<(Duration, bool)>;
+    fn is_connected(&self, number: u64) -> bool;
 }
 
 /// A request of the program to the simulator.
@@ -228,7 +237,7 @@ pub(crate) enum Wish {
 }
 
 /// The timeout of [`Hands::get`], [`Hands::set`] and similar methods.
-pub const BUDGET: Duration = Duration::from_secs(2);
+pub const BUDGET: Duration = plan::BUDGET;
 
 /// Requests. Each method returns the ticket that the answer will have, or `None` if the node is down. The
 /// answer comes in a later step, never during the call.
@@ -319,31 +328,34 @@ impl<'c> Hands<'_, 'c> {
 
     /// Returns whether a node is up.
     pub fn is_up(&self, node: usize) -> bool {
-        self.up.get(node).is_some_and(|up| *up)
+        self.machines.engine(node).is_some()
     }
 
     /// Returns the number of nodes, up or down.
     pub fn nodes(&self) -> usize {
-        self.up.len()
+        self.machines.nodes()
     }
 
     /// Returns the leader of the highest term. No process can know that for certain; use it to choose a
     /// target.
     pub fn leader(&self) -> Option<usize> {
-        let leaders = self.nodes.iter().enumerate().filter_map(|(node, this)| Some((this.leads()?, node)));
+        let leads = |node| {
+            let engine = self.machines.engine(node).filter(|engine| engine.is_leader())?;
+            Some((engine.vitals().term, node))
+        };
+        let leaders = (0..self.nodes()).filter_map(leads);
         leaders.max_by_key(|(term, _)| *term).map(|(_, node)| node)
     }
 
     /// Returns what the clock of a node shows. It starts at any value, may be fast or slow, jump, or stop.
     /// Zero if there is no such node.
     pub fn clock(&self, node: usize) -> Duration {
-        self.nodes.get(node).map_or(Duration::ZERO, |this| this.clock(self.now))
+        self.machines.clock(node, self.now).map_or(Duration::ZERO, |clock| clock.since(Instant::ZERO))
     }
 
     /// Returns what the clock of a client outside the cluster shows, and whether the client is paused.
     pub(crate) fn client_clock(&self, number: u64) -> (Duration, bool) {
-        let clock = self.clients.iter().find_map(|client| client.clock_of(number, self.now));
-        clock.unwrap_or_default()
+        self.machines.client_clock(number, self.now).unwrap_or_default()
     }
 
     /// Adds a line to the trace and the picture, as said by a node. The text is formatted only if it is used.

@@ -30,7 +30,7 @@ use diskeyval_core::{
     Batch, BatchResult, Change, Command, Expect, Incarnation, NodeId, OpResult, Outcome, Versioned,
 };
 
-pub(crate) use expiry::{Expired, KEYS_OF_A_TICK};
+pub(crate) use expiry::Expired;
 pub(crate) use sizes::Sizes;
 
 /// The largest difference between the number of a write and the low-water mark of its session.

@@ -14,7 +14,7 @@ const ONE_OF: u64 = 3;
 
 /// Restarts each node at another address, and last the one that serves the client. Returns whether it has done so.
 pub(super) fn all_nodes_move(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<bool, Violation> {
@@ -50,13 +50,13 @@ fn all(nodes: usize) -> Vec<usize> {
     (0..nodes).collect()
 }
 
-fn has_address(world: &World<'_, '_, '_>, engine: &Engine, node: usize) -> bool {
+fn has_address(world: &World<'_>, engine: &Engine, node: usize) -> bool {
     let members = engine.status().members;
     let mut of_it = members.iter().filter(|member| member.node_id == world.id(node));
     of_it.all(|member| member.address == world.address_of(node))
 }
 
-fn is_served(world: &mut World<'_, '_, '_>, client: u64, bounds: &Bounds) -> Result<(), Violation> {
+fn is_served(world: &mut World<'_>, client: u64, bounds: &Bounds) -> Result<(), Violation> {
     let within = time_to_be_served(world.setting.nodes, bounds);
     let write = Request::Batch(Op::set("moved", client.to_string()).into());
     let ticket = world.ask_client_now(client, write, within * 2);

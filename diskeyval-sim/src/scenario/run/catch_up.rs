@@ -30,7 +30,7 @@ pub(super) struct Member {
 
 /// Lets a follower miss more than the log holds, if the cluster can do without it, and starts it again under load.
 pub(super) fn a_far_member_catches_up(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
     member: Member,

@@ -18,7 +18,7 @@ const PAUSE: Duration = Duration::from_millis(5);
 
 /// Sets a key that expires, and waits until it is gone. Meanwhile there are other writes, one after the other.
 pub(super) fn keys_are_soon_gone(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
@@ -49,7 +49,7 @@ pub(super) fn keys_are_soon_gone(
 }
 
 /// Returns whether a watch of a key has seen its end.
-pub(super) fn is_gone(world: &World<'_, '_, '_>, watching: Ticket, key: &str) -> bool {
+pub(super) fn is_gone(world: &World<'_>, watching: Ticket, key: &str) -> bool {
     match world.own_answer(watching) {
         Some(Answer::Watched(Ok(Watched::Updates { updates, .. }))) => !updates.is_empty(),
         Some(Answer::Watched(Ok(Watched::Gap { view }))) => view.get(key.as_bytes()).is_none(),

@@ -12,7 +12,7 @@ use crate::trace::observe::Violation;
 
 /// Kills the leader, if the others can go on, and if the election timeout is ten round trips or more, as the manual asks.
 pub(super) fn a_crashed_leader_is_replaced_at_once(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {

@@ -6,7 +6,7 @@ use core::time::Duration;
 use diskeyval_core::Engine;
 
 use super::{Bounds, everybody, highest_term, must, settled};
-use crate::cluster::{World, priority_of};
+use crate::cluster::World;
 use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
 use crate::trace::observe::Violation;
@@ -18,7 +18,7 @@ const MOST_TERMS: u64 = 3;
 const MOST_FAILED_TRANSFERS: u32 = 2;
 
 /// Checks how many terms the core has needed. A preferred leader begins one more, and a failed attempt another.
-pub(super) fn needed_few_terms(world: &World<'_, '_, '_>, grown: u64) -> Result<(), Violation> {
+pub(super) fn needed_few_terms(world: &World<'_>, grown: u64) -> Result<(), Violation> {
     let most = if has_preferences(world) { MOST_TERMS + 2 } else { MOST_TERMS };
     if grown <= most {
         return Ok(());
@@ -29,7 +29,7 @@ pub(super) fn needed_few_terms(world: &World<'_, '_, '_>, grown: u64) -> Result<
 }
 
 /// Checks that no node without a majority still leads.
-pub(super) fn none_leads_alone(world: &World<'_, '_, '_>, core: &[usize]) -> Result<(), Violation> {
+pub(super) fn none_leads_alone(world: &World<'_>, core: &[usize]) -> Result<(), Violation> {
     if !matches!(world.setting.rest, Rest::CutOff | Rest::Deaf | Rest::Mute) {
         return Ok(());
     }
@@ -46,7 +46,7 @@ pub(super) fn none_leads_alone(world: &World<'_, '_, '_>, core: &[usize]) -> Res
 
 /// Checks that nodes that were removed, or were never members, do not disturb the leader.
 pub(super) fn are_undisturbed(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
@@ -58,7 +58,7 @@ pub(super) fn are_undisturbed(
 }
 
 /// Checks that a connected majority keeps its leader, whatever the other nodes do, and that it is the preferred one.
-pub(super) fn stay(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+pub(super) fn stay(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
     world.coverage.count("run: stable leader without faults");
     let Some((leader, term)) = world.leader().filter(|(node, _)| core.contains(node)) else {
         // A leader whose connections flap may be replaced.
@@ -77,7 +77,7 @@ pub(super) fn stay(world: &mut World<'_, '_, '_>, core: &[usize], bounds: &Bound
 
 /// Returns whether the leader stays for this time. A preferred one may take over.
 fn keeps_leader(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
     lasting: Duration,
@@ -85,7 +85,7 @@ fn keeps_leader(
     let (until, mut failed_transfers) = (world.now + lasting, 0);
     loop {
         let leader = world.leader();
-        let has_changed = |world: &World<'_, '_, '_>| world.leader() != leader || !settled(world, core);
+        let has_changed = |world: &World<'_>| world.leader() != leader || !settled(world, core);
         if !world.run(until, has_changed)? {
             return Ok(true);
         }
@@ -95,10 +95,10 @@ fn keeps_leader(
         must(world, "V1", bounds.leader, "there is no leader after a transfer", |world| {
             settled(world, core)
         })?;
-        let priority = |leader: Option<(usize, _)>| leader.map(|(node, _)| priority_of(&world.setting, node));
+        let priority = |leader: Option<(usize, _)>| leader.map(|(node, _)| world.variants.priority_of(node));
         if priority(world.leader()) <= priority(leader) {
             // A transfer to a preferred member fails if its connections break at that moment.
-            let is_preferred = |node: usize| Some(priority_of(&world.setting, node)) > priority(leader);
+            let is_preferred = |node: usize| Some(world.variants.priority_of(node)) > priority(leader);
             let mut others = (0..world.setting.nodes).filter(|node| !core.contains(node));
             failed_transfers += 1;
             if world.setting.rest != Rest::Flapping
@@ -114,12 +114,12 @@ fn keeps_leader(
 }
 
 /// Checks that no voter of the core has a higher priority than the leader.
-fn has_preferred_leader(world: &World<'_, '_, '_>, core: &[usize]) -> Result<(), Violation> {
+fn has_preferred_leader(world: &World<'_>, core: &[usize]) -> Result<(), Violation> {
     // A preferred member whose connections flap keeps the leader from any transfer.
     let leader = world.leader().filter(|_| world.setting.rest != Rest::Flapping);
     let Some((leader, _)) = leader else { return Ok(()) };
     let Some(members) = world.engine(leader).and_then(Engine::members) else { return Ok(()) };
-    let priority = |node: usize| priority_of(&world.setting, node);
+    let priority = |node: usize| world.variants.priority_of(node);
     let votes = |node: &usize| members.seats.iter().any(|(id, _)| *id == world.id(*node));
     match core.iter().copied().filter(votes).find(|node| priority(*node) > priority(leader)) {
         None => Ok(()),
@@ -136,6 +136,6 @@ fn has_preferred_leader(world: &World<'_, '_, '_>, core: &[usize]) -> Result<(),
     }
 }
 
-pub(super) fn has_preferences(world: &World<'_, '_, '_>) -> bool {
-    (0..world.setting.nodes).any(|node| priority_of(&world.setting, node) > 0)
+pub(super) fn has_preferences(world: &World<'_>) -> bool {
+    (0..world.setting.nodes).any(|node| world.variants.priority_of(node) > 0)
 }

@@ -26,7 +26,7 @@ enum Holder {
 }
 
 impl Holder {
-    fn ask(self, world: &mut World<'_, '_, '_>, request: Request, within: Duration) -> Ticket {
+    fn ask(self, world: &mut World<'_>, request: Request, within: Duration) -> Ticket {
         match self {
             Holder::Node(node) => world.ask(node, request, within),
             Holder::Client(client) => world.ask_client_now(client, request, within),
@@ -43,13 +43,13 @@ impl Holder {
 
 /// Stops all clients, each with a lease.
 pub(super) fn end_with_clients(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
     let mut held = Vec::new();
     // The lease of a client may be one of the second cluster.
-    let clients = if world.may_have_two_clusters() { Vec::new() } else { world.client_numbers() };
+    let clients = if world.variants.may_have_two_clusters { Vec::new() } else { world.client_numbers() };
     for client in clients {
         let holder = Holder::Client(client);
         held.extend(take(world, holder, bounds)?.map(|revision| (holder, revision)));
@@ -63,7 +63,7 @@ pub(super) fn end_with_clients(
 
 /// Stops a node that has a lease, if the others can go on.
 pub(super) fn end_with_a_node(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
@@ -86,7 +86,7 @@ pub(super) fn end_with_a_node(
 
 /// Takes a lease, and sets a key that lives as long. Half of the programs also end it, just before they stop. Returns the
 /// revision of the key, if the cluster takes leases.
-fn take(world: &mut World<'_, '_, '_>, holder: Holder, bounds: &Bounds) -> Result<Option<u64>, Violation> {
+fn take(world: &mut World<'_>, holder: Holder, bounds: &Bounds) -> Result<Option<u64>, Violation> {
     let within = bounds.leader + bounds.request;
     let lease = holder.ask(world, Request::Lease { handle: HANDLE, ttl: TTL }, within);
     must(world, "V2", within * 2, "a lease is not answered", |world| world.own_answer(lease).is_some())?;
@@ -105,7 +105,7 @@ fn take(world: &mut World<'_, '_, '_>, holder: Holder, bounds: &Bounds) -> Resul
 }
 
 fn is_soon_gone(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     asked: usize,
     holder: Holder,
     revision: u64,
@@ -117,7 +117,7 @@ fn is_soon_gone(
     loop {
         let watch = Request::Watch { range: KeyRange::one(holder.name()), after, with_keys: true };
         let watch = world.ask(asked, watch, within * 2);
-        let is_gone = |world: &World<'_, '_, '_>| super::expiry::is_gone(world, watch, &holder.name());
+        let is_gone = |world: &World<'_>| super::expiry::is_gone(world, watch, &holder.name());
         must(world, "T4", within, &otherwise, |world| is_gone(world) || gap(world, watch).is_some())?;
         match gap(world, watch) {
             // So much was written since that the node has forgotten the rest.
@@ -128,7 +128,7 @@ fn is_soon_gone(
 }
 
 /// Returns where a watch continues, if its answer is a gap.
-fn gap(world: &World<'_, '_, '_>, watch: Ticket) -> Option<Position> {
+fn gap(world: &World<'_>, watch: Ticket) -> Option<Position> {
     match world.own_answer(watch) {
         Some(Answer::Watched(Ok(Watched::Gap { view }))) => Some(view.position()),
         _ => None,

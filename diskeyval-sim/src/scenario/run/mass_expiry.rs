@@ -6,7 +6,7 @@ use diskeyval_core::{Answer, Op, Read, Request, Ticket};
 
 use super::{Bounds, must, settled};
 use crate::cluster::{KEYS_OF_A_BATCH, World};
-use crate::rules::invariants::KEYS_OF_A_TICK;
+use crate::schedule::plan::KEYS_OF_A_TICK;
 use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
 use crate::trace::observe::Violation;
@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 
 /// Lets many keys expire at the same time, and a lock just after them. Long round trips make each commit count.
 pub(super) fn a_lock_does_not_wait_for_other_keys(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
     keys: u32,
@@ -84,7 +84,7 @@ fn rounds_for(keys: u32) -> u32 {
 }
 
 /// Waits for the answer to a batch. Returns `false` if it is refused, as it is before an upgrade or at a quota.
-fn is_applied(world: &mut World<'_, '_, '_>, batch: Ticket, bounds: &Bounds) -> Result<bool, Violation> {
+fn is_applied(world: &mut World<'_>, batch: Ticket, bounds: &Bounds) -> Result<bool, Violation> {
     must(world, "V2", bounds.request, "a batch is not answered", |world| world.own_answer(batch).is_some())?;
     Ok(matches!(world.own_answer(batch), Some(Answer::Batched(Ok(_)))))
 }

@@ -15,7 +15,7 @@ const SIZE: u32 = 32 << 10;
 
 /// Narrows the links of the leader. Then a value is written at the leader, and one at each follower at the same time.
 pub(super) fn the_leader_stays(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
     rate: u32,

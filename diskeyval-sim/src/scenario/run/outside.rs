@@ -8,7 +8,6 @@ use super::{Bounds, LONGEST_BUDGET, must};
 use crate::cluster::{CLIENTS_OF_TESTS, World};
 use crate::schedule::plan::Rest;
 use crate::trace::observe::Violation;
-use crate::workload::procedures;
 
 pub(crate) const KEY: &str = "outside";
 
@@ -25,7 +24,7 @@ pub(super) fn time_to_be_served(others: usize, bounds: &Bounds) -> Duration {
 
 /// Checks that every client has answered, and can write. Returns whether there are clients that can.
 pub(super) fn clients_go_on(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<bool, Violation> {
@@ -34,8 +33,7 @@ pub(super) fn clients_go_on(
         return Ok(false);
     }
     // Their programs always wait for something.
-    if !procedures::are_in(&world.setting) && !clients.iter().any(|client| CLIENTS_OF_TESTS.contains(client))
-    {
+    if !world.setting.has_programs() && !clients.iter().any(|client| CLIENTS_OF_TESTS.contains(client)) {
         must(
             world,
             "V2",
@@ -44,7 +42,7 @@ pub(super) fn clients_go_on(
             World::clients_have_answered,
         )?;
     }
-    if world.may_have_two_clusters() {
+    if world.variants.may_have_two_clusters {
         // A client that has met the second one does not go back.
         return Ok(false);
     }
@@ -64,7 +62,7 @@ pub(super) fn clients_go_on(
         for may_lose_session in [world.setting.rest == Rest::Flapping, false] {
             let ticket = world.ask_client_now(client, write(client), within * 2);
             let is_written =
-                |world: &World<'_, '_, '_>| matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))));
+                |world: &World<'_>| matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))));
             must(world, "C3", within, &otherwise, |world| {
                 is_written(world)
                     || may_lose_session && world.own_answer(ticket).is_some_and(has_lost_session)

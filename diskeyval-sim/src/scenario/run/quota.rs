@@ -27,18 +27,14 @@ const EXPIRING: &str = "expiring at the quota";
 const HANDLE: u64 = u64::MAX - 7;
 
 /// Deletes the keys of all loads, however full the state is.
-pub(super) fn make_room(
-    world: &mut World<'_, '_, '_>,
-    node: usize,
-    bounds: &Bounds,
-) -> Result<(), Violation> {
+pub(super) fn make_room(world: &mut World<'_>, node: usize, bounds: &Bounds) -> Result<(), Violation> {
     let view = view(world, node, bounds)?;
     let keys: Vec<_> = view.range(&KeyRange::prefix(LOAD_PREFIX)).map(|(key, _)| key.clone()).collect();
     for some in keys.chunks(AT_ONCE) {
         let delete = |key: &_| Request::Write(Command::Delete { key: Clone::clone(key) });
         let tickets: Vec<Ticket> =
             some.iter().map(|key| world.ask(node, delete(key), bounds.request * 2)).collect();
-        let is_done = |world: &World<'_, '_, '_>| {
+        let is_done = |world: &World<'_>| {
             tickets.iter().all(|ticket| matches!(world.own_answer(*ticket), Some(Answer::Written(Ok(_)))))
         };
         must(world, "M2", bounds.request, &format!("{} does not delete keys", name(node)), is_done)?;
@@ -48,7 +44,7 @@ pub(super) fn make_room(
 
 /// Fills the state through any node. Then a job takes a lock and moves a key, a lease is renewed, a key expires, a member is replaced, and keys are deleted.
 pub(super) fn work_goes_on_at_the_quota(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
@@ -87,12 +83,7 @@ pub(super) fn work_goes_on_at_the_quota(
 }
 
 /// Takes a lock, and moves a value to another key, as a job does that makes room.
-fn clean_up(
-    world: &mut World<'_, '_, '_>,
-    node: usize,
-    lease: LeaseId,
-    bounds: &Bounds,
-) -> Result<(), Violation> {
+fn clean_up(world: &mut World<'_>, node: usize, lease: LeaseId, bounds: &Bounds) -> Result<(), Violation> {
     let mut writes = vec![("lock", LockPlace::new(b"cleanup", lease).enter(&world.id(node), false))];
     if let Some((key, found)) = view(world, node, bounds)?.range(&KeyRange::prefix(LOAD_PREFIX)).next() {
         writes.push((
@@ -112,11 +103,11 @@ fn clean_up(
 }
 
 /// Adds keys until the smallest one is refused. None may take the state above the quota.
-fn fill(world: &mut World<'_, '_, '_>, node: usize, quota: usize, bounds: &Bounds) -> Result<(), Violation> {
+fn fill(world: &mut World<'_>, node: usize, quota: usize, bounds: &Bounds) -> Result<(), Violation> {
     let mut size = LARGEST;
     for key in FIRST_KEY.. {
         let set = Command::Set { key: format!("{LOAD_PREFIX}{key}").into(), value: world.new_value(size) };
-        let term = |world: &World<'_, '_, '_>| world.vitals(node).map(|vitals| vitals.term);
+        let term = |world: &World<'_>| world.vitals(node).map(|vitals| vitals.term);
         let before = term(world);
         match answer(world, node, Request::Write(set), bounds)? {
             // A preferred leader has taken over between two attempts.
@@ -146,11 +137,7 @@ fn fill(world: &mut World<'_, '_, '_>, node: usize, quota: usize, bounds: &Bound
 }
 
 /// Lets a follower lose its disk, if the others can spare it. It needs all data, and two changes of the members.
-fn replace_a_follower(
-    world: &mut World<'_, '_, '_>,
-    core: &[usize],
-    bounds: &Bounds,
-) -> Result<(), Violation> {
+fn replace_a_follower(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
     let Some((leader, follower)) = super::leader_and_spare_follower(world, core) else { return Ok(()) };
     world.take_down(follower, true);
     answer(world, leader, Request::Snapshot, bounds)?;
@@ -159,7 +146,7 @@ fn replace_a_follower(
     must(world, "M2", super::RECONNECT + bounds.leader, &otherwise, |world| settled(world, core))
 }
 
-fn view(world: &mut World<'_, '_, '_>, node: usize, bounds: &Bounds) -> Result<View, Violation> {
+fn view(world: &mut World<'_>, node: usize, bounds: &Bounds) -> Result<View, Violation> {
     match answer(world, node, Request::ViewWith { read: Read::Linearizable }, bounds)? {
         Answer::Viewed(Ok(view)) => Ok(view),
         other => {
@@ -170,7 +157,7 @@ fn view(world: &mut World<'_, '_, '_>, node: usize, bounds: &Bounds) -> Result<V
 }
 
 fn answer(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     node: usize,
     request: Request,
     bounds: &Bounds,

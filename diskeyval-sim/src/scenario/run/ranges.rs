@@ -20,7 +20,7 @@ const SCANS: usize = 100;
 const ONE_OF: u64 = 12;
 
 /// Lets a client read many keys in many scans.
-pub(super) fn end_together(world: &mut World<'_, '_, '_>, bounds: &Bounds) -> Result<(), Violation> {
+pub(super) fn end_together(world: &mut World<'_>, bounds: &Bounds) -> Result<(), Violation> {
     let Some(client) = world.client_numbers().first().copied() else { return Ok(()) };
     let within = time_to_be_served(world.setting.nodes, bounds);
     if world.setting.log_bytes < 1 << 20 || world.has_quota() || !world.chance(1, ONE_OF) {
@@ -36,7 +36,7 @@ pub(super) fn end_together(world: &mut World<'_, '_, '_>, bounds: &Bounds) -> Re
         })?;
     }
     let served = world.connections_of_client(client);
-    let ask = |world: &mut World<'_, '_, '_>, scan: Scan| {
+    let ask = |world: &mut World<'_>, scan: Scan| {
         let request = Request::Scan { scan: Box::new(scan), read: Read::Linearizable };
         world.ask_client_now(client, request, within)
     };

@@ -22,7 +22,7 @@ const ONE_OF: u64 = 2;
 
 /// Fills a disk, if a majority can do without it, and checks that the others continue.
 pub(super) fn go_on_beside_a_full_disk(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
@@ -37,7 +37,7 @@ pub(super) fn go_on_beside_a_full_disk(
         write(world, others[nth % others.len()], full, bounds)?;
     }
     if is_full(world, full) {
-        let leads_on = |world: &World<'_, '_, '_>| world.leader().is_some_and(|(leader, _)| leader != full);
+        let leads_on = |world: &World<'_>| world.leader().is_some_and(|(leader, _)| leader != full);
         must(
             world,
             "V10",
@@ -49,7 +49,7 @@ pub(super) fn go_on_beside_a_full_disk(
     }
     world.set_disk_full(full, false);
     // The node tries to write again from time to time.
-    let has_room = |world: &World<'_, '_, '_>| !is_full(world, full);
+    let has_room = |world: &World<'_>| !is_full(world, full);
     must(
         world,
         "V10",
@@ -63,7 +63,7 @@ pub(super) fn go_on_beside_a_full_disk(
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// Chooses the node whose disk is to be full: mostly the leader.
-fn choose(world: &mut World<'_, '_, '_>, core: &[usize]) -> Option<usize> {
+fn choose(world: &mut World<'_>, core: &[usize]) -> Option<usize> {
     let setting = &world.setting;
     let can_be_spared = core.len() > setting.nodes / 2 + 1;
     let is_simple = setting.reshape.is_none() && !setting.memory && setting.log_bytes > 1 << 20;
@@ -76,17 +76,16 @@ fn choose(world: &mut World<'_, '_, '_>, core: &[usize]) -> Option<usize> {
     Some(if world.chance(2, 3) { leader } else { other })
 }
 
-fn is_full(world: &World<'_, '_, '_>, node: usize) -> bool {
+fn is_full(world: &World<'_>, node: usize) -> bool {
     world.engine(node).map(Engine::burden).is_some_and(|burden| burden.disk_full)
 }
 
-fn write(world: &mut World<'_, '_, '_>, node: usize, full: usize, bounds: &Bounds) -> Result<(), Violation> {
+fn write(world: &mut World<'_>, node: usize, full: usize, bounds: &Bounds) -> Result<(), Violation> {
     let command = Command::Set { key: OWN_KEY.into(), value: vec![b'.'; LARGE].into() };
     let within = bounds.leader + bounds.request;
     let write = world.ask(node, Request::Write(command), within);
     let otherwise = format!("{} accepts no write while the disk of {} is full", name(node), name(full));
-    let is_taken = |world: &World<'_, '_, '_>| {
-        matches!(world.own_answer(write), Some(Answer::Written(Ok(Outcome::Set { .. }))))
-    };
+    let is_taken =
+        |world: &World<'_>| matches!(world.own_answer(write), Some(Answer::Written(Ok(Outcome::Set { .. }))));
     must(world, "V10", within, &otherwise, is_taken)
 }

@@ -14,7 +14,7 @@ const SIZE: usize = 32 << 10;
 const MOST_TOUCHED: u64 = 16;
 
 pub(super) fn make_a_snapshot_due(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
     writes: u32,
@@ -26,8 +26,7 @@ pub(super) fn make_a_snapshot_due(
     {
         return Ok(());
     }
-    let snapshots =
-        |world: &World<'_, '_, '_>| world.engine(node).map(|engine| engine.metrics().snapshots_taken);
+    let snapshots = |world: &World<'_>| world.engine(node).map(|engine| engine.metrics().snapshots_taken);
     let before = snapshots(world);
     let changes = vec![Request::Batch(Op::expire(OWN_KEY, Expiry::Never).into()); writes as usize];
     // A snapshot also has sessions and members.
@@ -45,7 +44,7 @@ pub(super) fn make_a_snapshot_due(
 }
 
 fn all_succeed(
-    world: &mut World<'_, '_, '_>,
+    world: &mut World<'_>,
     node: usize,
     requests: Vec<Request>,
     bounds: &Bounds,

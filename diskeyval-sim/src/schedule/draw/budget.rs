@@ -7,7 +7,6 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use crate::schedule::plan::{OUTSIDE, Plan, Request, What};
-use crate::workload::procedures;
 
 /// The shortest and the longest fault phase of a plan that is cut.
 const SHORTEST: Duration = Duration::from_secs(6);
@@ -29,7 +28,7 @@ pub(super) fn shorten(plan: &mut Plan) {
         return;
     }
     let mut asks = plan.deeds.iter().filter(|deed| matches!(deed.what, What::Ask(_)));
-    let end = match procedures::are_in(&plan.setting) {
+    let end = match plan.setting.has_programs() {
         // Programs make their requests themselves, several times as many.
         true => SHORTEST,
         false => asks.nth(WORK / plan.setting.nodes).map_or(LONGEST, |deed| deed.at.clamp(SHORTEST, LONGEST)),

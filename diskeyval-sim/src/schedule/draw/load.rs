@@ -6,13 +6,13 @@
 use core::time::Duration;
 
 use super::{Wishes, draw_deeds, draw_setting, draw_target};
-use crate::rules::invariants::KEYS_OF_A_TICK;
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
+use crate::schedule::plan::BATCHED_KEYS;
+use crate::schedule::plan::BUDGET;
+use crate::schedule::plan::KEYS_OF_A_TICK;
 use crate::schedule::plan::extra::{ExtraFault, ExtraSetting, Group};
 use crate::schedule::plan::{Ask, Deed, Disturbance, Plan, Request, Rest, Setting, Target, Targets, What};
-use crate::workload::clients::BATCHED_KEYS;
-use crate::workload::program::BUDGET;
 
 /// The length of the fault phase. The load makes up for it.
 const HOSTILE: Duration = Duration::from_secs(4);

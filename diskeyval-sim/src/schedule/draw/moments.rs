@@ -11,10 +11,10 @@ use super::Wishes;
 use super::scenarios::all_links;
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
+use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::{
     Ask, Deed, Disturbance, ENDS_PROCESS, OUTSIDE, PAGES, Request, Setting, Target, Targets, What,
 };
-use crate::workload::clients::BATCHED_KEYS;
 
 /// Separates this stream from the others that begin with the same number.
 const STREAM: u64 = 0x6d_6f_6d_65_6e_74;

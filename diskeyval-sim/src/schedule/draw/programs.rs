@@ -6,13 +6,31 @@ use super::{Wishes, draw};
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::extra::ExtraFault;
-use crate::schedule::plan::{Deed, Plan, Target, What};
+use crate::schedule::plan::{Ask, Deed, PROGRAMS, Plan, Request, Target, What};
 
 /// The longest fault that is not aimed, unless a test says otherwise. It outlasts a lock of ten seconds.
 pub(crate) const LONGEST_FAULT: Duration = Duration::from_secs(15);
 
 /// The faults that stop a process or its messages, and do nothing else.
 const SILENCES: &[Fault] = &[Fault::Freeze, Fault::Isolate, Fault::Partition, Fault::PausedClient];
+
+/// Lets the nodes of a plan run the [programs with locks](crate::procedures).
+pub(super) fn with_programs(mut plan: Plan, wishes: &Wishes) -> Plan {
+    plan.setting.noise |= PROGRAMS;
+    // A program must be able to finish, and so must the cluster that serves it.
+    (plan.setting.ruin, plan.setting.doomed) = (false, false);
+    // A client outside the cluster exists if it asks for something.
+    let clients = Plan::outside_clients(&plan.deeds);
+    plan.deeds.retain(|deed| matches!(&deed.what, What::Disturb(_)));
+    let ask = |client| Ask { client, node: 0, key: 0, request: Request::Get, budget: Duration::from_secs(1) };
+    let asks = clients.into_iter().map(|client| Deed { at: Duration::ZERO, what: What::Ask(ask(client)) });
+    plan.deeds.splice(..0, asks);
+    let choices = &mut Choices::from_seed(plan.setting.noise);
+    if choices.chance(1, 2) {
+        aim_faults(choices, wishes, &mut plan);
+    }
+    plan
+}
 
 /// Draws a plan for a program, with the requests of the standard clients.
 pub(crate) fn draw_for_program(choices: &mut Choices<'_>, wishes: &Wishes, longest: Duration) -> Plan {
@@ -49,7 +67,7 @@ fn set_lengths(choices: &mut Choices<'_>, deeds: &mut [Deed], longest: Duration)
 }
 
 /// Adds up to three faults that wait for a holder or a write. Each kind needs its plain fault, if the kinds are given.
-pub(crate) fn aim_faults(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan) {
+fn aim_faults(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan) {
     let allows = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     for _ in 0..choices.below(4) {
         let steps = *choices.pick(&[0, 0, 0, 1, 1, 2, 3, 5]);

@@ -92,21 +92,6 @@ impl ExtraSetting {
         Deed { at: Duration::ZERO, what: Extra::Setting(self).pack() }
     }
 
-    /// Returns the quota of a node.
-    pub(crate) fn quota_of(deeds: &[Deed], node: usize) -> Option<usize> {
-        let quotas = ExtraSetting::all_of(deeds).filter_map(|setting| match setting {
-            ExtraSetting::Quota { group, bytes } if group.contains(node) => Some(bytes as usize),
-            _ => None,
-        });
-        quotas.last()
-    }
-
-    /// Returns whether a node uses lease reads if the plan has them.
-    pub(crate) fn allows_leases(deeds: &[Deed], node: usize) -> bool {
-        !ExtraSetting::all_of(deeds)
-            .any(|setting| matches!(setting, ExtraSetting::NoLease { group } if group.contains(node)))
-    }
-
     /// Returns the settings among the deeds of a plan.
     pub(crate) fn all_of(deeds: &[Deed]) -> impl Iterator<Item = ExtraSetting> {
         deeds.iter().filter_map(|deed| match Extra::unpack(&deed.what)? {

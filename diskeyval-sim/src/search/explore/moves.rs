@@ -54,7 +54,7 @@ impl Move {
 const SOON: Duration = Duration::from_millis(10);
 
 /// Returns the faults of these kinds that change the step at `next`. They begin at `at`, just before it.
-pub(super) fn before(world: &World<'_, '_, '_>, at: Time, next: Time, kinds: &[Move]) -> Vec<Deed> {
+pub(super) fn before(world: &World<'_>, at: Time, next: Time, kinds: &[Move]) -> Vec<Deed> {
     let timeout = world.setting.election_timeout;
     let until = |grid: Duration, least: Duration| {
         let grid = u64::try_from(grid.as_nanos()).unwrap_or(u64::MAX);

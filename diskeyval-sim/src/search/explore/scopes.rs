@@ -5,7 +5,6 @@ use core::time::Duration;
 
 use super::Move;
 use crate::schedule::plan::{EXACT, Plan};
-use crate::workload::procedures;
 
 /// A run to explore.
 #[derive(Clone, Debug)]
@@ -37,7 +36,7 @@ impl Scope {
     /// A message that says what is impossible.
     pub fn new(mut plan: Plan, window: Range<Duration>) -> Result<Scope, String> {
         plan.check()?;
-        if procedures::are_in(&plan.setting) {
+        if plan.setting.has_programs() {
             return Err("programs on the nodes cannot be explored: use a `noise` below 4294967296".into());
         }
         if plan.forgets() {

@@ -172,7 +172,7 @@ impl Walker<'_> {
             let mut moved = state.clone();
             self.path.push(deed.clone());
             let made = moved.with(|world| {
-                world.add(deed);
+                world.add(&deed);
                 world.run(at, |_| false)
             });
             made.map_err(Stop::Violated)?;

@@ -4,48 +4,51 @@ use core::hash::{Hash, Hasher};
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::cluster::{Saved, Watchers, World};
+use crate::cluster::{self, Guests, World};
 use crate::rules::invariants::Invariants;
 use crate::scenario::run::invariants;
 use crate::schedule::plan::Plan;
+use crate::schedule::steps::Variants;
+use crate::trace::observe::Checker;
 use crate::workload::clients::Clients;
+use crate::workload::program::Program;
 
 /// The checkers are part of it: they remember what was promised, which a wrong node may have forgotten.
-#[derive(Clone, Hash)]
-pub(super) struct State {
-    /// `None` only while it runs.
-    world: Option<Saved>,
-    clients: Clients,
-    invariants: Invariants,
+#[derive(Clone)]
+pub(super) struct State(cluster::State<(Clients, Invariants)>);
+
+impl Guests for (Clients, Invariants) {
+    fn program(&self) -> &dyn Program {
+        &self.0
+    }
+
+    fn program_mut(&mut self) -> &mut dyn Program {
+        &mut self.0
+    }
+
+    fn for_each_checker(&mut self, call: &mut dyn FnMut(&mut dyn Checker)) {
+        call(&mut self.1);
+    }
 }
 
 impl State {
     /// Returns the state in which the nodes have just been started.
     pub(super) fn first(plan: &Plan) -> State {
-        let (mut clients, mut invariants) = (Clients::new(&plan.setting), invariants(plan));
-        let mut watchers = Watchers::new(vec![&mut invariants], None);
-        let (setting, deeds) = (plan.setting.clone(), plan.deeds.clone());
-        let mut world = World::new(setting, deeds, plan.setting.choices(), &mut clients, &mut watchers);
-        world.begin();
-        let world = Some(world.save());
-        drop(watchers);
-        State { world, clients, invariants }
+        let mut state =
+            State(cluster::State::new(plan, (Clients::new(&Variants::of(plan)), invariants(plan))));
+        state.with(World::begin);
+        state
     }
 
     /// Looks at the world, or lets it run.
-    pub(super) fn with<T>(&mut self, call: impl FnOnce(&mut World<'_, '_, 'static>) -> T) -> T {
-        let mut watchers = Watchers::new(vec![&mut self.invariants], None);
-        let saved = self.world.take().expect("a state is dropped after a panic");
-        let mut world = saved.resume(&mut self.clients, &mut watchers);
-        let result = call(&mut world);
-        self.world = Some(world.save());
-        result
+    pub(super) fn with<T>(&mut self, call: impl FnOnce(&mut World<'static>) -> T) -> T {
+        call(&mut self.0)
     }
 
     /// Returns a hash of the state and of the moves that are left. `buffer` is reused from call to call.
     pub(super) fn digest(&self, left: u32, buffer: &mut Buffer) -> u128 {
         buffer.0.clear();
-        (self, left).hash(buffer);
+        (&self.0, left).hash(buffer);
         xxh3_128(&buffer.0)
     }
 }

@@ -116,13 +116,14 @@ impl Process {
     pub(crate) fn publish(&self, hands: &Hands<'_, '_>) {
         match self.place {
             Place::Node(node) => {
-                hands.nodes[node]
-                    .engine()
+                hands
+                    .machines
+                    .engine(node)
                     .into_iter()
                     .for_each(|engine| simulation::publish_node(&self.handle, engine));
             }
             Place::Client(number) => {
-                let is_connected = hands.clients.iter().any(|client| client.is_connected_as(number));
+                let is_connected = hands.machines.is_connected(number);
                 simulation::publish_client(&self.handle, is_connected);
             }
             Place::Outside => {}

@@ -8,9 +8,7 @@ use diskeyval_core::{Expiry, LeaseId, OpResult};
 
 use super::Store;
 use super::clients::Written;
-
-/// A tick begins nothing more once it has deleted so many keys.
-pub(crate) const KEYS_OF_A_TICK: u32 = 4096;
+use crate::schedule::plan::KEYS_OF_A_TICK;
 
 /// When keys and leases end. Times are in milliseconds, by the clocks of the leaders.
 #[derive(Clone, Debug, Default, Hash)]

@@ -4,9 +4,9 @@ use core::time::Duration;
 
 use super::{Script, micros};
 use crate::schedule::faults::Fault;
+use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::extra::{ExtraSetting, Group};
 use crate::schedule::plan::{Request, Target};
-use crate::workload::clients::BATCHED_KEYS;
 
 impl Script<'_> {
     /// Draws one of the scenarios in some runs, and in half of those with leases.

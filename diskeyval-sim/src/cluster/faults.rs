@@ -1,0 +1,400 @@
+//! Injects the faults of the plan, and ends them.
+
+use core::time::Duration;
+
+use diskeyval_core::{Request, RoleName};
+
+use super::aims::Aim;
+use super::load::Load;
+use super::process_runs::Death;
+use super::{Due, Time, Undo, World};
+use crate::env::clock::{Clock, PROPER};
+use crate::env::network::Far;
+use crate::schedule::plan::Target;
+use crate::schedule::steps::{Action, Injection, StepKind, Victim};
+use crate::trace::notes::{What, name};
+
+/// How long a node may take to stop gracefully before its process is killed.
+const STOP_WITHIN: Duration = Duration::from_secs(3);
+
+/// How long a snapshot may take, and the answer to a request to renew connections.
+const SNAPSHOT_WITHIN: Duration = Duration::from_secs(2);
+
+/// How long a process takes to be replaced by another program.
+const SHORTLY: Duration = Duration::from_millis(20);
+
+/// The longest that a transfer of leadership may take.
+const WISH_WITHIN: Duration = Duration::from_secs(2);
+
+impl World<'_> {
+    pub(super) fn take_step(&mut self, step: usize) {
+        match self.steps[step].what.clone() {
+            _ if self.phase > 0 => {}
+            StepKind::Ask(ask) => self.with_program(|program, hands| program.planned(hands, &ask)),
+            StepKind::Fault(injection) => self.inject(injection),
+        }
+    }
+
+    fn resolve(&self, Victim { target, fallback }: Victim) -> usize {
+        let fallback = fallback % self.nodes.len();
+        match target {
+            Target::Node(node) => node,
+            Target::Leader => self.leader().map_or(fallback, |(node, _)| node),
+            Target::Candidate => {
+                let stands = |node: &usize| {
+                    let role = self.vitals(*node).map(|vitals| vitals.role);
+                    matches!(role, Some(RoleName::PreCandidate | RoleName::Candidate))
+                };
+                let candidate = (0..self.nodes.len()).find(stands);
+                candidate.or_else(|| self.leader().map(|(node, _)| node)).unwrap_or(fallback)
+            }
+        }
+    }
+
+    fn inject(&mut self, Injection { name: kind, action, one, other, group, lasting }: Injection) {
+        let (one, other) = (self.resolve(one), self.resolve(other));
+        let group: Vec<usize> = (0..self.nodes.len()).filter(|node| group & (1 << node) != 0).collect();
+        let is_split = |from: usize, to: usize| group.contains(&from) != group.contains(&to);
+        self.coverage.count_fault(kind);
+        match action {
+            Action::Crash => self.die(one, Death::Crash, lasting),
+            Action::Vanish => self.die(one, Death::Vanish, lasting),
+            Action::PowerCut { keeps, later } => {
+                for node in group {
+                    keeps.into_iter().for_each(|keeps| self.nodes[node].disk.choose_what_survives(keeps));
+                    self.die(node, Death::PowerCut, lasting + later);
+                }
+            }
+            Action::Wipe => self.wipe(one, lasting),
+            Action::Stop => self.stop(one, lasting),
+            Action::Freeze => self.freeze(one, lasting),
+            Action::OldProgram => self.run_old_program(one, lasting),
+
+            Action::Partition => self.block_for(is_split, lasting),
+            Action::OneWay => {
+                self.block_for(|from, to| group.contains(&from) && !group.contains(&to), lasting)
+            }
+            Action::Mute => self.block_for(|from, _| from == one, lasting),
+            Action::Bridge => {
+                self.block_for(|from, to| from != one && to != one && is_split(from, to), lasting)
+            }
+            Action::Isolate => self.isolate(one, lasting),
+            Action::CutLink | Action::FlappingLink | Action::Hold | Action::SlowLink { .. }
+                if one == other => {}
+            Action::CutLink => self.cut(one, other),
+            Action::FlappingLink => {
+                (1..=8).for_each(|time| self.undo_in(lasting * time / 8, Undo::Cut(one, other)))
+            }
+            Action::Hold => self.block_for(|from, to| (from, to) == (one, other), lasting),
+            Action::SlowLink { by } => {
+                self.say(&[one, other], || {
+                    format!("the link from {} to {} gets slow", name(one), name(other))
+                });
+                self.network.set_slower(one, other, by);
+                self.undo_in(lasting, Undo::LinkSpeed(one, other));
+            }
+            Action::FarLink { delay, rate } => {
+                self.move_away(one, delay, rate);
+                self.undo_in(lasting, Undo::FarLink(one));
+            }
+            Action::Liar { kind } => self.connect_byzantine_peer(one, other, kind),
+
+            Action::SlowDisk { by } => {
+                self.say(&[one], || format!("the disk of {} gets slow", name(one)));
+                self.nodes[one].disk.set_slower(by);
+                self.undo_in(lasting, Undo::DiskSpeed(one));
+            }
+            Action::StalledDisk => self.stall_disk(one, lasting),
+            Action::FullDisk => self.fill_disk(one, lasting),
+            Action::FailedSync => self.nodes[one].disk.fail_next_sync(),
+            Action::FailedWrite => self.nodes[one].disk.fail_next_write(),
+            Action::FailedRead { is_short } => self.nodes[one].disk.fail_next_read(is_short),
+            Action::Damage { harm, crashes } => self.damage(one, harm, lasting, crashes),
+            Action::SwappedFile { crashes } => self.swap_files(one, other, lasting, crashes),
+            Action::PutBack => self.put_back(one, lasting),
+
+            Action::ClockRate { per_mille } => self.set_clock_rate(one, per_mille, lasting),
+            Action::ClockStep { millis } => self.step_clock(one, millis),
+
+            Action::LostClients => self.cut_clients(one),
+            Action::PausedClient { client } => self.pause_client(client, lasting),
+            Action::RestartedClient { client } => self.restart_client(client, lasting),
+
+            Action::Snapshot => self.ask_all(&group, &Request::Snapshot, SNAPSHOT_WITHIN),
+            Action::Renew => self.ask_all(&group, &Request::RenewLinks, SNAPSHOT_WITHIN),
+            Action::Recover { by_directory } => self.force_new_cluster(one, lasting, by_directory),
+            Action::Reshape { change, with_addresses } => {
+                self.reshape(one, other, &group, lasting, (change, with_addresses))
+            }
+            Action::Transfer { names_successor } => {
+                self.request_transfer(one, other, lasting, names_successor)
+            }
+            Action::TimeOut => self.time_out(one),
+
+            Action::Load { rate, size, keys } => {
+                self.say(&[one], || format!("{} gets {rate} writes of {size} bytes a second", name(one)));
+                self.go_on_with(Load::Writes { node: one, until: self.now + lasting, rate, size, keys });
+            }
+            Action::Burst { keys } => self.go_on_with(Load::Burst { node: one, left: keys, ttl: lasting }),
+            Action::Aimed(fault) => self.aims.push(Aim { fault, since: self.now, beyond: lasting }),
+        }
+    }
+
+    pub(super) fn undo(&mut self, undo: Undo) {
+        match undo {
+            Undo::Restart(node) => self.start(node),
+            Undo::Thaw(node) => self.thaw(node),
+            Undo::Unblock(pairs) => self.with_network(|network, now, _| network.unblock(now, &pairs)),
+            Undo::Rejoin(node) => self.with_network(|network, now, _| network.rejoin(now, node)),
+            Undo::LinkSpeed(from, to) => self.network.set_slower(from, to, Duration::ZERO),
+            Undo::FarLink(node) => self.move_back(node),
+            Undo::DiskRoom(node) => self.nodes[node].disk.set_full(false),
+            Undo::DiskSpeed(node) => self.nodes[node].disk.set_slower(Duration::ZERO),
+            Undo::ClockRate(node) => self.change_clock(node, |clock, at| clock.set_rate(at, PROPER)),
+            Undo::Cut(one, other) => self.cut(one, other),
+            Undo::Flap(node, _) if self.leader().is_some_and(|(leader, _)| leader == node) => {}
+            Undo::Flap(node, peer) => self.cut(node, peer),
+            Undo::Upgrade(node) if self.nodes[node].is_old => self.end(node, Death::Process, SHORTLY),
+            Undo::Upgrade(_) => {}
+            Undo::MustHaveStopped(node) => self.look_at_stop(node),
+            Undo::Exit { node, life, lasting } if self.nodes[node].life == life => {
+                self.end(node, Death::Process, lasting);
+            }
+            Undo::Interrupt { node, life, lasting } if self.nodes[node].life == life => {
+                self.end(node, Death::Crash, lasting);
+            }
+            // The process has already ended and another one runs.
+            Undo::Exit { .. } | Undo::Interrupt { .. } => {}
+        }
+    }
+
+    pub(super) fn undo_in(&mut self, after: Duration, undo: Undo) {
+        let phase = self.phase;
+        self.schedule_in(after, Due::Undo(phase, undo));
+    }
+
+    // The network.
+
+    pub(crate) fn isolate(&mut self, node: usize, lasting: Duration) {
+        self.with_network(|network, _, _| network.isolate(node));
+        self.undo_in(lasting, Undo::Rejoin(node));
+    }
+
+    /// Blocks the directions that meet a condition.
+    pub(super) fn block_for(&mut self, which: impl Fn(usize, usize) -> bool, lasting: Duration) {
+        let pairs = self.network.pairs(which);
+        self.with_network(|network, _, _| network.block(&pairs));
+        self.undo_in(lasting, Undo::Unblock(pairs));
+    }
+
+    /// Makes all links of a node long and narrow.
+    pub(crate) fn move_away(&mut self, node: usize, delay: Duration, rate: u32) {
+        self.say(&[node], || {
+            format!("the links of {} take {delay:?} longer, at {rate} bytes a second", name(node))
+        });
+        self.network.move_away(node, Far { delay, rate });
+    }
+
+    pub(crate) fn move_back(&mut self, node: usize) {
+        self.with_network(|network, now, _| network.move_back(now, node));
+    }
+
+    // Processes.
+
+    fn ask_all(&mut self, nodes: &[usize], request: &Request, within: Duration) {
+        for node in nodes {
+            if self.is_up(*node) {
+                self.ask(*node, request.clone(), within);
+            }
+        }
+    }
+
+    /// Crashes a node, if the cluster can spare it, and restarts it later.
+    pub(super) fn die(&mut self, node: usize, death: Death, lasting: Duration) {
+        if !self.setting.memory || self.can_lose_state(node) || self.is_unbound(node) {
+            self.end(node, death, lasting);
+        }
+    }
+
+    /// Crashes a node and restarts it later.
+    pub(super) fn end(&mut self, node: usize, death: Death, lasting: Duration) {
+        if self.is_up(node) {
+            if self.setting.memory {
+                self.nodes[node].was_reset = true;
+            }
+            self.kill(node, death);
+            self.undo_in(lasting, Undo::Restart(node));
+        }
+    }
+
+    /// Ends the process of a node that the cluster can spare, until it is started again. It may lose its disk, too.
+    pub(crate) fn take_down(&mut self, node: usize, wiped: bool) {
+        self.nodes[node].was_reset |= wiped || self.setting.memory;
+        self.kill(node, if wiped { Death::Wipe } else { Death::Process });
+    }
+
+    /// Restarts a node with the program of the release before, and later with the present one. In memory, that would cost its
+    /// state.
+    fn run_old_program(&mut self, node: usize, lasting: Duration) {
+        if !self.setting.memory {
+            self.nodes[node].old_until = self.now + lasting;
+            self.end(node, Death::Process, SHORTLY);
+            self.undo_in(lasting + SHORTLY, Undo::Upgrade(node));
+        }
+    }
+
+    /// Crashes a node and deletes its disk. If the cluster cannot spare the data, the node only crashes.
+    fn wipe(&mut self, node: usize, lasting: Duration) {
+        let unbound = self.is_unbound(node);
+        if !(self.setting.doomed || unbound || self.can_lose_state(node)) {
+            return self.die(node, Death::Crash, lasting);
+        }
+        if self.is_up(node) {
+            let again = self.nodes[node].was_reset && self.nodes[node].was_member;
+            self.coverage.count(match (unbound, again) {
+                (true, _) => "wipe: before the node was admitted",
+                (false, false) => "wipe: of an admitted node",
+                (false, true) => "wipe: after the node was admitted again",
+            });
+            self.kill(node, Death::Wipe);
+            self.nodes[node].was_reset = true;
+            self.undo_in(lasting, Undo::Restart(node));
+        }
+    }
+
+    /// Returns whether the cluster can do without the state of a node. A node that has lost its state is
+    /// admitted again only by a majority of members that still have theirs, so there must be such a majority
+    /// without it.
+    pub(crate) fn can_lose_state(&self, node: usize) -> bool {
+        if self.setting.reshape.is_some() {
+            return self.can_lose_state_during_changes(node);
+        }
+        let whole = |other: &usize| {
+            let this = &self.nodes[*other];
+            *other != node && this.is_whole() && !(self.setting.memory && this.stopping)
+        };
+        !self.nodes[node].has_damaged_disk
+            && (0..self.nodes.len()).filter(whole).count() > self.nodes.len() / 2
+    }
+
+    /// Returns whether a bootstrapped cluster has a member slot for a node that is not bound to any
+    /// incarnation. Such a node can lose its disk without harm.
+    pub(super) fn is_unbound(&self, node: usize) -> bool {
+        // While the members change, a node that is down may know of a binding.
+        if self.setting.reshape.is_some() {
+            return false;
+        }
+        let others = self.nodes.iter().filter(|this| !this.forces_new_cluster);
+        let engines: Vec<_> = others.filter_map(|this| this.engine.as_ref()).collect();
+        let founded = engines.iter().filter(|engine| engine.is_member()).count() > self.nodes.len() / 2;
+        let seats = |engine: &diskeyval_core::Engine| engine.status().members;
+        let empty = |engine: &&diskeyval_core::Engine| {
+            seats(engine).iter().all(|seat| seat.node_id != self.names[node] || seat.seat.is_none())
+        };
+        founded && engines.iter().all(empty)
+    }
+
+    /// Asks a node to stop, and restarts it later.
+    pub(crate) fn stop(&mut self, node: usize, lasting: Duration) {
+        if !self.is_up(node) || self.setting.memory && !self.can_lose_state(node) {
+            return;
+        }
+        self.say(&[node], || format!("{} is asked to stop", name(node)));
+        self.nodes[node].stopping = true;
+        self.nodes[node].stopped = false;
+        self.conduct.stops.is_asked(node, self.nodes[node].clock.reckon(self.now));
+        self.ask(node, Request::Stop, STOP_WITHIN);
+        self.undo_in(self.setting.election_timeout * 5 / 2, Undo::MustHaveStopped(node));
+        let life = self.nodes[node].life;
+        self.undo_in(STOP_WITHIN, Undo::Exit { node, life, lasting });
+    }
+
+    /// Asks a node to transfer leadership away from the current leader, if there is another node.
+    fn request_transfer(&mut self, asked: usize, other: usize, lasting: Duration, names_successor: bool) {
+        if !self.is_up(asked) {
+            return;
+        }
+        let leader = self.leader().map(|(node, _)| node);
+        let wanted = if Some(other) == leader { (other + 1) % self.nodes.len() } else { other };
+        let to = names_successor.then(|| self.names[wanted].clone());
+        self.coverage.count(match leader {
+            Some(leader) if leader == asked => "transfer: requested from the leader",
+            _ => "transfer: requested from another node",
+        });
+        self.ask(asked, Request::TransferLeadership { to }, lasting.min(WISH_WITHIN));
+    }
+
+    /// Makes the election timer of a node due, if less jitter would have.
+    fn time_out(&mut self, node: usize) {
+        let this = &mut self.nodes[node];
+        let Some(engine) = &mut this.engine else { return };
+        engine.time_out(this.clock.reckon(self.now));
+        self.say(&[node], || format!("{} has a short election timeout", name(node)));
+        self.mark_ready(node);
+    }
+
+    /// Looks whether a node that was asked to stop still runs.
+    fn look_at_stop(&mut self, node: usize) {
+        let this = &self.nodes[node];
+        if this.stopping && !this.stopped && self.is_awake(node) && this.thawed_at < self.now {
+            self.judge(self.conduct.stops.still_runs(node, this.clock.reckon(self.now)));
+        }
+    }
+
+    /// Ends the process of a node that has stopped gracefully.
+    pub(super) fn has_stopped(&mut self, node: usize) {
+        self.coverage.count("stop: graceful");
+        self.nodes[node].stopped = true;
+        let (life, lasting) = (self.nodes[node].life, Duration::from_millis(200));
+        self.undo_in(Duration::from_millis(1), Undo::Exit { node, life, lasting });
+    }
+
+    pub(super) fn freeze(&mut self, node: usize, lasting: Duration) {
+        if self.is_up(node) && !self.nodes[node].frozen {
+            self.nodes[node].frozen = true;
+            self.nodes[node].thawed_at = Time(u64::MAX);
+            self.ready.retain(|other| *other != node);
+            self.note(What::Freeze { node });
+            self.undo_in(lasting, Undo::Thaw(node));
+        }
+    }
+
+    pub(super) fn thaw(&mut self, node: usize) {
+        if self.nodes[node].frozen {
+            self.nodes[node].frozen = false;
+            self.nodes[node].thawed_at = self.now + Duration::from_secs(1);
+            // It receives a request to stop only now.
+            self.conduct.stops.is_asked(node, self.nodes[node].clock.reckon(self.now));
+            self.note(What::Thaw { node });
+            self.nodes[node].wakes_at = None;
+            self.mark_ready(node);
+        }
+    }
+
+    // Clocks.
+
+    fn set_clock_rate(&mut self, node: usize, rate: u64, lasting: Duration) {
+        self.say(&[node], || format!("the clock of {} runs at {rate} of 1000", name(node)));
+        self.change_clock(node, |clock, at| clock.set_rate(at, rate));
+        self.undo_in(lasting, Undo::ClockRate(node));
+    }
+
+    fn step_clock(&mut self, node: usize, millis: i64) {
+        self.say(&[node], || format!("the clock of {} jumps by {millis} ms", name(node)));
+        self.change_clock(node, |clock, at| clock.step(at, millis * 1_000_000));
+    }
+
+    /// Changes a clock, and schedules the node's wake-up again, since the clock will reach its deadline at
+    /// another time.
+    pub(super) fn change_clock(&mut self, node: usize, change: impl FnOnce(&mut Clock, Time)) {
+        let now = self.now;
+        let this = &mut self.nodes[node];
+        change(&mut this.clock, now);
+        if !this.inbox.is_empty() {
+            // The node handles a stop request of this moment in its next turn, by the changed clock.
+            self.conduct.stops.is_asked(node, this.clock.reckon(now));
+        }
+        this.wakes_at = None;
+        self.set_alarm(node);
+    }
+}

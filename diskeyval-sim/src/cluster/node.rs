@@ -1,0 +1,122 @@
+//! A node: its process, which may be down, its disk and its clock.
+
+use diskeyval_core::inspect::{Members, Vitals};
+use diskeyval_core::{Engine, EntryId, Incarnation, Input, Settings};
+
+use super::disks::Log;
+use crate::env::clock::Clock;
+use crate::env::disk::Disk;
+use crate::trace::observe::Time;
+
+#[derive(Clone, Hash)]
+pub(super) struct Node {
+    pub(super) settings: Settings,
+    /// Where it listens.
+    pub(super) host: String,
+    pub(super) clock: Clock,
+    pub(super) disk: Disk,
+    pub(super) log: Log,
+
+    // Its process.
+    pub(super) engine: Option<Engine>,
+    /// How many processes it has had.
+    pub(super) life: u32,
+    pub(super) inbox: Vec<Input>,
+    /// The time of its next scheduled wake-up.
+    pub(super) wakes_at: Option<Time>,
+    /// The number of requests that it has not answered.
+    pub(super) waiting: usize,
+    /// It has recovered its state from the disk, and takes part.
+    pub(super) opened: bool,
+    /// It was asked to stop.
+    pub(super) stopping: bool,
+    /// It has stopped, but its process still runs.
+    pub(super) stopped: bool,
+    pub(super) last: Option<Vitals>,
+    /// The number of the last record of this process run that it has reported as durable.
+    pub(super) durable: u64,
+
+    // Its faults.
+    pub(super) frozen: bool,
+    /// When it was last paused or resumed.
+    pub(super) thawed_at: Time,
+    /// The whole machine is down, not only the process: a dial times out instead of being refused.
+    pub(super) silent: bool,
+    /// The end of its last write was lost.
+    pub(super) was_torn: bool,
+    /// Its disk was damaged, so nothing is expected of its state. A node that detects the damage resets.
+    pub(super) has_damaged_disk: bool,
+    /// It was asked to force a new cluster. It may or may not have done so.
+    pub(super) forces_new_cluster: bool,
+    /// It has lost its disk or quarantined damaged files, and must be admitted under a new incarnation.
+    pub(super) was_reset: bool,
+    /// It has quarantined damaged files and is not admitted yet.
+    pub(super) was_damaged: bool,
+    /// The process run in which it last found damage.
+    pub(super) damage_found_in: u32,
+    /// Until then, it is started with the program of the release before.
+    pub(super) old_until: Time,
+    /// It runs that program.
+    pub(super) is_old: bool,
+
+    // Its part in the cluster.
+    /// It was admitted by a committed entry, and that is durable in this incarnation.
+    pub(super) was_member: bool,
+    /// The members according to its log, the entry that says so, and the incarnation that reported it.
+    pub(super) members: Option<Members>,
+    pub(super) members_at: EntryId,
+    pub(super) incarnation: Option<Incarnation>,
+}
+
+impl Node {
+    /// Returns a node that has never run.
+    pub(super) fn new(settings: Settings, host: String, clock: Clock) -> Node {
+        Node {
+            settings,
+            host,
+            clock,
+            disk: Disk::default(),
+            log: Log::default(),
+            engine: None,
+            life: 0,
+            inbox: Vec::new(),
+            wakes_at: None,
+            waiting: 0,
+            opened: false,
+            stopping: false,
+            stopped: false,
+            last: None,
+            durable: 0,
+            frozen: false,
+            thawed_at: Time(0),
+            silent: false,
+            was_torn: false,
+            has_damaged_disk: false,
+            forces_new_cluster: false,
+            was_reset: false,
+            was_damaged: false,
+            damage_found_in: 0,
+            old_until: Time(0),
+            is_old: false,
+            was_member: false,
+            members: None,
+            members_at: EntryId::default(),
+            incarnation: None,
+        }
+    }
+
+    /// Returns its engine, while its process runs.
+    pub(super) fn engine(&self) -> Option<&Engine> {
+        self.engine.as_ref()
+    }
+
+    /// Returns whether it is an admitted member and has lost no state.
+    pub(super) fn is_whole(&self) -> bool {
+        self.was_member && !self.has_damaged_disk && !self.forces_new_cluster
+    }
+
+    /// Returns whether a dial to it gets no answer at all.
+    pub(super) fn is_mute(&self) -> bool {
+        self.frozen || self.silent && self.engine().is_none()
+    }
+}

@@ -1,0 +1,84 @@
+//! Rules about how processes behave, which need more than the [`Checker`](crate::observe::Checker) trait shows: their dials,
+//! timers and connections, and which program they run. Every run has them.
+
+mod connections;
+mod intruders;
+mod leaders;
+mod pace;
+mod promises;
+mod stops;
+mod upgrades;
+
+use core::time::Duration;
+
+use diskeyval_core::NodeId;
+use diskeyval_core::inspect::Members;
+
+use crate::trace::observe::{Time, Turn, Violation};
+pub(crate) use connections::{Peer, check_close};
+pub(crate) use intruders::{Intruder, Intruders};
+use leaders::Leaders;
+use pace::Pace;
+use promises::Votes;
+pub(crate) use promises::check_synced;
+use stops::Stops;
+use upgrades::Upgrades;
+
+/// The result of a check.
+pub(crate) type Checked = Result<(), Violation>;
+
+/// The checkers.
+#[derive(Clone, Hash)]
+pub(crate) struct Conduct {
+    pub(crate) pace: Pace,
+    pub(crate) votes: Votes,
+    pub(crate) upgrades: Upgrades,
+    pub(crate) leaders: Leaders,
+    pub(crate) stops: Stops,
+    pub(crate) intruders: Intruders,
+}
+
+impl Conduct {
+    pub(crate) fn new(election_timeout: Duration) -> Conduct {
+        Conduct {
+            pace: Pace::default(),
+            votes: Votes::default(),
+            upgrades: Upgrades::new(election_timeout),
+            leaders: Leaders::new(election_timeout),
+            stops: Stops::new(election_timeout * 3 / 2),
+            intruders: Intruders::default(),
+        }
+    }
+
+    /// Adds a node, which gets the next number.
+    pub(crate) fn add_node(&mut self) {
+        self.pace.add_node();
+        self.votes.add_node();
+        self.upgrades.add_node();
+        self.leaders.add_node();
+        self.stops.add_node();
+    }
+
+    /// A node starts, with the program of the release before if it `is_old`.
+    pub(crate) fn started(&mut self, at: Time, node: usize, is_old: bool) {
+        self.pace.started(at, node);
+        self.upgrades.started(at, node, is_old);
+    }
+
+    pub(crate) fn crashed(&mut self, node: usize) {
+        self.pace.crashed(node);
+        self.leaders.crashed(node);
+    }
+
+    /// Checks a turn. `members` are those in the log of the node, in runs in which they change.
+    pub(crate) fn turn(
+        &mut self,
+        turn: &Turn<'_>,
+        has_led: bool,
+        names: &[NodeId],
+        members: Option<&Members>,
+    ) -> Checked {
+        let leads = self.leaders.turn(turn, names, members);
+        leads.and(self.upgrades.turn(turn, has_led, names))
+    }
+}

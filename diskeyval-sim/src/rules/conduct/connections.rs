@@ -1,0 +1,55 @@
+//! L2: no node and no client is accused of a protocol violation. Only Byzantine peers commit any.
+
+use diskeyval_core::CloseReason;
+
+use super::Checked;
+use crate::trace::notes::name;
+use crate::trace::observe::Violation;
+
+/// A process that keeps to the protocol.
+#[derive(Clone, Copy)]
+pub(crate) enum Peer {
+    /// A connection may be older than the present process of a node, so `was_old` says whether any has run the release before.
+    Node {
+        node: usize,
+        was_old: bool,
+    },
+    Client(u64),
+}
+
+impl Peer {
+    fn name(self) -> String {
+        match self {
+            Peer::Node { node, .. } => name(node),
+            Peer::Client(client) => format!("c{client}"),
+        }
+    }
+}
+
+/// Checks why one process closes its connection to another.
+pub(crate) fn check_close(one: Peer, other: Peer, why: &CloseReason) -> Checked {
+    let is_accusation = match (why, one, other) {
+        (CloseReason::Version { .. }, Peer::Node { was_old, .. }, Peer::Node { was_old: other, .. }) => {
+            !was_old && !other
+        }
+        // The release before serves no clients.
+        (CloseReason::NotANode, Peer::Node { was_old, .. }, Peer::Client(_)) => !was_old,
+        _ => matches!(
+            why,
+            CloseReason::WrongPeer { .. }
+                | CloseReason::HelloMismatch { .. }
+                | CloseReason::NotANode
+                | CloseReason::OwnName
+                | CloseReason::ClusterName { .. }
+                | CloseReason::OtherStorage { .. }
+                | CloseReason::Version { .. }
+                | CloseReason::FrameTooLarge { .. }
+                | CloseReason::Malformed
+                | CloseReason::OutOfPlace
+        ),
+    };
+    if !is_accusation {
+        return Ok(());
+    }
+    Err(Violation::new("L2", format!("{} closes a valid connection to {}: {why}", one.name(), other.name())))
+}

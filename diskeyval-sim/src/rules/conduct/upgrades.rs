@@ -1,0 +1,75 @@
+//! U1 to U3: new kinds of log entries are written only when asked for, and only where they are understood.
+
+use core::time::Duration;
+
+use diskeyval_core::NodeId;
+
+use super::Checked;
+use crate::trace::notes::name;
+use crate::trace::observe::{Time, Turn, Violation};
+
+#[derive(Clone, Hash)]
+pub(crate) struct Upgrades {
+    election_timeout: Duration,
+    /// Whether there was a request that needs a new kind of log entry.
+    was_asked: bool,
+    nodes: Vec<Process>,
+}
+
+#[derive(Clone, Copy, Default, Hash)]
+struct Process {
+    /// It runs the program of the release before.
+    is_old: bool,
+    since: Time,
+}
+
+impl Upgrades {
+    pub(super) fn new(election_timeout: Duration) -> Upgrades {
+        Upgrades { election_timeout, was_asked: false, nodes: Vec::new() }
+    }
+
+    pub(super) fn add_node(&mut self) {
+        self.nodes.push(Process::default());
+    }
+
+    pub(super) fn started(&mut self, since: Time, node: usize, is_old: bool) {
+        self.nodes[node] = Process { is_old, since };
+    }
+
+    /// A program has asked for something that needs a new kind of log entry.
+    pub(crate) fn needs_new_entries(&mut self) {
+        self.was_asked = true;
+    }
+
+    /// Checks that the program of the release before gets no log entry that it does not understand, from its peers or its disk,
+    /// and that no node writes one unasked.
+    pub(super) fn turn(&self, turn: &Turn<'_>, has_led: bool, names: &[NodeId]) -> Checked {
+        let (rule, what) = match () {
+            () if turn.engine.level() < 2 => return Ok(()),
+            () if !self.was_asked => ("U2", "has a new kind of log entry, but there was no batch"),
+            () if self.nodes[turn.node].is_old => {
+                ("U1", "has a log entry that its older program does not understand")
+            }
+            () if !has_led && turn.engine.is_leader() => return self.is_understood(turn, names),
+            () => return Ok(()),
+        };
+        Err(Violation::new(rule, format!("{} {what}", name(turn.node))))
+    }
+
+    /// Checks that a new leader has a majority that understands its log. It could commit nothing.
+    fn is_understood(&self, turn: &Turn<'_>, names: &[NodeId]) -> Checked {
+        // A node that was restarted since may have voted for it before. Of two processes with one id, either may hold the seat.
+        let is_old = |id: &NodeId| {
+            let mut processes = names.iter().zip(&self.nodes).filter(|(name, _)| *name == id);
+            processes
+                .all(|(_, process)| process.is_old && turn.at.since(process.since) > self.election_timeout)
+        };
+        let Some(members) = turn.engine.members() else { return Ok(()) };
+        let old = members.seats.iter().filter(|(id, _)| is_old(id)).count();
+        if members.seats.len() - old > members.seats.len() / 2 {
+            return Ok(());
+        }
+        let what = format!("{} is elected, but {old} voters do not understand its log", name(turn.node));
+        Err(Violation::new("U3", what))
+    }
+}

@@ -1,0 +1,338 @@
+//! A plan as the world runs it: faults with named parameters, and the variants of the run.
+//!
+//! A [`Plan`] is released, so its faults have one `strength` for all parameters, further faults are packed into others, and the
+//! digits of its `noise` select variants. Only plans, their drawing and their shrinking know that. This module decodes it.
+
+use core::time::Duration;
+
+use super::faults::Fault;
+use super::plan::extra::{Extra, ExtraFault, ExtraSetting};
+use super::plan::{
+    Ask, Deed, Disturbance, ENDS_PROCESS, HOLDS, Plan, Setting, TIMES_OUT, Target, Targets, What,
+};
+
+/// A request or a fault, with its time.
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    pub(crate) at: Duration,
+    pub(crate) what: StepKind,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum StepKind {
+    Ask(Ask),
+    Fault(Injection),
+}
+
+/// A fault, and the nodes that it hits.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Injection {
+    /// Its name in schedules.
+    pub(crate) name: &'static str,
+    pub(crate) action: Action,
+    pub(crate) one: Victim,
+    pub(crate) other: Victim,
+    /// The places of nodes, as bits.
+    pub(crate) group: u64,
+    pub(crate) lasting: Duration,
+}
+
+/// A node, and the place of the one that is taken if no node has the role.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Victim {
+    pub(crate) target: Target,
+    pub(crate) fallback: usize,
+}
+
+/// What a fault does. [`Fault`] and [`ExtraFault`] describe the kinds.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Action {
+    // Processes.
+    Crash,
+    Vanish,
+    /// An exact run says what the disks keep. Otherwise the power returns a little `later`.
+    PowerCut {
+        keeps: Option<u64>,
+        later: Duration,
+    },
+    Wipe,
+    Stop,
+    Freeze,
+    OldProgram,
+    // The network.
+    Partition,
+    OneWay,
+    Mute,
+    Bridge,
+    Isolate,
+    CutLink,
+    FlappingLink,
+    Hold,
+    SlowLink {
+        by: Duration,
+    },
+    FarLink {
+        delay: Duration,
+        rate: u32,
+    },
+    Liar {
+        kind: usize,
+    },
+    // Disks. A node that `crashes` with the damage detects it soon.
+    SlowDisk {
+        by: Duration,
+    },
+    StalledDisk,
+    FullDisk,
+    FailedSync,
+    FailedWrite,
+    FailedRead {
+        is_short: bool,
+    },
+    Damage {
+        harm: Harm,
+        crashes: bool,
+    },
+    SwappedFile {
+        crashes: bool,
+    },
+    PutBack,
+    // Clocks.
+    ClockRate {
+        per_mille: u64,
+    },
+    ClockStep {
+        millis: i64,
+    },
+    // Clients outside the cluster. `client` counts round and round.
+    LostClients,
+    PausedClient {
+        client: u64,
+    },
+    RestartedClient {
+        client: u64,
+    },
+    // Requests of operators.
+    Snapshot,
+    Renew,
+    Recover {
+        by_directory: bool,
+    },
+    Reshape {
+        change: Change,
+        with_addresses: bool,
+    },
+    Transfer {
+        names_successor: bool,
+    },
+    TimeOut,
+    // Workloads.
+    Load {
+        rate: u32,
+        size: u32,
+        keys: u32,
+    },
+    Burst {
+        keys: u32,
+    },
+    Aimed(Aimed),
+}
+
+/// A kind of damage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Harm {
+    /// One bit is flipped.
+    Flip,
+    /// A sector is filled with zeros.
+    Zero,
+    /// A write went to another sector, and its own sector still holds the zeros from before.
+    Misdirect,
+    /// A file is missing.
+    Lose,
+}
+
+/// A change of the members.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Change {
+    /// The group becomes the voters.
+    ToGroup,
+    AddLearner,
+    Promote,
+    Remove,
+    AddVoter,
+}
+
+/// A fault that waits for a step of a program.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(crate) enum Aimed {
+    /// The holder of a lock or lease is cut off, or else paused.
+    Holder { is_cut: bool, steps: u32, within: Duration },
+    /// After so many writes, the next one gets no answer.
+    Answer { writes: u32 },
+}
+
+impl Step {
+    /// Decodes a deed. Returns `None` for one that stands for a setting.
+    pub(crate) fn of(deed: &Deed, setting: &Setting) -> Option<Step> {
+        let what = match (Extra::unpack(&deed.what), &deed.what) {
+            (Some(Extra::Setting(_)), _) => return None,
+            (Some(Extra::Fault { fault, target, lasting }), _) => {
+                let (name, action, one) = (fault.name(), extra_action(fault), Victim { target, fallback: 0 });
+                StepKind::Fault(Injection { name, action, one, other: one, group: 0, lasting })
+            }
+            (None, What::Ask(ask)) => StepKind::Ask(ask.clone()),
+            (None, What::Disturb(Disturbance { fault, nodes, lasting, strength })) => {
+                let Targets { one, other, group } = *nodes;
+                StepKind::Fault(Injection {
+                    name: fault.name(),
+                    action: action(*fault, *strength, setting),
+                    one: Victim { target: one, fallback: place(*strength) },
+                    other: Victim { target: other, fallback: place(strength >> 8) },
+                    group,
+                    lasting: *lasting,
+                })
+            }
+        };
+        Some(Step { at: deed.at, what })
+    }
+}
+
+fn place(strength: u64) -> usize {
+    usize::try_from(strength).unwrap_or(0)
+}
+
+fn action(fault: Fault, strength: u64, setting: &Setting) -> Action {
+    let millis = |most: u64| Duration::from_millis(strength % most);
+    let is_odd = strength & 1 == 1;
+    let damage = |harm| Action::Damage { harm, crashes: is_odd };
+    match fault {
+        Fault::Crash => Action::Crash,
+        Fault::Vanish => Action::Vanish,
+        Fault::PowerCut if setting.is_exact() => {
+            Action::PowerCut { keeps: Some(strength), later: Duration::ZERO }
+        }
+        Fault::PowerCut => Action::PowerCut { keeps: None, later: millis(300) },
+        Fault::Wipe => Action::Wipe,
+        Fault::Stop => Action::Stop,
+        Fault::Freeze => Action::Freeze,
+        Fault::OldProgram => Action::OldProgram,
+        Fault::Partition => Action::Partition,
+        Fault::OneWay => Action::OneWay,
+        Fault::Mute => Action::Mute,
+        Fault::Bridge => Action::Bridge,
+        Fault::Isolate => Action::Isolate,
+        Fault::CutLink => Action::CutLink,
+        Fault::FlappingLink => Action::FlappingLink,
+        Fault::SlowLink if strength & HOLDS != 0 => Action::Hold,
+        Fault::SlowLink => Action::SlowLink { by: millis(400) },
+        Fault::Liar => Action::Liar { kind: place(strength) },
+        Fault::SlowDisk => Action::SlowDisk { by: millis(500) },
+        Fault::StalledDisk => Action::StalledDisk,
+        Fault::FullDisk => Action::FullDisk,
+        Fault::FailedSync => Action::FailedSync,
+        Fault::FailedWrite => Action::FailedWrite,
+        Fault::FailedRead => Action::FailedRead { is_short: is_odd },
+        Fault::BitFlip => damage(Harm::Flip),
+        Fault::ZeroedSector => damage(Harm::Zero),
+        Fault::MisdirectedWrite => damage(Harm::Misdirect),
+        Fault::LostFile => damage(Harm::Lose),
+        Fault::SwappedFile => Action::SwappedFile { crashes: is_odd },
+        Fault::PutBack => Action::PutBack,
+        Fault::ClockRate => Action::ClockRate { per_mille: 500 + strength % 1501 },
+        Fault::ClockStop => Action::ClockRate { per_mille: 0 },
+        Fault::ClockStep => {
+            let millis: i64 = [1, 50, 1_000, 60_000, 3_600_000][place(strength >> 1) % 5];
+            Action::ClockStep { millis: if is_odd { -millis } else { millis } }
+        }
+        Fault::LostClients => Action::LostClients,
+        Fault::PausedClient if strength & ENDS_PROCESS != 0 => {
+            Action::RestartedClient { client: strength ^ ENDS_PROCESS }
+        }
+        Fault::PausedClient => Action::PausedClient { client: strength },
+        Fault::Snapshot => Action::Snapshot,
+        Fault::Renew => Action::Renew,
+        Fault::Recover => Action::Recover { by_directory: is_odd && !setting.memory },
+        Fault::Reshape => {
+            let change = match strength % 6 {
+                0 | 1 => Change::ToGroup,
+                2 => Change::AddLearner,
+                3 => Change::Promote,
+                4 => Change::Remove,
+                _ => Change::AddVoter,
+            };
+            Action::Reshape { change, with_addresses: strength & 8 > 0 }
+        }
+        Fault::Transfer if strength & TIMES_OUT != 0 => Action::TimeOut,
+        Fault::Transfer => Action::Transfer { names_successor: strength & 7 > 0 },
+    }
+}
+
+fn extra_action(fault: ExtraFault) -> Action {
+    match fault {
+        ExtraFault::Load { rate, size, keys } => Action::Load { rate, size, keys },
+        ExtraFault::Burst { keys } => Action::Burst { keys },
+        ExtraFault::FarLink { delay, rate } => Action::FarLink { delay, rate },
+        ExtraFault::PauseHolder { steps, within } => {
+            Action::Aimed(Aimed::Holder { is_cut: false, steps, within })
+        }
+        ExtraFault::CutHolder { steps, within } => {
+            Action::Aimed(Aimed::Holder { is_cut: true, steps, within })
+        }
+        ExtraFault::LoseAnswer { writes } => Action::Aimed(Aimed::Answer { writes }),
+    }
+}
+
+/// What a plan says about its run beyond its [`Setting`].
+#[derive(Clone, Debug)]
+pub(crate) struct Variants {
+    /// The further settings.
+    pub(crate) extras: Vec<ExtraSetting>,
+    /// The numbers of the clients outside the cluster.
+    pub(crate) outside_clients: Vec<u64>,
+    /// Clients may get answers from two clusters.
+    pub(crate) may_have_two_clusters: bool,
+    /// Nodes leave entries for their next turn, as adapters do. A program that drives an engine by hand does not.
+    pub(crate) applies_later: bool,
+    /// A program watches for changes. Only without one do leaders delay commit messages.
+    pub(crate) wants_events: bool,
+    /// Nodes may keep an older program in the recovery phase.
+    pub(crate) may_stay_old: bool,
+    /// Which nodes have which leader priority, if they differ.
+    priorities: Option<u64>,
+}
+
+impl Variants {
+    pub(crate) fn of(plan: &Plan) -> Variants {
+        let variant = plan.setting.variant();
+        Variants {
+            extras: ExtraSetting::all_of(&plan.deeds).collect(),
+            outside_clients: Plan::outside_clients(&plan.deeds),
+            may_have_two_clusters: plan.parts(),
+            applies_later: !variant.is_multiple_of(7),
+            wants_events: variant % 3 != 1,
+            may_stay_old: variant.is_multiple_of(2),
+            priorities: (variant % 5 == 2).then_some(variant / 5),
+        }
+    }
+
+    /// Returns the leader priority of a node.
+    pub(crate) fn priority_of(&self, node: usize) -> u8 {
+        self.priorities.map_or(0, |first| [0, 1, 2][place((first + node as u64) % 3)])
+    }
+
+    /// Returns the quota of a node.
+    pub(crate) fn quota_of(&self, node: usize) -> Option<usize> {
+        self.extras.iter().rev().find_map(|setting| match setting {
+            ExtraSetting::Quota { group, bytes } if group.contains(node) => Some(*bytes as usize),
+            _ => None,
+        })
+    }
+
+    /// Returns whether a node uses lease reads if the plan has them.
+    pub(crate) fn allows_leases(&self, node: usize) -> bool {
+        !self
+            .extras
+            .iter()
+            .any(|setting| matches!(setting, ExtraSetting::NoLease { group } if group.contains(node)))
+    }
+}
