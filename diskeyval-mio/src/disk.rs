@@ -22,7 +22,7 @@ use diskeyval_host::{DiskBackend, DiskReport, DiskWorker};
 use mio::Waker;
 use tracing::error;
 
-use crate::lock;
+use crate::sync::lock;
 
 /// The driver's side.
 pub(crate) struct Disk {

@@ -48,12 +48,11 @@ mod own_loop;
 mod pending;
 mod start;
 mod store;
+mod sync;
 mod threads;
 mod tls;
 mod typed;
 mod watcher;
-
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use bytes::Bytes;
 #[cfg(feature = "dev-certs")]
@@ -88,12 +87,6 @@ pub use pending::Pending;
 pub use store::{AnyStore, Campaign, Client, Node, Store, kind};
 pub use typed::Typed;
 pub use watcher::Watcher;
-
-/// Takes a lock, even if a thread has panicked while it held it: each critical section leaves its data
-/// consistent at every step.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Compiles and runs the examples of the README at the top of the repository.
 #[cfg(all(doctest, feature = "dev-certs", feature = "ring"))]

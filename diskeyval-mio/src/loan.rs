@@ -6,11 +6,9 @@
 //!   └────────────────┘ recalled, or not put down anew for `PATIENCE`
 //! ```
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Condvar, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use crate::lock;
+use crate::sync::{AtomicBool, Condvar, Instant, Mutex, Ordering, PoisonError, lock};
 
 /// For how long the value may lie unused. The owner wakes this often during a loan.
 pub(crate) const PATIENCE: Duration = Duration::from_millis(2);

@@ -3,16 +3,15 @@
 use std::any::Any;
 use std::mem;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use diskeyval_core::Event;
 use diskeyval_host::{Backlog, Notice, Subscription, fit_backlog, panic_message};
-use mio::Waker;
 use tracing::error;
 
-use crate::lock;
+use crate::sync::{
+    Arc, AtomicBool, AtomicU64, Condvar, Instant, Mutex, MutexGuard, Ordering, PoisonError, Waker, lock,
+};
 
 /// Identifies a subscription of [`Node::on`](crate::Node::on), for [`Node::off`](crate::Node::off).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -10,8 +10,8 @@ use std::time::Duration;
 use diskeyval_core::{Error, host};
 use diskeyval_host::{Blocking, wait, within, without_waiting};
 
-use crate::lock;
 use crate::notifier::{Hub, Job, log_panic};
+use crate::sync::lock;
 
 /// The pending answer to a request that was sent, for example by [`Node::submit`](crate::Node::submit).
 ///

@@ -21,8 +21,8 @@ use diskeyval_host::{
 };
 
 use crate::driver::{Driving, Shared};
-use crate::lock;
 use crate::pending::Pending;
+use crate::sync::lock;
 use crate::threads::{run_node, wait_of_port};
 use crate::typed::Typed;
 use crate::watcher::Watcher;

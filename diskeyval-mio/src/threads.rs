@@ -9,14 +9,14 @@
 mod redis;
 
 use std::io;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use diskeyval_host::{PortWait, StopReason};
+use diskeyval_host::StopReason;
 
 use crate::driver::{Driving, Shared};
 use crate::loan::{Loan, PATIENCE};
 use crate::notifier::Run;
+use crate::sync::{Arc, Instant, PortWait};
 
 /// What a loan saves for a run of callbacks: two switches between threads.
 const SAVED_PER_RUN: Duration = Duration::from_micros(50);

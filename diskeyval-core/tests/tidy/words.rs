@@ -130,6 +130,19 @@ const ABSENT: &[Absent] = &[
         why: "only the store decides what is durable",
     },
     Absent {
+        within: &[
+            "diskeyval-core/host/src/driver/inbox.rs",
+            "diskeyval-core/host/src/driver/local_reads.rs",
+            "diskeyval-mio/src/loan.rs",
+            "diskeyval-mio/src/notifier.rs",
+            "diskeyval-mio/src/threads.rs",
+            "diskeyval-mio/src/threads/",
+        ],
+        but: &[],
+        words: &["std::sync", "std::thread", "std::time::Instant", "std::time::{"],
+        why: "the test `threads` schedules only what comes from `crate::sync`",
+    },
+    Absent {
         within: &["diskeyval-smol/src/"],
         but: &[],
         words: &["thread", "block_on"],

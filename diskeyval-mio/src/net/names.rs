@@ -10,7 +10,7 @@ use diskeyval_core::Address;
 use diskeyval_host::resolve;
 use mio::Waker;
 
-use crate::lock;
+use crate::sync::lock;
 
 /// The immediate result of a lookup.
 pub(super) enum Lookup {

@@ -8,8 +8,8 @@ use diskeyval_host::dev_cluster;
 use tempfile::TempDir;
 
 use super::*;
-use crate::lock;
 use crate::store::Node;
+use crate::sync::lock;
 
 /// A time that is never reached.
 const AGES: Duration = Duration::from_secs(60);

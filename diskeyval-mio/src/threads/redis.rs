@@ -4,15 +4,13 @@
 //! turn of the port: if a command is slow, the io thread takes the driver back.
 
 use std::io;
-use std::sync::{Arc, OnceLock};
 use std::task::Waker;
-use std::time::{Duration, Instant};
-
-use diskeyval_host::PortWait;
+use std::time::Duration;
 
 use super::Running;
 use crate::driver::Shared;
 use crate::loan::{Loan, PATIENCE};
+use crate::sync::{Arc, Instant, OnceLock, PortWait};
 
 /// The loan to the thread of the port.
 #[derive(Default)]

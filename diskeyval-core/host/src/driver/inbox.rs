@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::mem;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use diskeyval_proto::tls::Policy;
@@ -10,7 +9,7 @@ use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request, Ticket}
 
 use crate::driver::local_reads::LocalReads;
 use crate::ports::redis::RedisFiles;
-use crate::sync::lock;
+use crate::sync::{Arc, Mutex, MutexGuard, OnceLock, lock};
 use crate::{Clock, DroppedWrites, RenewalError, StopReason};
 
 /// A message to the driver.

@@ -7,11 +7,11 @@
 
 use std::cell::RefCell;
 use std::ptr;
-use std::sync::RwLock;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use diskeyval_proto::internal::{LocalState, Reader};
 use diskeyval_proto::{Answer, Instant, Metrics, Read, Request, Versioned};
+
+use crate::sync::{AtomicBool, AtomicU64, Ordering, RwLock, thread_local};
 
 thread_local! {
     /// The node whose answers this thread delivers, by the address of its [`LocalReads`], and its state.
