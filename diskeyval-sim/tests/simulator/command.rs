@@ -1,6 +1,6 @@
 //! Tests the command `sim` itself, and `sim check`. `command_run.rs` tests the subcommands that run plans.
 
-use crate::common::{prints, refuses, sim, told};
+use crate::common::{prints, refuses, sim, told, word_after};
 
 const SET: &str = r#"{"client":1,"op":"set","key":"k","value":"v","expect":null,"call":1,"return":2,"outcome":"ok","result":null}"#;
 const STALE: &str = r#"{"client":2,"op":"get","key":"k","value":null,"expect":null,"call":3,"return":4,"outcome":"ok","result":null}"#;
@@ -103,10 +103,24 @@ fn invalid_arguments_are_refused_with_a_remedy() {
         ("shrink --file x --nodes 3", "cannot be used with"),
         ("replay", "<FILE>"),
         ("mutants --seed 7", "--only"),
+        ("mutants --seeds many", "use for example 0..2000"),
+        ("mutants --seeds 9..3", "the second number must be larger"),
     ] {
         let complaint = refuses(&typed.split(' ').collect::<Vec<_>>());
         assert!(complaint.contains(remedy), "sim {typed}: {complaint}");
     }
+}
+
+/// However many seeds fit into the time, the range that it names is the same hunt.
+#[test]
+fn a_hunt_with_a_time_limit_names_its_seeds() {
+    let hunt = |more: &[&str]| prints(0, &[&["hunt", "--time", "1s", "--jobs", "2"], more].concat());
+    let limited = hunt(&["--seeds", "7..", "--time-limit", "300ms"]);
+    let seeds = word_after(&limited, " seeds: ");
+    let count: u64 = word_after(&limited, "the time limit was reached after ").parse().expect("a number");
+    assert_eq!(seeds, format!("7..{}", 7 + count));
+    let digest = |printed: &str| word_after(printed, "digest of all runs ").to_owned();
+    assert_eq!(digest(&hunt(&["--seeds", seeds])), digest(&limited));
 }
 
 #[test]

@@ -125,7 +125,7 @@ Schedules are written by `sim shrink` and `sim run --plan`, or by hand.";
 const HUNT_HELP: &str = "\
 Examples:
   sim hunt --seeds 0..2000
-  sim hunt --seeds 0..1000000 --time-limit 1h --jobs 2
+  sim hunt --seeds 5000.. --time-limit 10m    as many seeds as fit into ten minutes
 The last lines are a table of everything that came about; what never did is reported, and counts as a failure if
 all faults were wanted and there were at least 1000 seeds.";
 
@@ -145,8 +145,11 @@ Examples:
   sim mutants
   sim mutants --only no-read-round --trace trace.txt
   sim mutants --recorded
+  sim mutants --only silence-shrinks --seeds 9223372036854775808..9223372036854785808    discovery alone
 Each mutant is a wrong behaviour with a name, compiled into the core by its feature `mutants`. This command builds
-itself again with that feature, in a folder of its own, so that no other build ever has it.";
+itself again with that feature, in a folder of its own, so that no other build ever has it.
+A hint is the case that found a mutant last. If it misses, --recorded searches on: first in cases of its kind (seeds,
+values of the schedule's noise, crash states or corruption), then in all other kinds. Only a mutant that survives fails.";
 
 const IMAGES_HELP: &str = "\
 Examples:
@@ -207,7 +210,7 @@ pub(crate) struct LookArgs {
 
 #[derive(clap::Args)]
 pub(crate) struct HuntArgs {
-    /// The seeds; the last one is not included.
+    /// The seeds; the last one is not included. `A..` has no end, for use with --time-limit.
     #[arg(long, value_name = "A..B", value_parser = parse_seeds, default_value = "0..2000")]
     pub(crate) seeds: Seeds,
     #[command(flatten)]
@@ -308,9 +311,9 @@ pub(crate) struct MutantsArgs {
     /// Only these mutants, with commas between their names; `help` lists them.
     #[arg(long, value_name = "NAMES")]
     pub(crate) only: Option<String>,
-    /// The number of seeds to try for each mutant.
-    #[arg(long, value_name = "N", default_value_t = 10_000)]
-    pub(crate) seeds: u64,
+    /// The number of seeds to try for each mutant (after a hint: of each kind), or the only range of seeds to search.
+    #[arg(long, value_name = "N|A..B", value_parser = parse_seeds_to_try, default_value = "10000")]
+    pub(crate) seeds: SeedsToTry,
     /// Look for a crash (`images`) or for corruption (`rot`) that finds the mutant, instead of for a seed.
     #[arg(long, value_name = "WHAT", value_parser = ["images", "rot"], conflicts_with_all = ["recorded", "table"])]
     pub(crate) by: Option<String>,
@@ -320,12 +323,15 @@ pub(crate) struct MutantsArgs {
     /// The most moves in a run of the explorer. It gives up a mutant after a minute.
     #[arg(long, value_name = "N", default_value_t = 1, requires = "explore")]
     pub(crate) moves: u32,
-    /// Run only the recorded seeds, images and cases, one for each mutant.
+    /// Try the recorded hint of each mutant first, and search on if it misses.
     #[arg(long)]
     pub(crate) recorded: bool,
-    /// Search again for the mutants that their recorded lines do not find, and rewrite those lines of `recorded.txt`.
+    /// The same, and rewrite the hints that miss.
     #[arg(long, conflicts_with_all = ["recorded", "by", "explore", "table", "seed", "file", "shrink"])]
     pub(crate) renew: bool,
+    /// The file of the hints; `recorded.txt` of the sources otherwise.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["by", "explore", "table", "seed", "file"])]
+    pub(crate) hints: Option<PathBuf>,
     /// For each mutant, print which rule finds it first, and whether others find it without that rule.
     #[arg(long, conflicts_with = "recorded")]
     pub(crate) table: bool,
@@ -356,13 +362,36 @@ pub(crate) struct Seeds(pub(crate) Range<u64>);
 fn parse_seeds(text: &str) -> Result<Seeds, String> {
     let wrong = || format!("{text:?} is not a range of seeds: use for example 0..2000");
     let (from, to) = text.split_once("..").ok_or_else(wrong)?;
-    let (from, to): (u64, u64) = (from.parse().map_err(|_| wrong())?, to.parse().map_err(|_| wrong())?);
+    let from: u64 = from.parse().map_err(|_| wrong())?;
+    let to = if to.is_empty() { u64::MAX } else { to.parse().map_err(|_| wrong())? };
     if from >= to {
         return Err(format!(
             "there is no seed in {from}..{to}: the second number must be larger than the first"
         ));
     }
     Ok(Seeds(from..to))
+}
+
+/// The seeds in which a mutant is searched for.
+#[derive(Clone, Debug)]
+#[cfg_attr(not(feature = "mutants"), expect(dead_code, reason = "the build with mutants parses them again"))]
+pub(crate) enum SeedsToTry {
+    First(u64),
+    Only(Seeds),
+}
+
+#[cfg(feature = "mutants")]
+impl SeedsToTry {
+    pub(crate) fn range(&self) -> Range<u64> {
+        match self {
+            SeedsToTry::First(count) => 0..*count,
+            SeedsToTry::Only(seeds) => seeds.0.clone(),
+        }
+    }
+}
+
+fn parse_seeds_to_try(text: &str) -> Result<SeedsToTry, String> {
+    text.parse().map(SeedsToTry::First).or_else(|_| parse_seeds(text).map(SeedsToTry::Only))
 }
 
 fn parse_nodes(text: &str) -> Result<usize, String> {

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 use std::thread::{self, available_parallelism};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use diskeyval_sim::draw::FIRST_UNDER_LOAD;
 use diskeyval_sim::hunt::{Bag, Quarry, hunt as hunt_seeds};
@@ -37,8 +37,9 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     let total = quarry.seeds.end - quarry.seeds.start;
     let progress = Progress::new();
     let bag = hunt_seeds(&quarry, &|bag| {
-        progress.show(|| bar(bag, total, started));
-        args.time_limit.is_none_or(|limit| started.elapsed() < limit)
+        progress.show(|| bar(bag, total, started, args.time_limit));
+        // However short the time is, a hunt runs a seed.
+        bag.seeds == 0 || args.time_limit.is_none_or(|limit| started.elapsed() < limit)
     });
     progress.clear();
     let real = started.elapsed().as_secs_f64();
@@ -67,7 +68,9 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
         passed = bag.seeds < ENOUGH_FOR_ALL;
     }
     if bag.seeds < total && bag.failed.is_empty() {
-        say(format_args!("the time limit was reached after {} of {total} seeds", bag.seeds));
+        // Seeds are started in order, and each that was started has ended.
+        let (first, count) = (quarry.seeds.start, bag.seeds);
+        say(format_args!("the time limit was reached after {count} seeds: {first}..{}", first + count));
     }
     if passed {
         say("no rule is violated");
@@ -90,12 +93,13 @@ pub(crate) fn in_parts<T: Send>(jobs: usize, check: impl Fn((u64, u64)) -> T + S
     })
 }
 
-/// Describes how far a hunt of `total` seeds has come.
-fn bar(bag: &Bag, total: u64, started: Instant) -> String {
-    let part = usize::try_from(bag.seeds * 30 / total.max(1)).unwrap_or(30).min(30);
-    let bar: String = (0..30).map(|place| if place < part { '#' } else { '.' }).collect();
+/// Describes how far a hunt has come towards its `total` of seeds or its time limit, whichever is nearer.
+fn bar(bag: &Bag, total: u64, started: Instant, limit: Option<Duration>) -> String {
+    let of_time = limit.map_or(0.0, |limit| started.elapsed().div_duration_f64(limit));
+    let part = of_time.max(bag.seeds as f64 / total as f64);
+    let bar: String = (1..=30).map(|place| if f64::from(place) <= part * 30.0 { '#' } else { '.' }).collect();
     format!(
-        "[{bar}] {} of {total} seeds, {:.1} simulated hours, {:.0} seeds a second, {} failed",
+        "[{bar}] {} seeds, {:.1} simulated hours, {:.0} seeds a second, {} failed",
         bag.seeds,
         bag.simulated.as_secs_f64() / 3600.0,
         bag.seeds as f64 / started.elapsed().as_secs_f64().max(0.001),

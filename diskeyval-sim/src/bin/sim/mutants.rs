@@ -7,7 +7,9 @@ mod disk;
 #[cfg(feature = "mutants")]
 mod explored;
 #[cfg(feature = "mutants")]
-mod renew;
+mod hints;
+#[cfg(feature = "mutants")]
+mod search;
 
 #[cfg(not(feature = "mutants"))]
 use std::process::ExitCode;
