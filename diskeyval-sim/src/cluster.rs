@@ -28,7 +28,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use diskeyval_core::inspect::Ear;
-use diskeyval_core::{Answer, Engine, NodeId, Settings, Ticket};
+use diskeyval_core::{Answer, Engine, NodeId, Ticket};
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::env::clock::Clock;
@@ -153,8 +153,8 @@ impl<'w> World<'w> {
     pub(crate) fn begin(&mut self) {
         let hosts: Vec<String> = (0..self.setting.nodes).map(options::host_of).collect();
         for (node, host) in hosts.iter().enumerate() {
-            let settings = options::of_member(&self.setting, &self.variants, node, &hosts);
-            self.add_node(node_id(self.setting.namesake(node)), settings, host.clone());
+            let options = options::of_member(&self.setting, &self.variants, node, &hosts);
+            self.add_node(node_id(self.setting.namesake(node)), options, host.clone());
         }
         self.variants.outside_clients.clone().into_iter().for_each(|client| self.add_client(client));
         for step in 0..self.steps.len() {
@@ -170,13 +170,13 @@ impl<'w> World<'w> {
     }
 
     /// Adds a node with an empty disk, and does not start it. Returns its number.
-    fn add_node(&mut self, id: NodeId, settings: Settings, host: String) -> usize {
+    fn add_node(&mut self, id: NodeId, options: options::Options, host: String) -> usize {
         let mut clock = Clock::new(self.noise.below(1 << 42));
         if self.setting.lease {
             // Leases tolerate the difference between the fastest and the slowest clock.
             clock.set_rate(Time(0), self.noise.between(960, 1040));
         }
-        self.nodes.push(Node::new(settings, host, clock));
+        self.nodes.push(Node::new(options, host, clock));
         self.names.push(id);
         self.network.add_node();
         self.conduct.add_node();

@@ -11,10 +11,10 @@ mod error;
 mod log;
 mod net;
 mod ports;
+#[cfg(feature = "inspect")]
+pub mod simulation;
 mod sync;
 
-#[cfg(feature = "inspect")]
-pub use api::handle::simulation;
 pub use api::handle::{
     Blocking, Campaign, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView, NodeInfo,
     Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription, Transaction, Watcher,

@@ -8,11 +8,13 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use diskeyval_core::{Answer, Event, Ticket};
+use diskeyval_core::host::NodeInfo;
+use diskeyval_core::{Answer, Limits, NodeId, Ticket};
+use diskeyval_host::simulation::Context;
 
 use crate::Sim;
 use crate::workload::clients::describe;
-use crate::workload::program::{Hands, Program, Wish};
+use crate::workload::program::{BUDGET, Hands, Program, Wish};
 use crate::workload::tasks::{Place, Processes};
 pub use cluster::{Cluster, JoinHandle};
 use cluster::{Service, Shared};
@@ -58,7 +60,8 @@ impl Test {
     pub fn new<F: Future<Output = ()> + 'static>(body: impl FnOnce(Cluster) -> F) -> Test {
         let shared = Rc::new(Shared::new());
         let mut processes = Processes::new(shared.executor.clone());
-        let outside = processes.begin(Place::Outside);
+        let about = NodeInfo::client(NodeId::new("test").expect("a good name"));
+        let outside = processes.begin(Place::Outside, Context::new(about, &Limits::default(), BUDGET));
         let cluster = Cluster::new(shared.clone(), outside.handle.clone());
         let body = cluster.spawn(body(cluster.clone()));
         shared.executor.spawned.take().into_iter().for_each(|task| outside.spawn(task));
@@ -83,14 +86,16 @@ impl Test {
         for (number, service) in clients {
             hands.wishes.push(Wish::AddClient(number));
             self.clients.insert(number, service);
-            self.begin_client(number);
+            // The client exists by then.
+            hands.wake_in(Duration::ZERO, number);
         }
         self.processes.schedule_woken(hands);
     }
 
-    fn begin_client(&mut self, number: u64) {
-        if let Some(service) = self.clients.get(&number) {
-            let process = self.processes.begin(Place::Client(number));
+    fn begin_client(&mut self, hands: &Hands<'_, '_>, number: u64) {
+        let place = Place::Client(number);
+        if let (Some(service), Some(context)) = (self.clients.get(&number), hands.machines.context(place)) {
+            let process = self.processes.begin(place, context);
             process.spawn(service(process.handle.clone()));
         }
     }
@@ -113,7 +118,8 @@ impl Program for Test {
     }
 
     fn up(&mut self, hands: &mut Hands<'_, '_>, node: usize) {
-        self.processes.begin(Place::Node(node));
+        let place = Place::Node(node);
+        self.processes.begin(place, hands.machines.context(place).expect("it runs"));
         self.started.insert(node, 0);
         self.go_on(hands);
     }
@@ -125,13 +131,14 @@ impl Program for Test {
     }
 
     fn client_down(&mut self, hands: &mut Hands<'_, '_>, client: u64) {
-        self.begin_client(client);
+        self.begin_client(hands, client);
         self.go_on(hands);
     }
 
     fn wake(&mut self, hands: &mut Hands<'_, '_>, tag: u64) {
         match tag {
             LOOKS => hands.wake_in(LOOK, LOOKS),
+            _ if self.processes.get(Place::of_timer(tag)).is_none() => self.begin_client(hands, tag),
             _ => self.processes.is_due(hands, Place::of_timer(tag)),
         }
         self.go_on(hands);
@@ -142,35 +149,12 @@ impl Program for Test {
         self.go_on(hands);
     }
 
-    fn lease(&mut self, hands: &mut Hands<'_, '_>, node: usize, number: u64, valid_until: Option<Duration>) {
-        self.processes.lease(hands, Place::Node(node), number, valid_until);
-    }
-
-    fn client_lease(
-        &mut self,
-        hands: &mut Hands<'_, '_>,
-        client: u64,
-        number: u64,
-        valid_until: Option<Duration>,
-    ) {
-        self.processes.lease(hands, Place::Client(client), number, valid_until);
-    }
-
-    fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, ticket: Ticket, answer: &Answer) {
-        self.processes.answered(hands, node, ticket, answer);
-        self.go_on(hands);
+    fn answered(&mut self, hands: &mut Hands<'_, '_>, _: usize, ticket: Ticket, answer: &Answer) {
+        self.processes.answered(hands.now, ticket, answer);
     }
 
     fn client_answered(&mut self, hands: &mut Hands<'_, '_>, ticket: Ticket, answer: &Answer) {
-        self.processes.client_answered(hands, ticket, answer);
-    }
-
-    fn event(&mut self, hands: &mut Hands<'_, '_>, node: usize, event: &Event) {
-        if let Some(process) = self.processes.get(Place::Node(node)) {
-            process.publish(hands);
-            process.handle.link().subscribers.publish(core::slice::from_ref(event));
-        }
-        self.processes.schedule_woken(hands);
+        self.processes.answered(hands.now, ticket, answer);
     }
 
     fn recovered(&mut self, hands: &mut Hands<'_, '_>) {

@@ -324,7 +324,7 @@ impl World<'_> {
         let node = &self.nodes[victim];
         let open = self.network.is_open(end.other());
         let has_halted =
-            || node.engine.as_ref().is_some_and(|it| matches!(it.status().standing, Standing::Halted(_)));
+            || node.engine().is_some_and(|it| matches!(it.status().standing, Standing::Halted(_)));
         open && self.is_up(victim) && node.life == life && node.thawed_at < self.now && !has_halted()
     }
 

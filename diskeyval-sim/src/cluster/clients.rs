@@ -4,11 +4,14 @@ use core::ops::Range;
 use core::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_core::host::NodeInfo;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
     Address, Answer, ClientAccess, ClientConfig, ClientEngine, DialError, DialId, Effect, Event, Input,
-    Request, Seed, Ticket,
+    Instant, Limits, NodeId, Request, Seed, Ticket,
 };
+use diskeyval_host::Driven;
+use diskeyval_host::simulation::{Driver, Output};
 
 use super::{Due, Time, World};
 use crate::env::clock::Clock;
@@ -17,6 +20,8 @@ use crate::schedule::choice::Choices;
 use crate::schedule::plan::Setting;
 use crate::trace::notes::{What, name};
 use crate::trace::observe::ClientTurn;
+use crate::workload::program::BUDGET;
+use crate::workload::tasks::Place;
 
 /// How long the cluster remembers a client that says nothing. A pause can be longer.
 const SESSION_TTL: Duration = Duration::from_secs(3);
@@ -30,15 +35,13 @@ pub(super) struct Client {
     pub(super) number: u64,
     /// How many processes it has had before.
     ended: u32,
-    pub(super) engine: ClientEngine,
+    pub(super) driver: Driver,
     clock: Clock,
     pub(super) inbox: Vec<Input>,
     /// It has something to handle now.
     is_ready: bool,
     is_paused: bool,
     wakes_at: Option<Time>,
-    /// The number of requests that it has not answered.
-    waiting: usize,
     /// How many nodes have served it, one after the other.
     connections: u64,
 }
@@ -64,13 +67,7 @@ pub(super) fn access(number: u64) -> ClientAccess {
 }
 
 /// Starts the process of a client that has had `ended` others.
-fn open(
-    number: u64,
-    ended: u32,
-    hosts: &[String],
-    setting: &Setting,
-    noise: &mut Choices<'_>,
-) -> ClientEngine {
+fn open(number: u64, ended: u32, hosts: &[String], setting: &Setting, noise: &mut Choices<'_>) -> Driver {
     let config = ClientConfig::new(&name_of(number)).expect("a good name");
     // The next process settles what this one has sent.
     let mut config = config.instance("one").expect("a good name");
@@ -80,13 +77,14 @@ fn open(
     }
     let mut settings = config.validate().expect("a good configuration");
     settings.set_session_ttl(SESSION_TTL);
-    if !setting.is_exact() {
-        return ClientEngine::open(settings, Seed::from_u64(noise.below(u64::MAX)));
+    let about = NodeInfo::client(NodeId::new(&name_of(number)).expect("a good name"));
+    let seed = if setting.is_exact() { number << 32 | u64::from(ended) } else { noise.below(u64::MAX) };
+    let mut engine = ClientEngine::open(settings, Seed::from_u64(seed));
+    if setting.is_exact() {
+        // Each process prefers another node: the second of three, the last, the first.
+        engine.fix_jitter([500, 900, 0][usize::try_from((number + u64::from(ended) + 1) % 3).unwrap_or(0)]);
     }
-    let mut engine = ClientEngine::open(settings, Seed::from_u64(number << 32 | u64::from(ended)));
-    // Each process prefers another node: the second of three, the last, the first.
-    engine.fix_jitter([500, 900, 0][usize::try_from((number + u64::from(ended) + 1) % 3).unwrap_or(0)]);
-    engine
+    Driver::new(engine, about, &Limits::default(), Duration::ZERO, BUDGET)
 }
 
 impl Client {
@@ -94,13 +92,12 @@ impl Client {
         Client {
             number,
             ended: 0,
-            engine: open(number, 0, hosts, setting, noise),
+            driver: open(number, 0, hosts, setting, noise),
             clock: Clock::new(noise.below(1 << 42)),
             inbox: Vec::new(),
             is_ready: true,
             is_paused: false,
             wakes_at: None,
-            waiting: 0,
             connections: 0,
         }
     }
@@ -109,15 +106,16 @@ impl Client {
         name_of(self.number)
     }
 
-    /// Returns whether it has this number, and a node serves it.
-    pub(super) fn is_connected_as(&self, number: u64) -> bool {
-        self.number == number && self.engine.is_connected()
+    fn engine(&self) -> &ClientEngine {
+        match self.driver.engine() {
+            Driven::Client(engine) => engine,
+            Driven::Node(_) => unreachable!("it was opened as a client"),
+        }
     }
 
-    /// Returns what its clock shows, and whether it is paused, if it has this number.
-    pub(super) fn clock_of(&self, number: u64, now: Time) -> Option<(Duration, bool)> {
-        let shown = || Duration::from_nanos(self.clock.reckon(now).as_nanos());
-        (self.number == number).then(|| (shown(), self.is_paused))
+    /// Returns what its clock shows, and whether it is paused.
+    pub(super) fn clock(&self, now: Time) -> (Instant, bool) {
+        (self.clock.reckon(now), self.is_paused)
     }
 }
 
@@ -137,13 +135,18 @@ impl World<'_> {
     }
 
     fn take_client_turn(&mut self, client: usize) {
+        let place = Place::Client(self.clients[client].number);
+        self.collect_calls(place);
         let this = &mut self.clients[client];
-        let (clock, session) = (this.clock.look(self.now), this.engine.session());
-        let mut turn = this.engine.turn(clock);
-        this.inbox.drain(..).for_each(|input| turn.input(input));
-        let effects: Vec<Effect> = turn.end().collect();
-        let mut lost_session = session.filter(|_| this.engine.session() != session);
-        let (mut connected, mut leases) = (None, Vec::new());
+        if this.driver.has_ended() {
+            return this.inbox.clear();
+        }
+        let (clock, session) = (this.clock.look(self.now), this.engine().session());
+        let mut output = Output::default();
+        this.driver.context().set_time(clock);
+        this.driver.turn(&mut this.inbox, &mut output);
+        let Output { effects, answers, events, leases, end, .. } = output;
+        let lost_session = session.filter(|_| this.engine().session() != session && end.is_none());
         for effect in effects {
             match effect {
                 Effect::Send { conn, bytes } => {
@@ -154,20 +157,15 @@ impl World<'_> {
                 }
                 Effect::Dial { dial, address, within, .. } => self.dial_from(client, dial, &address, within),
                 Effect::Close { conn, why } => self.close(End::of(conn.0), &why),
-                Effect::Answer { ticket, answer } => {
-                    if matches!(answer, Answer::Stopped) {
-                        lost_session = None;
-                    }
-                    self.client_answers(client, ticket, &answer);
-                }
-                Effect::Event(Event::LinkUp { peer }) => {
-                    self.clients[client].connections += 1;
-                    connected = self.names.iter().position(|name| *name == peer);
-                }
-                Effect::Lease { handle, valid_until } => leases.push((handle, valid_until)),
-                Effect::Event(_) => {}
-                Effect::Disk { .. } | Effect::Halt { .. } => unreachable!("a client has no disk"),
-                _ => unreachable!("an effect that this simulator does not know"),
+                _ => unreachable!("a client has no disk"),
+            }
+        }
+        answers.iter().for_each(|(ticket, answer)| self.client_answers(client, *ticket, answer));
+        let mut connected = None;
+        for event in events {
+            if let Event::LinkUp { peer } = event {
+                self.clients[client].connections += 1;
+                connected = self.names.iter().position(|name| *name == peer);
             }
         }
         let (at, number) = (self.now, self.clients[client].number);
@@ -177,12 +175,13 @@ impl World<'_> {
             let valid_until = valid_until.map(|at| Duration::from_nanos(at.as_nanos()));
             self.with_program(|program, hands| program.client_lease(hands, number, handle, valid_until));
         }
+        self.wake_tasks(place);
         self.set_client_alarm(client);
     }
 
     fn set_client_alarm(&mut self, client: usize) {
         let this = &mut self.clients[client];
-        let Some(at) = this.engine.deadline().and_then(|deadline| this.clock.when(deadline.at)) else {
+        let Some(at) = this.driver.next_turn().and_then(|at| this.clock.when(at)) else {
             return;
         };
         let at = at.max(Time(self.now.0 + 1));
@@ -198,7 +197,7 @@ impl World<'_> {
             ClientDue::Wake if this.wakes_at == Some(self.now) => {
                 this.wakes_at = None;
                 this.is_ready = true;
-                let why = || this.engine.deadline().map(|deadline| deadline.why);
+                let why = || this.engine().deadline().map(|deadline| deadline.why);
                 let checked = self.conduct.pace.client_wakes(self.now, this.number, why);
                 self.judge(checked);
             }
@@ -304,10 +303,10 @@ impl World<'_> {
         self.with_network(|network, now, _| network.drop_all(now, Party::Client(client), false));
         let this = &mut self.clients[client];
         this.ended += 1;
-        this.engine = open(this.number, this.ended, hosts, &self.setting, &mut self.noise);
+        this.driver = open(this.number, this.ended, hosts, &self.setting, &mut self.noise);
         this.clock.begin();
         this.inbox.clear();
-        (this.is_paused, this.wakes_at, this.waiting) = (true, None, 0);
+        (this.is_paused, this.wakes_at) = (true, None);
         let (now, number) = (self.now, this.number);
         self.check(|checker| checker.client_ended(now, number));
         self.with_program(|program, hands| program.client_down(hands, number));
@@ -349,25 +348,13 @@ impl World<'_> {
 
     // Requests.
 
-    /// Tells a client that its program no longer waits for a write.
-    pub(super) fn drop_write_of_client(&mut self, number: u64, ticket: Ticket) {
-        if let Some(client) = self.clients.iter().position(|client| client.number == number) {
-            self.give_client(client, Input::Dropped { ticket });
-        }
-    }
-
-    pub(super) fn ask_client(&mut self, number: u64, ticket: Ticket, request: Request, budget: Duration) {
+    pub(super) fn see_client_request(&mut self, number: u64, ticket: Ticket, request: &Request) {
         let Some(client) = self.clients.iter().position(|client| client.number == number) else { return };
-        self.tell_of_client(client, || {
-            format!("{} ({ticket})", crate::workload::clients::describe(&request))
-        });
         let now = self.now;
-        self.clients[client].waiting += 1;
         self.conduct.upgrades.needs_new_entries();
-        self.check(|checker| checker.client_asked(now, number, ticket, &request));
-        self.give_client(client, Input::Ask { ticket, request, budget });
-        // It handles the request now, not at the next event.
-        self.schedule(now, Due::Client(client, ClientDue::Wake));
+        self.check(|checker| checker.client_asked(now, number, ticket, request));
+        self.clients[client].is_ready = true;
+        self.schedule(now, Due::Nothing);
     }
 
     fn client_answers(&mut self, client: usize, ticket: Ticket, answer: &Answer) {
@@ -375,9 +362,13 @@ impl World<'_> {
             format!("answers {ticket}: {}", crate::workload::clients::tell(answer))
         });
         let (now, number) = (self.now, self.clients[client].number);
-        self.clients[client].waiting -= 1;
         self.coverage.count_client_answer(answer);
         self.check(|checker| checker.client_answered(now, number, ticket, answer));
+        self.pass_client_answer(ticket, answer);
+    }
+
+    /// Gives the answer of a client to the run itself, or to the program.
+    pub(super) fn pass_client_answer(&mut self, ticket: Ticket, answer: &Answer) {
         match self.own_answers.get_mut(&ticket) {
             Some(own) => *own = Some(answer.clone()),
             None => self.with_program(|program, hands| program.client_answered(hands, ticket, answer)),
@@ -404,13 +395,13 @@ impl World<'_> {
 
     /// Returns whether they have answered all requests.
     pub(crate) fn clients_have_answered(&self) -> bool {
-        self.clients.iter().all(|client| client.waiting == 0)
+        self.clients.iter().all(|client| client.driver.has_answered())
     }
 
     /// Passes a request of the run itself to a client.
     pub(crate) fn ask_client_now(&mut self, number: u64, request: Request, budget: Duration) -> Ticket {
         let ticket = self.own_ticket();
-        self.ask_client(number, ticket, request, budget);
+        self.send_request(0, Place::Client(number), ticket, &request, budget);
         ticket
     }
 

@@ -45,7 +45,7 @@ impl Log {
 impl World<'_> {
     /// Queues the operations that a node requests in one turn.
     pub(super) fn ask_disk(&mut self, node: usize, ops: &mut Vec<(OpId, DiskOp)>) {
-        let last = self.nodes[node].engine.as_ref().map_or(0, |engine| engine.journal().1);
+        let last = self.nodes[node].engine().map_or(0, |engine| engine.journal().1);
         let mut ops = ops.drain(..).peekable();
         while let Some((op, what)) = ops.next() {
             self.look_at_op(node, op, &what, last);
@@ -103,7 +103,7 @@ impl World<'_> {
     pub(super) fn disk_completes(&mut self, node: usize, life: u32) {
         let now = self.now;
         let this = &mut self.nodes[node];
-        if this.life != life || this.engine.is_none() {
+        if this.life != life || this.driver.is_none() {
             return;
         }
         for completed in this.disk.complete(now, &mut self.noise) {

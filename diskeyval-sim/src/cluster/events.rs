@@ -25,6 +25,8 @@ pub(super) enum Due {
         node: usize,
         life: u32,
     },
+    /// Only causes a step.
+    Nothing,
     Step(usize),
     Load(Load),
     Undo(u32, Undo),
@@ -82,7 +84,7 @@ impl World<'_> {
             Due::Step(step) => self.take_step(step),
             Due::Load(load) => self.go_on_with(load),
             Due::Undo(phase, undo) if phase == self.phase => self.undo(undo),
-            Due::Undo(..) => {}
+            Due::Undo(..) | Due::Nothing => {}
             Due::ByzantineStep(peer) => self.step_byzantine_peer(peer),
             Due::Client(client, due) => self.client_is_due(client, due),
             Due::Program(..) | Due::ProgramOf { .. } if self.program_has_ended => {}

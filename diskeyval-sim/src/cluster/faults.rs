@@ -3,6 +3,8 @@
 use core::time::Duration;
 
 use diskeyval_core::{Request, RoleName};
+use diskeyval_host::Driven;
+use diskeyval_host::simulation::Driver;
 
 use super::aims::Aim;
 use super::load::Load;
@@ -285,7 +287,7 @@ impl World<'_> {
             return false;
         }
         let others = self.nodes.iter().filter(|this| !this.forces_new_cluster);
-        let engines: Vec<_> = others.filter_map(|this| this.engine.as_ref()).collect();
+        let engines: Vec<_> = others.filter_map(|this| this.engine()).collect();
         let founded = engines.iter().filter(|engine| engine.is_member()).count() > self.nodes.len() / 2;
         let seats = |engine: &diskeyval_core::Engine| engine.status().members;
         let empty = |engine: &&diskeyval_core::Engine| {
@@ -301,7 +303,7 @@ impl World<'_> {
         }
         self.say(&[node], || format!("{} is asked to stop", name(node)));
         self.nodes[node].stopping = true;
-        self.nodes[node].stopped = false;
+        self.nodes[node].stopped = self.nodes[node].driver.as_ref().is_some_and(Driver::has_ended);
         self.conduct.stops.is_asked(node, self.nodes[node].clock.reckon(self.now));
         self.ask(node, Request::Stop, STOP_WITHIN);
         self.undo_in(self.setting.election_timeout * 5 / 2, Undo::MustHaveStopped(node));
@@ -327,7 +329,7 @@ impl World<'_> {
     /// Makes the election timer of a node due, if less jitter would have.
     fn time_out(&mut self, node: usize) {
         let this = &mut self.nodes[node];
-        let Some(engine) = &mut this.engine else { return };
+        let Some(Driven::Node(engine)) = this.driver.as_mut().map(Driver::engine_mut) else { return };
         engine.time_out(this.clock.reckon(self.now));
         self.say(&[node], || format!("{} has a short election timeout", name(node)));
         self.mark_ready(node);
@@ -390,7 +392,7 @@ impl World<'_> {
         let now = self.now;
         let this = &mut self.nodes[node];
         change(&mut this.clock, now);
-        if !this.inbox.is_empty() {
+        if this.has_work() {
             // The node handles a stop request of this moment in its next turn, by the changed clock.
             self.conduct.stops.is_asked(node, this.clock.reckon(now));
         }

@@ -17,7 +17,7 @@ impl World<'_> {
     fn may_stay_old(&mut self) -> bool {
         let goes_on = |node: &&usize| {
             let this = &self.nodes[**node];
-            let is_new = this.engine.as_ref().is_some_and(|engine| engine.level() > 1);
+            let is_new = this.engine().is_some_and(|engine| engine.level() > 1);
             this.was_member && !is_new && this.disk.superblock_format() < 2
         };
         let majority = self.setting.core.iter().filter(goes_on).count() > self.nodes.len() / 2;
@@ -67,7 +67,7 @@ impl World<'_> {
         for node in 0..self.nodes.len() {
             // A short read looks like damage. The next start reads everything again.
             let this = &self.nodes[node];
-            let is_misled = this.engine.as_ref().is_some_and(|engine| {
+            let is_misled = this.engine().is_some_and(|engine| {
                 !this.opened && matches!(engine.status().standing, Standing::Damaged(_))
             });
             // A damaged node that may be a member in the end has to detect the damage now, not when it leads

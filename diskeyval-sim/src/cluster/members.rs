@@ -33,7 +33,8 @@ impl World<'_> {
         self.kill(node, Death::Process);
         self.nodes[node].host.push_str("-b");
         self.say(&[node], || format!("{} moves to another address", name(node)));
-        self.nodes[node].settings = options::of_member(&self.setting, &self.variants, node, &self.hosts());
+        let (settings, about) = options::of_member(&self.setting, &self.variants, node, &self.hosts());
+        (self.nodes[node].settings, self.nodes[node].about.0) = (settings, about);
         self.start(node);
     }
 
@@ -48,8 +49,7 @@ impl World<'_> {
     ) {
         let Some(reshape) = self.setting.reshape else { return };
         // A node that forced a new cluster would add the members of the old one to it.
-        let Some(engine) =
-            self.nodes[asked].engine.as_ref().filter(|_| !self.nodes[asked].forces_new_cluster)
+        let Some(engine) = self.nodes[asked].engine().filter(|_| !self.nodes[asked].forces_new_cluster)
         else {
             return;
         };
@@ -120,13 +120,12 @@ impl World<'_> {
             return;
         }
         let this = &mut self.nodes[node];
-        let Some(engine) = this.engine.as_ref().filter(|_| this.opened) else { return };
+        let Some(engine) = this.engine().filter(|_| this.opened) else { return };
         if engine.members_at() == this.members_at {
             return;
         }
-        this.members_at = engine.members_at();
-        this.members = engine.members();
-        this.incarnation = Some(engine.status().incarnation);
+        (this.members_at, this.members, this.incarnation) =
+            (engine.members_at(), engine.members(), Some(engine.status().incarnation));
         let Some(members) = &this.members else { return };
         self.coverage.count(match (members.outgoing.is_empty(), members.learners.is_empty()) {
             (false, _) => "members: change of voters in progress",

@@ -1,9 +1,14 @@
 //! A node: its process, which may be down, its disk and its clock.
 
+use diskeyval_core::host::NodeInfo;
 use diskeyval_core::inspect::{Members, Vitals};
 use diskeyval_core::{Engine, EntryId, Incarnation, Input, Settings};
+use diskeyval_host::Driven;
+use diskeyval_host::simulation::Driver;
 
+use super::Unhashed;
 use super::disks::Log;
+use super::options::Options;
 use crate::env::clock::Clock;
 use crate::env::disk::Disk;
 use crate::trace::observe::Time;
@@ -11,6 +16,7 @@ use crate::trace::observe::Time;
 #[derive(Clone, Hash)]
 pub(super) struct Node {
     pub(super) settings: Settings,
+    pub(super) about: Unhashed<NodeInfo>,
     /// Where it listens.
     pub(super) host: String,
     pub(super) clock: Clock,
@@ -18,14 +24,12 @@ pub(super) struct Node {
     pub(super) log: Log,
 
     // Its process.
-    pub(super) engine: Option<Engine>,
+    pub(super) driver: Option<Driver>,
     /// How many processes it has had.
     pub(super) life: u32,
     pub(super) inbox: Vec<Input>,
     /// The time of its next scheduled wake-up.
     pub(super) wakes_at: Option<Time>,
-    /// The number of requests that it has not answered.
-    pub(super) waiting: usize,
     /// It has recovered its state from the disk, and takes part.
     pub(super) opened: bool,
     /// It was asked to stop.
@@ -70,18 +74,18 @@ pub(super) struct Node {
 
 impl Node {
     /// Returns a node that has never run.
-    pub(super) fn new(settings: Settings, host: String, clock: Clock) -> Node {
+    pub(super) fn new((settings, about): Options, host: String, clock: Clock) -> Node {
         Node {
             settings,
+            about: Unhashed(about),
             host,
             clock,
             disk: Disk::default(),
             log: Log::default(),
-            engine: None,
+            driver: None,
             life: 0,
             inbox: Vec::new(),
             wakes_at: None,
-            waiting: 0,
             opened: false,
             stopping: false,
             stopped: false,
@@ -107,7 +111,15 @@ impl Node {
 
     /// Returns its engine, while its process runs.
     pub(super) fn engine(&self) -> Option<&Engine> {
-        self.engine.as_ref()
+        match self.driver.as_ref()?.engine() {
+            Driven::Node(engine) => Some(engine),
+            Driven::Client(_) => None,
+        }
+    }
+
+    /// Returns whether an input or a request waits for its next turn.
+    pub(super) fn has_work(&self) -> bool {
+        !self.inbox.is_empty() || self.driver.as_ref().is_some_and(Driver::has_messages)
     }
 
     /// Returns whether it is an admitted member and has lost no state.

@@ -1,5 +1,6 @@
 //! The options of simulated nodes.
 
+use diskeyval_core::host::NodeInfo;
 use diskeyval_core::{Config, Limits, NodeId, Persistence, Settings};
 use diskeyval_host::SettingsExt;
 
@@ -7,6 +8,9 @@ use super::clients;
 use crate::schedule::plan::Setting;
 use crate::schedule::steps::Variants;
 use crate::trace::notes::name;
+
+/// What a process is started with.
+pub(super) type Options = (Settings, NodeInfo);
 
 /// The largest difference in clock rate where there are leases, in per mille.
 pub(crate) const DRIFT: u32 = 100;
@@ -40,7 +44,7 @@ pub(crate) fn node_id(node: usize) -> NodeId {
 }
 
 /// Returns the options of a node with fixed peers.
-pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hosts: &[String]) -> Settings {
+pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hosts: &[String]) -> Options {
     let founders = setting.founders();
     let own = node_id(setting.namesake(node));
     let mut config = Config::new(own.as_str()).expect("a good name").listen(&hosts[node], 1);
@@ -68,5 +72,5 @@ pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hos
     if variants.applies_later {
         settings.apply_later();
     }
-    settings
+    (settings, NodeInfo::node(&config))
 }

@@ -3,12 +3,14 @@
 use core::time::Duration;
 
 use diskeyval_core::{Engine, Input, Instant, Seed, Term};
+use diskeyval_host::simulation::Driver;
 
 use super::disks::Log;
 use super::{Due, Time, World};
 use crate::env::disk::Survived;
 use crate::env::network::Party;
 use crate::trace::notes::{What, name};
+use crate::workload::program::BUDGET;
 
 /// How a node goes down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,13 +58,19 @@ impl World<'_> {
         if let Some(recorders) = self.guests.recorders() {
             recorders.start(node, &settings, &seed, (now, this.clock.read(now)));
         }
-        this.engine = Some(match self.setting.is_exact() {
+        let engine = match self.setting.is_exact() {
             true => {
                 let seed = Seed::from_u64((node as u64) << 32 | u64::from(life));
                 Engine::open_with_fixed_jitter(settings, seed, JITTERS[node % JITTERS.len()])
             }
             false => Engine::open(settings, seed),
-        });
+        };
+        let (about, limits) = (this.about.0.clone(), this.settings.limits());
+        let driver = Driver::new(engine, about, limits, self.setting.election_timeout, BUDGET);
+        if self.guests.program().listens() {
+            driver.context().handle().link().inbox.listen(true);
+        }
+        this.driver = Some(driver);
         this.last = None;
         this.opened = false;
         this.durable = 0;
@@ -71,9 +79,6 @@ impl World<'_> {
         if is_old {
             self.coverage.count("upgrade: node started with the release before");
             self.say(&[node], || format!("{} runs the release before", name(node)));
-        }
-        if self.guests.program().listens() {
-            self.give(node, Input::Listen { changes: true });
         }
         self.mark_ready(node);
         self.schedule(now, Due::Wake(node));
@@ -93,12 +98,11 @@ impl World<'_> {
         if !this.opened {
             self.coverage.count("disk: crash before the node was open");
         }
-        this.engine = None;
+        this.driver = None;
         this.opened = false;
         this.frozen = false;
         this.silent = death == Death::Vanish;
         this.stopping = false;
-        this.waiting = 0;
         this.inbox.clear();
         this.wakes_at = None;
         self.ready.retain(|other| *other != node);
@@ -160,7 +164,7 @@ impl World<'_> {
         let this = &mut self.nodes[node];
         if this.wakes_at == Some(now) {
             this.wakes_at = None;
-            if this.inbox.is_empty() && this.life > 0 && this.last.is_some() && !self.is_due(node) {
+            if !this.has_work() && this.life > 0 && this.last.is_some() && !self.is_due(node) {
                 return self.set_alarm(node);
             }
             if let Some(engine) = self.nodes[node].engine() {
@@ -182,9 +186,9 @@ impl World<'_> {
         self.deadline(node).is_some_and(|at| at <= self.nodes[node].clock.read(self.now))
     }
 
-    /// Returns when the engine of a node, or its flight recorder, needs a turn.
+    /// Returns when the driver of a node, or its flight recorder, needs a turn.
     fn deadline(&mut self, node: usize) -> Option<Instant> {
-        let at = self.nodes[node].engine.as_ref()?.deadline()?.at;
+        let at = self.nodes[node].driver.as_ref()?.next_turn()?;
         let of_recorder = self.guests.recorders().and_then(|recorders| recorders.deadline(node));
         Some(of_recorder.map_or(at, |other| other.min(at)))
     }

@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Engine, Input, Instant, Request, Ticket};
-use diskeyval_host::EngineExt;
+use diskeyval_core::{Answer, Engine, Instant, Request, Ticket};
+use diskeyval_host::simulation::{Asked, Context, Driver};
 
 use super::{Client, Due, Node, World};
 use crate::trace::notes::What;
@@ -65,65 +65,137 @@ impl World<'_> {
                 Wish::Dropped(Place::Node(node), ticket) if self.is_up(node) => {
                     let now = self.now;
                     self.check(|checker| checker.dropped(now, node, ticket));
-                    self.give(node, Input::Dropped { ticket });
                 }
-                Wish::Dropped(Place::Client(client), ticket) => self.drop_write_of_client(client, ticket),
                 Wish::Dropped(..) => {}
                 Wish::AskClient { client, ticket, request, budget } => {
-                    if is_write(&request) {
-                        self.aim_at_write(Place::Client(client), budget);
-                    }
-                    self.ask_client(client, ticket, request, budget);
+                    self.send_request(client, Place::Client(client), ticket, &request, budget);
                 }
                 Wish::Ask { client, node, ticket, request, budget } => {
-                    if !self.is_up(node) {
-                        continue;
+                    self.send_request(client, Place::Node(node), ticket, &request, budget);
+                }
+                Wish::HasSent { place, ticket, request, budget } => {
+                    // A node that has ended meanwhile has refused the request.
+                    if let Some(driver) = self.driver(place).filter(|driver| !driver.has_ended()) {
+                        driver.expect(ticket, &request);
+                        self.trace_request(place.number(), place, ticket, &request);
+                        self.see_request(place, ticket, &request, budget);
                     }
-                    if self.is_traced {
-                        let text = crate::workload::clients::describe(&request);
-                        self.note(What::Ask { client, ticket: ticket.0, node, text });
-                    }
-                    if is_write(&request) && !self.own_answers.contains_key(&ticket) {
-                        self.aim_at_write(Place::Node(node), budget);
-                    }
-                    if client != 0 && ticket.0 % 2 == 0 && self.read_between_turns(node, ticket, &request) {
-                        continue;
-                    }
-                    let now = self.now;
-                    self.nodes[node].waiting += 1;
-                    if matches!(request, Request::Batch(_) | Request::Lease { .. }) {
-                        self.conduct.upgrades.needs_new_entries();
-                    }
-                    self.check(|checker| checker.asked(now, node, ticket, &request));
-                    self.give(node, Input::Ask { ticket, request, budget });
-                    // The node handles the request now, not at the next event.
-                    self.schedule(now, Due::Wake(node));
-                    self.nodes[node].wakes_at = Some(now);
+                }
+                Wish::HasRead { place, ticket, request, answer } => {
+                    self.trace_request(place.number(), place, ticket, &request);
+                    self.see_answer_of_handle(place, ticket, &request, &answer);
                 }
             }
         }
     }
 
-    /// Answers a read without a turn, as the threads of a program do, if the node allows that. They also read while the node is paused:
-    /// its own thread may be the only one that does not run.
-    fn read_between_turns(&mut self, node: usize, ticket: Ticket, request: &Request) -> bool {
-        let (Request::Get { key, read }, now, this) = (request, self.now, &self.nodes[node]) else {
-            return false;
-        };
-        let reader = this.engine.as_ref().and_then(EngineExt::reader);
-        let Some(found) = reader.and_then(|reader| reader.get(key, *read, || this.clock.reckon(now))) else {
-            return false;
-        };
-        self.coverage.count("read: between two turns");
-        self.check(|checker| checker.read_between_turns(now, node, key, *read, found.as_ref()));
-        let answer = Answer::Read(Ok(found));
-        if self.is_traced {
-            self.note(What::Answer { ticket: ticket.0, node, text: crate::workload::clients::tell(&answer) });
+    fn driver(&mut self, place: Place) -> Option<&mut Driver> {
+        match place {
+            Place::Node(node) => self.nodes[node].driver.as_mut(),
+            Place::Client(number) => self
+                .clients
+                .iter_mut()
+                .find(|client| client.number == number)
+                .map(|client| &mut client.driver),
+            Place::Outside => None,
         }
-        self.with_program(|program, hands| program.answered(hands, node, ticket, &answer));
+    }
+
+    /// Sends a request to the handle of a process, in the name of a client; 0 is the run itself. The handle also answers local
+    /// reads while the node is paused: the thread of the driver may be the only one that does not run.
+    pub(super) fn send_request(
+        &mut self,
+        client: u64,
+        place: Place,
+        ticket: Ticket,
+        request: &Request,
+        budget: Duration,
+    ) {
+        let (clock, _) = Seen { nodes: &self.nodes, clients: &self.clients }.process_clock(place, self.now);
+        let Some(driver) = self.driver(place) else { return };
+        driver.context().set_time(clock);
+        let asked = driver.ask(ticket, request, budget, client != 0 && ticket.0.is_multiple_of(2));
+        self.trace_request(client, place, ticket, request);
+        let Asked::Answered(answer) = asked else { return self.see_request(place, ticket, request, budget) };
+        self.see_answer_of_handle(place, ticket, request, &answer);
+        match place {
+            Place::Node(node) => self.pass_answer(node, ticket, &answer),
+            _ => self.pass_client_answer(ticket, &answer),
+        }
         // The next step carries out what the program has asked for now.
+        self.schedule(self.now, Due::Nothing);
+    }
+
+    fn trace_request(&mut self, client: u64, place: Place, ticket: Ticket, request: &Request) {
+        if self.is_traced {
+            let text = crate::workload::clients::describe(request);
+            self.note(match place {
+                Place::Node(node) => What::Ask { client, ticket: ticket.0, node, text },
+                _ => What::Client { client: place.number(), text: format!("{text} ({ticket})") },
+            });
+        }
+    }
+
+    /// Shows a request in an inbox to faults and checkers. The process handles it now, not at the next event.
+    fn see_request(&mut self, place: Place, ticket: Ticket, request: &Request, budget: Duration) {
+        if is_write(request) && !self.own_answers.contains_key(&ticket) {
+            self.aim_at_write(place, budget);
+        }
+        let now = self.now;
+        let Place::Node(node) = place else {
+            return self.see_client_request(place.number(), ticket, request);
+        };
+        if matches!(request, Request::Batch(_) | Request::Lease { .. }) {
+            self.conduct.upgrades.needs_new_entries();
+        }
+        self.check(|checker| checker.asked(now, node, ticket, request));
+        self.mark_ready(node);
         self.schedule(now, Due::Wake(node));
-        true
+        self.nodes[node].wakes_at = Some(now);
+    }
+
+    /// Shows a local read to the checkers. All other answers of a handle are refusals.
+    fn see_answer_of_handle(&mut self, place: Place, ticket: Ticket, request: &Request, answer: &Answer) {
+        let (Place::Node(node), now) = (place, self.now) else { return };
+        if let (Request::Get { key, read }, Answer::Read(Ok(found)), true) =
+            (request, answer, self.is_up(node))
+        {
+            self.coverage.count("read: between two turns");
+            self.check(|checker| checker.read_between_turns(now, node, key, *read, found.as_ref()));
+        }
+        if self.is_traced {
+            self.note(What::Answer { ticket: ticket.0, node, text: crate::workload::clients::tell(answer) });
+        }
+    }
+
+    /// Gives the answer of a node to the run itself, or to the program.
+    pub(super) fn pass_answer(&mut self, node: usize, ticket: Ticket, answer: &Answer) {
+        self.recovery_answered(node, answer);
+        self.coverage.count_answer(answer);
+        match self.own_answers.get_mut(&ticket) {
+            Some(own) => *own = Some(answer.clone()),
+            None => self.with_program(|program, hands| program.answered(hands, node, ticket, answer)),
+        }
+    }
+
+    /// Lets the tasks of a process go on, if its driver has woken any.
+    pub(super) fn wake_tasks(&mut self, place: Place) {
+        if self.driver(place).is_some_and(|driver| driver.context().needs_poll()) {
+            self.with_program(|program, hands| match place {
+                Place::Node(node) => program.wake_node(hands, node, 0),
+                _ => program.wake(hands, place.number()),
+            });
+        }
+    }
+
+    /// Before a turn, shows the checkers all that tasks have done with the handle of the process.
+    pub(super) fn collect_calls(&mut self, place: Place) {
+        self.wake_tasks(place);
+        let is_call =
+            |wish: &Wish| matches!(wish, Wish::HasSent { .. } | Wish::HasRead { .. } | Wish::Dropped(..));
+        if self.wishes.iter().any(is_call) {
+            self.carry_out_requests();
+        }
     }
 
     /// Returns whether a node answers reads by a lease while it leads.
@@ -150,6 +222,12 @@ struct Seen<'w> {
     clients: &'w [Client],
 }
 
+impl Seen<'_> {
+    fn client(&self, number: u64) -> Option<&Client> {
+        self.clients.iter().find(|client| client.number == number)
+    }
+}
+
 impl Machines for Seen<'_> {
     fn nodes(&self) -> usize {
         self.nodes.len()
@@ -163,11 +241,20 @@ impl Machines for Seen<'_> {
         Some(self.nodes.get(node)?.clock.read(now))
     }
 
-    fn client_clock(&self, number: u64, now: Time) -> Option<(Duration, bool)> {
-        self.clients.iter().find_map(|client| client.clock_of(number, now))
+    fn process_clock(&self, place: Place, now: Time) -> (Instant, bool) {
+        match place {
+            // The world keeps back what happens in the process of a node that is paused.
+            Place::Node(node) => (self.nodes[node].clock.reckon(now), false),
+            Place::Client(number) => self.client(number).map_or((Instant::ZERO, false), |it| it.clock(now)),
+            Place::Outside => (Instant::from_nanos(now.0), false),
+        }
     }
 
-    fn is_connected(&self, number: u64) -> bool {
-        self.clients.iter().any(|client| client.is_connected_as(number))
+    fn context(&self, place: Place) -> Option<Context> {
+        let driver = match place {
+            Place::Node(node) => self.nodes[node].driver.as_ref()?,
+            _ => &self.client(place.number())?.driver,
+        };
+        Some(driver.context().clone())
     }
 }

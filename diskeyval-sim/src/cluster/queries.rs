@@ -4,6 +4,7 @@ use core::time::Duration;
 
 use diskeyval_core::inspect::Vitals;
 use diskeyval_core::{Answer, Engine, NodeId, Request, RoleName, Standing, Term, Ticket};
+use diskeyval_host::simulation::Driver;
 
 use super::{Node, World};
 use crate::workload::program::Wish;
@@ -15,7 +16,7 @@ impl World<'_> {
     /// Returns the live leader of the highest term. A leader that forced a new cluster does not count.
     pub(crate) fn leader(&self) -> Option<(usize, Term)> {
         let leads = |(node, this): (usize, &Node)| {
-            let vitals = this.engine.as_ref()?.vitals();
+            let vitals = this.engine()?.vitals();
             (!self.has_own_cluster(node) && vitals.role == RoleName::Leader).then_some((node, vitals.term))
         };
         self.nodes.iter().enumerate().filter_map(leads).max_by_key(|(_, term)| *term)
@@ -42,12 +43,12 @@ impl World<'_> {
     }
 
     pub(crate) fn engine(&self, node: usize) -> Option<&Engine> {
-        self.nodes[node].engine.as_ref()
+        self.nodes[node].engine()
     }
 
     /// Returns whether these nodes have answered all requests.
     pub(crate) fn has_answered(&self, nodes: &[usize]) -> bool {
-        nodes.iter().all(|node| self.nodes[*node].waiting == 0)
+        nodes.iter().all(|node| self.nodes[*node].driver.as_ref().is_none_or(Driver::has_answered))
     }
 
     /// Returns how many processes a node has had.
@@ -63,7 +64,7 @@ impl World<'_> {
     /// Returns whether all nodes are admitted, except those whose damaged disk makes that impossible.
     pub(crate) fn all_are_admitted(&self) -> bool {
         let mut others = self.nodes.iter().filter(|node| !node.forces_new_cluster);
-        others.all(|node| match &node.engine {
+        others.all(|node| match node.engine() {
             None => node.has_damaged_disk,
             Some(engine) => {
                 let is_over = || matches!(engine.status().standing, Standing::Halted(_) | Standing::Stopping);

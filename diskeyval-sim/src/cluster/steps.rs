@@ -47,7 +47,7 @@ impl World<'_> {
             Due::Disk { node, .. } => self.nodes[node].disk.completes_at(at).then_some(Upcoming::Disk(node)),
             Due::Wake(node) => {
                 let this = &self.nodes[node];
-                let is_due = this.engine.as_ref()?.deadline()?.at <= this.clock.read(at);
+                let is_due = this.engine()?.deadline()?.at <= this.clock.read(at);
                 (is_due && this.wakes_at == Some(at) && !this.frozen).then_some(Upcoming::Timer(node))
             }
             _ => None,
@@ -57,7 +57,7 @@ impl World<'_> {
     /// Returns whether the election timer of a node could fire at this time, with less jitter.
     pub(crate) fn may_time_out(&self, node: usize, at: Time) -> bool {
         let this = &self.nodes[node];
-        !this.frozen && this.engine.as_ref().is_some_and(|engine| engine.may_time_out(this.clock.reckon(at)))
+        !this.frozen && this.engine().is_some_and(|engine| engine.may_time_out(this.clock.reckon(at)))
     }
 
     /// Returns whether a power cut could lose data that a node has written.

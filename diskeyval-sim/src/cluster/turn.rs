@@ -1,61 +1,69 @@
-//! A turn of a node: passes the inputs to the engine, carries out its effects, and checks and hashes them.
+//! A turn of a node: passes the inputs to its driver, carries out the effects, and checks and hashes them.
 
 use core::time::Duration;
 
 use diskeyval_core::inspect::{Said, Word};
-use diskeyval_core::{Answer, DiskOp, Effect, Event, Fault, Instant, OpId, Record, RoleName, Ticket};
+use diskeyval_core::{DiskOp, Effect, Event, Fault, OpId, Record, RoleName};
+use diskeyval_host::StopReason;
+use diskeyval_host::simulation::Output;
 
 use super::{World, ask_checkers};
 use crate::env::network::End;
 use crate::rules::conduct::check_synced;
 use crate::trace::notes::What;
 use crate::trace::observe::Turn;
+use crate::workload::tasks::Place;
 
 /// The results of one turn. The buffers are reused, so that most turns allocate nothing.
 #[derive(Clone, Default)]
 pub(super) struct Scratch {
-    effects: Vec<Effect>,
+    pub(super) output: Output,
     words: Vec<(usize, Word)>,
-    answers: Vec<(Ticket, Answer)>,
-    events: Vec<Event>,
-    leases: Vec<(u64, Option<Instant>)>,
     ops: Vec<(OpId, DiskOp)>,
 }
 
 impl World<'_> {
     pub(super) fn take_turn(&mut self, node: usize) {
+        self.collect_calls(Place::Node(node));
         let this = &mut self.nodes[node];
-        let Some(engine) = &mut this.engine else { return };
+        if this.driver.as_ref().is_none_or(|driver| driver.has_ended()) {
+            return this.inbox.clear();
+        }
         let mut scratch = core::mem::take(&mut *self.scratch);
         let role = this.last.map_or(RoleName::Follower, |vitals| vitals.role);
         let with_byzantine_peers =
             this.last.filter(|_| role == RoleName::Leader && !self.byzantine_peers.is_empty());
-        let before = with_byzantine_peers.map(|vitals| (vitals, engine.metrics().quorum_lost));
+        let before =
+            with_byzantine_peers.and_then(|vitals| Some((vitals, this.engine()?.metrics().quorum_lost)));
         let clock = this.clock.look(self.now);
-        let inputs = self.guests.recorders().is_some().then(|| this.inbox.clone());
-        let mut turn = engine.turn(clock);
         self.coverage.count_inputs(this.inbox.len());
-        for input in this.inbox.drain(..) {
-            turn.input(input);
+        scratch.output.tape = self.guests.recorders().map(|_| Default::default());
+        if let Some(driver) = &mut this.driver {
+            driver.context().set_time(clock);
+            driver.turn(&mut this.inbox, &mut scratch.output);
         }
-        scratch.effects.extend(turn.end());
-        if let (Some(recorders), Some(inputs)) = (self.guests.recorders(), inputs) {
-            recorders.turn(node, (self.now, clock), &inputs, &scratch.effects, engine);
+        if let (Some((inputs, effects)), Some(recorders), Some(engine)) =
+            (scratch.output.tape.take(), self.guests.recorders(), this.engine())
+        {
+            recorders.turn(node, (self.now, clock), &inputs, &effects, engine);
         }
-        let mut halted = None;
-        for effect in scratch.effects.drain(..) {
+        for effect in scratch.output.effects.drain(..) {
             match effect {
                 Effect::Send { conn, bytes } => self.send(node, End::of(conn.0), bytes, &mut scratch.words),
                 Effect::Disk { op, what } => scratch.ops.push((op, what)),
-                Effect::Answer { ticket, answer } => scratch.answers.push((ticket, answer)),
-                Effect::Event(event) => scratch.events.push(event),
-                Effect::Lease { handle, valid_until } => scratch.leases.push((handle, valid_until)),
                 Effect::Dial { dial, address, within, .. } => self.dial(node, dial, &address, within),
                 Effect::Close { conn, why } => self.close(End::of(conn.0), &why),
-                Effect::Halt { fault } => halted = Some(fault),
-                _ => unreachable!("an effect that this simulator does not know"),
+                _ => unreachable!("the driver keeps the other effects"),
             }
         }
+        let halted = match scratch.output.end.take() {
+            Some(StopReason::Halted(fault)) => Some(fault),
+            Some(StopReason::Stopped | StopReason::Crashed) => {
+                self.has_stopped(node);
+                None
+            }
+            None => None,
+        };
         self.note_records(node);
         self.see_what_is_durable(node);
         self.see_members(node);
@@ -65,33 +73,24 @@ impl World<'_> {
             self.see_former_leader(node, before);
         }
         self.count_lease_reads(node);
-        let misled = self.see_damage(node, &scratch.events);
-        for (number, valid_until) in &scratch.leases {
+        let misled = self.see_damage(node, &scratch.output.events);
+        for (number, valid_until) in &scratch.output.leases {
             let valid_until = valid_until.map(|at| Duration::from_nanos(at.as_nanos()));
             self.with_program(|program, hands| program.lease(hands, node, *number, valid_until));
         }
-        for (ticket, answer) in scratch.answers.drain(..) {
-            self.nodes[node].waiting -= 1;
-            // Answers to the run's own requests are not passed to the program.
-            let own = self.own_answers.get_mut(&ticket).map(|own| *own = Some(answer.clone())).is_some();
-            if matches!(answer, Answer::Stopped) {
-                self.has_stopped(node);
-            }
-            self.recovery_answered(node, &answer);
-            self.coverage.count_answer(&answer);
-            if !own {
-                self.with_program(|program, hands| program.answered(hands, node, ticket, &answer));
-            }
+        for (ticket, answer) in scratch.output.answers.drain(..) {
+            self.pass_answer(node, ticket, &answer);
         }
-        for event in scratch.events.drain(..) {
+        for event in scratch.output.events.drain(..) {
             if matches!(event, Event::Removed) {
                 self.coverage.count("members: a removed node learns of its removal");
             }
             self.with_program(|program, hands| program.event(hands, node, &event));
         }
         scratch.words.clear();
-        scratch.leases.clear();
+        scratch.output.leases.clear();
         *self.scratch = scratch;
+        self.wake_tasks(Place::Node(node));
         match halted {
             Some(Fault::Storage(_)) => self.has_halted(node),
             Some(Fault::Superseded) => self.was_superseded(node),
@@ -101,7 +100,7 @@ impl World<'_> {
     }
 
     fn count_lease_reads(&mut self, node: usize) {
-        let Some(engine) = self.nodes[node].engine.as_ref().filter(|_| self.setting.lease) else { return };
+        let Some(engine) = self.nodes[node].engine().filter(|_| self.setting.lease) else { return };
         if engine.metrics().lease_reads > 0 {
             self.coverage.count("read: lease");
         }
@@ -109,7 +108,7 @@ impl World<'_> {
 
     /// Adds the new records of a node to the trace, if one is wanted.
     fn note_records(&mut self, node: usize) {
-        let Some(engine) = &self.nodes[node].engine else { return };
+        let Some(engine) = self.nodes[node].engine() else { return };
         if self.is_traced && !engine.journal().0.is_empty() {
             let text = engine.journal().0.iter().map(describe).collect::<Vec<_>>().join(", ");
             let record = engine.journal().1;
@@ -121,7 +120,7 @@ impl World<'_> {
     fn see_what_is_durable(&mut self, node: usize) {
         let now = self.now;
         let this = &mut self.nodes[node];
-        let Some(engine) = &this.engine else { return };
+        let Some(engine) = this.engine() else { return };
         let durable = engine.journal_durable();
         if !this.opened {
             let Some(kept) = engine.found().map(<[Record]>::to_vec) else { return };
@@ -149,11 +148,12 @@ impl World<'_> {
 
     fn watch(&mut self, node: usize, role: RoleName, scratch: &Scratch, halted: Option<&Fault>) {
         let this = &mut self.nodes[node];
-        let Some(engine) = &this.engine else { return };
+        let Some(engine) = this.engine() else { return };
         let vitals = engine.vitals();
+        let is_admitted = engine.is_member() && engine.journal().1 == engine.journal_durable();
         // As long as its log is not fully durable, it may lose the entry that admitted it: the others have
         // committed that without it.
-        if !this.was_member && engine.is_member() && engine.journal().1 == engine.journal_durable() {
+        if !this.was_member && is_admitted {
             this.was_member = true;
             if this.was_reset {
                 self.coverage.count("seat: bound to the next incarnation of a node");
@@ -163,6 +163,7 @@ impl World<'_> {
             }
         }
         let before = this.last.replace(vitals);
+        let Some(engine) = this.engine() else { return };
         if engine.journal().0.iter().any(|record| matches!(record, Record::Base { .. })) {
             self.coverage.count("disk: log replaced by a snapshot");
         }
@@ -175,9 +176,9 @@ impl World<'_> {
             records: engine.journal().0,
             recorded: engine.journal().1,
             words: &scratch.words,
-            answers: &scratch.answers,
-            events: &scratch.events,
-            leases: &scratch.leases,
+            answers: &scratch.output.answers,
+            events: &scratch.output.events,
+            leases: &scratch.output.leases,
             halted,
         };
         let checked = ask_checkers(&mut self.guests, |checker| checker.turn(&turn));
@@ -203,11 +204,11 @@ impl World<'_> {
             if before.is_none_or(|before| before.commit != vitals.commit) && vitals.commit.0 > 0 {
                 self.note(What::Commit { node, index: vitals.commit.0 });
             }
-            for (ticket, answer) in &scratch.answers {
+            for (ticket, answer) in &scratch.output.answers {
                 let text = crate::workload::clients::tell(answer);
                 self.note(What::Answer { ticket: ticket.0, node, text });
             }
-            for event in &scratch.events {
+            for event in &scratch.output.events {
                 if let Some(text) = crate::workload::clients::tell_event(event) {
                     self.note(What::Event { node, text });
                 }

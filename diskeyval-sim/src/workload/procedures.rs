@@ -9,7 +9,6 @@ mod ready_parts;
 mod redis;
 mod redis_port;
 
-use core::time::Duration;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -140,7 +139,7 @@ impl Procedures {
 
     fn begin_process(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
         let seed = hands.choices().below(u64::MAX);
-        let process = self.processes.begin(place);
+        let process = self.processes.begin(place, hands.machines.context(place).expect("it runs"));
         programs::begin(process, place, seed, &self.book);
         ready_parts::begin(process, place, seed, &self.book);
         dropping::begin(process, place, seed, &self.book);
@@ -189,26 +188,12 @@ impl Program for Procedures {
         self.processes.is_due(hands, Place::Node(node));
     }
 
-    fn lease(&mut self, hands: &mut Hands<'_, '_>, node: usize, number: u64, valid_until: Option<Duration>) {
-        self.processes.lease(hands, Place::Node(node), number, valid_until);
-    }
-
-    fn client_lease(
-        &mut self,
-        hands: &mut Hands<'_, '_>,
-        client: u64,
-        number: u64,
-        valid_until: Option<Duration>,
-    ) {
-        self.processes.lease(hands, Place::Client(client), number, valid_until);
-    }
-
-    fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, ticket: Ticket, answer: &Answer) {
-        self.processes.answered(hands, node, ticket, answer);
+    fn answered(&mut self, hands: &mut Hands<'_, '_>, _: usize, ticket: Ticket, answer: &Answer) {
+        self.processes.answered(hands.now, ticket, answer);
     }
 
     fn client_answered(&mut self, hands: &mut Hands<'_, '_>, ticket: Ticket, answer: &Answer) {
-        self.processes.client_answered(hands, ticket, answer);
+        self.processes.answered(hands.now, ticket, answer);
     }
 
     fn calm(&mut self, _: &mut Hands<'_, '_>) {

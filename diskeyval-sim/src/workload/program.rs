@@ -37,6 +37,7 @@ pub use diskeyval_core::{
     Answer, Change, Command, Doubt, Error, Event, Expect, Outcome, Read, Refusal, Request, Ticket, Versioned,
 };
 use diskeyval_core::{Engine, Instant};
+use diskeyval_host::simulation::Context;
 
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::{self, Ask};
@@ -187,9 +188,10 @@ pub(crate) trait Machines {
     /// Returns the engine of a node that is up.
     fn engine(&self, node: usize) -> Option<&Engine>;
     fn clock(&self, node: usize, now: Time) -> Option<Instant>;
-    /// Returns what the clock of a client outside the cluster shows, and whether the client is paused.
-    fn client_clock(&self, number: u64, now: Time) -> Option<(Duration, bool)>;
-    fn is_connected(&self, number: u64) -> bool;
+    /// Returns the time for the tasks of a process, and whether they must wait since it is paused.
+    fn process_clock(&self, place: Place, now: Time) -> (Instant, bool);
+    /// Returns what the tasks of a process use, while it runs.
+    fn context(&self, place: Place) -> Option<Context>;
 }
 
 /// A request of the program to the simulator.
@@ -208,6 +210,20 @@ pub(crate) enum Wish {
         ticket: Ticket,
         request: Request,
         budget: Duration,
+    },
+    /// A task has sent a request by its handle.
+    HasSent {
+        place: Place,
+        ticket: Ticket,
+        request: Request,
+        budget: Duration,
+    },
+    /// The handle of a task has answered a read by itself.
+    HasRead {
+        place: Place,
+        ticket: Ticket,
+        request: Request,
+        answer: Answer,
     },
     /// Starts a client outside the cluster.
     AddClient(u64),
@@ -297,7 +313,7 @@ impl Hands<'_, '_> {
         Some(ticket)
     }
 
-    fn ticket(&mut self) -> Ticket {
+    pub(crate) fn ticket(&mut self) -> Ticket {
         *self.next_ticket += 1;
         Ticket(*self.next_ticket)
     }
@@ -351,11 +367,6 @@ impl<'c> Hands<'_, 'c> {
     /// Zero if there is no such node.
     pub fn clock(&self, node: usize) -> Duration {
         self.machines.clock(node, self.now).map_or(Duration::ZERO, |clock| clock.since(Instant::ZERO))
-    }
-
-    /// Returns what the clock of a client outside the cluster shows, and whether the client is paused.
-    pub(crate) fn client_clock(&self, number: u64) -> (Duration, bool) {
-        self.machines.client_clock(number, self.now).unwrap_or_default()
     }
 
     /// Adds a line to the trace and the picture, as said by a node. The text is formatted only if it is used.

@@ -1,7 +1,6 @@
 //! Runs async functions on simulated time, in the processes of nodes and clients.
 
 mod process;
-mod timers;
 
 use core::fmt;
 use core::future::Future;
@@ -12,6 +11,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use diskeyval_core::{Answer, Request, Ticket};
+use diskeyval_host::simulation::Context;
 
 use crate::trace::notes::name;
 use crate::trace::observe::Time;
@@ -35,6 +35,15 @@ pub(crate) enum Place {
 }
 
 impl Place {
+    /// Returns its number as a client, in traces and histories.
+    pub(crate) fn number(self) -> u64 {
+        match self {
+            Place::Node(node) => node as u64 + 1,
+            Place::Client(client) => client,
+            Place::Outside => 0,
+        }
+    }
+
     /// Returns the process that has set a timer of [`Hands::wake_in`].
     pub(crate) fn of_timer(tag: u64) -> Place {
         if tag == 0 { Place::Outside } else { Place::Client(tag) }
@@ -84,8 +93,8 @@ impl Processes {
     }
 
     /// Starts a process without tasks, in the place of the former one.
-    pub(crate) fn begin(&mut self, place: Place) -> &mut Process {
-        self.all.insert(place, Process::new(place, self.executor.clone()));
+    pub(crate) fn begin(&mut self, place: Place, context: Context) -> &mut Process {
+        self.all.insert(place, Process::new(place, context, self.executor.clone()));
         self.all.get_mut(&place).expect("it was inserted")
     }
 
@@ -118,43 +127,14 @@ impl Processes {
         woken.for_each(|process| process.schedule(hands, Duration::ZERO));
     }
 
-    /// A timer of a process has fired.
+    /// A timer of a process has fired, or its driver has woken a task.
     pub(crate) fn is_due(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
-        self.all.get_mut(&place).into_iter().for_each(Process::is_due);
+        self.all.get_mut(&place).into_iter().for_each(|process| process.is_due(hands.now));
         self.run(hands, place);
     }
 
-    /// Notes until when a lease is valid, by the clock of its process; `None` if it has ended.
-    pub(crate) fn lease(
-        &mut self,
-        hands: &mut Hands<'_, '_>,
-        place: Place,
-        number: u64,
-        valid_until: Option<Duration>,
-    ) {
-        self.all.get_mut(&place).into_iter().for_each(|process| process.lease(number, valid_until));
-        self.schedule_woken(hands);
-    }
-
-    pub(crate) fn answered(
-        &mut self,
-        hands: &mut Hands<'_, '_>,
-        node: usize,
-        ticket: Ticket,
-        answer: &Answer,
-    ) {
-        let place = Place::Node(node);
-        if self.all.get_mut(&place).is_some_and(|process| process.answered(hands, ticket, answer)) {
-            self.run(hands, place);
-        }
-    }
-
-    pub(crate) fn client_answered(&mut self, hands: &mut Hands<'_, '_>, ticket: Ticket, answer: &Answer) {
-        for (_, process) in self.all.iter_mut().filter(|(place, _)| matches!(place, Place::Client(_))) {
-            if process.answered(hands, ticket, answer) {
-                // The client reports its leases after its answers.
-                return process.schedule(hands, Duration::ZERO);
-            }
-        }
+    /// Notes an answer that a driver has delivered.
+    pub(crate) fn answered(&mut self, at: Time, ticket: Ticket, answer: &Answer) {
+        self.all.values_mut().any(|process| process.answered(at, ticket, answer));
     }
 }

@@ -21,8 +21,6 @@ mod pending;
 mod predecessor;
 mod published;
 mod ranges;
-#[cfg(feature = "inspect")]
-pub mod simulation;
 mod subscription;
 #[cfg(test)]
 mod tests;
@@ -46,6 +44,8 @@ use key_watches::KeyWatches;
 pub use leases::{Lease, Lock};
 pub use locks::Campaign;
 pub use mirror::{Mirror, MirrorView};
+#[cfg(feature = "inspect")]
+pub(crate) use pending::simulated::{DropWatch, reset_yields};
 pub use pending::{Pending, Promise, ReadAnswer};
 pub use published::Published;
 pub use subscription::{Subscribers, Subscription};
@@ -119,6 +119,9 @@ pub struct Link {
     key_watches: KeyWatches,
     update_queues: UpdateQueues,
     flight: Option<FlightHandle>,
+    /// In a simulation, the reads that needed no message.
+    #[cfg(feature = "inspect")]
+    read_log: Option<Mutex<Vec<crate::simulation::LocalRead>>>,
 }
 
 /// The facts about a node or client that do not change while it runs.
@@ -177,6 +180,8 @@ impl Link {
             key_watches: KeyWatches::default(),
             update_queues: UpdateQueues::default(),
             flight: None,
+            #[cfg(feature = "inspect")]
+            read_log: None,
         }
     }
 
@@ -197,7 +202,7 @@ impl Link {
         self.inbox.stop_by(Request::Leave, || Promise::new::<()>(|_| None).0);
     }
 
-    /// Takes the requests that were sent since the last call. This is for simulations, which have no driver.
+    /// Takes the requests that were sent since the last call. This is for tests that have no driver.
     pub fn take_requests(&self) -> Vec<(Request, Duration, Promise)> {
         let mut messages = Vec::new();
         self.inbox.take(&mut messages);
@@ -208,10 +213,10 @@ impl Link {
         requests.collect()
     }
 
-    /// Notes until when a lease is valid; `None` if it has ended. This is for simulations.
+    /// Notes until when a lease is valid; `None` if it has ended. This is for tests that have no driver.
     pub fn lease(&self, number: u64, valid_until: Option<Instant>) {
         self.published.change(|state| state.lease(number, valid_until, &self.clock));
-        // A simulation has no driver that would end the pause.
+        // No driver would end the pause.
         self.inbox.resume();
     }
 
@@ -222,6 +227,21 @@ impl Link {
         self.subscribers.close();
         // Break the `Arc` cycle through held locks.
         drop(std::mem::take(&mut *lock(&self.locks)));
+    }
+}
+
+#[cfg(feature = "inspect")]
+impl Link {
+    pub(crate) fn with_read_log(self) -> Link {
+        Link { read_log: Some(Mutex::default()), ..self }
+    }
+
+    pub(crate) fn take_read_log(&self) -> Vec<crate::simulation::LocalRead> {
+        self.read_log.as_ref().map(|log| std::mem::take(&mut *lock(log))).unwrap_or_default()
+    }
+
+    pub(crate) fn held_leases(&self) -> Vec<u64> {
+        lock(&self.held_leases).iter().copied().collect()
     }
 }
 
@@ -287,6 +307,11 @@ impl Handle {
         if let Request::Get { key, read: freshness @ (Read::Local | Read::Lease) } = &request
             && let Some(found) = self.link.inbox.local_reads.get(key, *freshness, || self.now())
         {
+            #[cfg(feature = "inspect")]
+            self.link
+                .read_log
+                .iter()
+                .for_each(|log| lock(log).push((key.clone(), *freshness, found.clone())));
             return Pending::ready(Answer::Read(Ok(found)), read);
         }
         if block_on::must_not_wait()
@@ -294,6 +319,11 @@ impl Handle {
         {
             return Pending::ready(answer, read);
         }
+        self.ask_driver(request, read)
+    }
+
+    #[inline]
+    pub(crate) fn ask_driver<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
         let (promise, pending) = Promise::new(read);
         self.link.inbox.ask(request, self.budget, promise);
         pending

@@ -1,9 +1,8 @@
 //! The verdict on a cluster, as one node sees it: `healthy`, `degraded` or `unhealthy`, and why.
 
 use bytes::Bytes;
-use diskeyval_proto::{Finding, Part, Read, Standing, Status, explain};
+use diskeyval_proto::{Error, Finding, Part, Read, Standing, Status, Versioned, explain};
 
-use super::answer::Operate;
 use super::text;
 
 /// Returns what an operator should look into.
@@ -46,15 +45,19 @@ pub(super) fn verdict(status: &Status) -> String {
 }
 
 /// Returns the verdict after a linearizable read, which shows that a majority answers now.
-pub(super) fn health(node: &impl Operate) -> String {
-    let read = node.get_with(Bytes::new(), Read::Linearizable).err();
+pub(crate) async fn health(
+    is_client: bool,
+    get: impl AsyncFnOnce(Bytes, Read) -> Result<Option<Versioned>, Error>,
+    status: impl AsyncFnOnce() -> Result<Status, Error>,
+) -> String {
+    let read = get(Bytes::new(), Read::Linearizable).await.err();
     // A client may not be allowed to read that key. A node that has no majority ends its connection.
-    let obstacle = read.filter(|error| !node.is_client() || error.is_retryable());
-    let verdict = match (node.status().map(|status| verdict(&status)), obstacle) {
+    let obstacle = read.filter(|error| !is_client || error.is_retryable());
+    let verdict = match (status().await.map(|status| verdict(&status)), obstacle) {
         (Ok(verdict), None) => verdict,
         (Ok(verdict), Some(_)) if verdict.starts_with("unhealthy") => verdict,
         // The node of a client is too old to tell.
-        (Err(error), None) if node.is_client() && !error.is_retryable() => error.to_string(),
+        (Err(error), None) if is_client && !error.is_retryable() => error.to_string(),
         (Err(error), _) | (_, Some(error)) => {
             format!("unhealthy: {}", error.to_string().trim_start_matches("refused: "))
         }

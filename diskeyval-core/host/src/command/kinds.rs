@@ -95,7 +95,10 @@ impl Command {
             Command::Slow if node.is_client() => Err(not_for_clients()),
             Command::Slow => node.status().map(|status| json(&reports::slow(status.latencies()))),
             Command::Largest => node.view().map(|view| json(&reports::largest(&view))),
-            Command::Health => Ok(health::health(node)),
+            Command::Health => {
+                let get = async |key, read| node.get_with(key, read);
+                Ok(crate::wait(health::health(node.is_client(), get, async || node.status())))
+            }
             Command::Locks => return locks::list(node).unwrap_or_else(failed),
             Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),
             Command::DeletePrefix { prefix } => ranges::delete_prefix(node, &prefix),

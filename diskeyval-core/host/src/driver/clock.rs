@@ -99,6 +99,14 @@ impl TimeSource {
             TimeSource::Simulated(now) => Instant::from_nanos(now.load(Ordering::Relaxed)),
         }
     }
+
+    /// Returns the time of day at which the clock has shown `at`.
+    pub(crate) fn date_of(&self, at: Instant) -> Duration {
+        match self {
+            TimeSource::System(clock) => since_1970().saturating_sub(clock.now().since(at)),
+            TimeSource::Simulated(_) => at.since(Instant::ZERO),
+        }
+    }
 }
 
 #[cfg(test)]

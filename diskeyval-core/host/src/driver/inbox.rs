@@ -220,6 +220,12 @@ impl<R: Requester> Inbox<R> {
         state.first_at.take()
     }
 
+    /// Shows the messages to the simulator.
+    #[cfg(feature = "inspect")]
+    pub(crate) fn edit<T>(&self, edit: impl FnOnce(&mut Vec<InboxMessage<R>>) -> T) -> T {
+        edit(&mut self.lock().messages)
+    }
+
     /// Adds the refused requests to the counters.
     pub(crate) fn add_to(&self, metrics: &mut Metrics) {
         self.lock().admission.add_to(metrics);

@@ -104,6 +104,19 @@ impl LocalReads {
     }
 }
 
+/// For the copies and hashes of the simulator.
+#[cfg(feature = "inspect")]
+impl LocalReads {
+    pub(crate) fn is_used(&self) -> bool {
+        self.is_used.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn copy_from(&self, other: &LocalReads) {
+        self.is_used.store(other.is_used(), Ordering::Relaxed);
+        self.publish(|| other.reader.try_read().ok()?.clone());
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

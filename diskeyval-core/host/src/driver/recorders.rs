@@ -166,8 +166,8 @@ impl Recorders {
         lock(&self.flight.recorder).is_some().then(|| self.flight.clone())
     }
 
-    pub(crate) fn clock(&self) -> Clock {
-        self.flight.clock()
+    pub(crate) fn clock(&self) -> &Clock {
+        &self.flight.clock
     }
 
     /// Returns when the next turn is due at the latest.

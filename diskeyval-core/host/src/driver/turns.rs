@@ -5,6 +5,9 @@
 //! adapter: wait, collect what has arrived ──▶ read the clock ──▶ one turn of the engine ──▶ adapter: perform its effects
 //! ```
 
+#[cfg(feature = "inspect")]
+mod simulated;
+
 use std::collections::HashMap;
 use std::mem;
 use std::time::Duration;
@@ -19,7 +22,6 @@ use diskeyval_proto::{
 };
 use tracing::{debug, error, warn};
 
-use crate::driver::clock::since_1970;
 use crate::driver::memory::MemoryGauge;
 use crate::{
     Clock, DroppedWrites, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
@@ -82,6 +84,15 @@ pub trait Adapter {
     /// Delivers events, then answers, to the program: after an answer, its events are always there.
     fn deliver(&mut self, events: &[Event], answers: &mut Vec<Answered<Self::Reply>>);
 }
+
+/// Sees what goes in and out of an engine.
+pub(crate) trait Witness {
+    fn input(&mut self, _: &Input) {}
+
+    fn effect(&mut self, _: &Effect) {}
+}
+
+impl Witness for () {}
 
 /// An answer and its receiver.
 pub type Answered<R> = (R, Result<Answer, Error>);
@@ -150,7 +161,7 @@ pub struct Turns<R> {
     node: NodeId,
     engine: Driven,
     opening: Opening,
-    clock: Clock,
+    time: TimeSource,
     messages: Vec<InboxMessage<R>>,
     /// Receivers of outstanding answers, and whether the request can change anything.
     tickets: Tickets<(R, bool, Option<Begun>)>,
@@ -177,7 +188,7 @@ pub struct Turns<R> {
 }
 
 /// Whether the engine is still reading its directory.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Opening {
     /// The engine was still reading at the last check.
     Reading,
@@ -198,14 +209,15 @@ impl<R: Requester> Turns<R> {
         election_timeout: Duration,
     ) -> Turns<R> {
         let engine = engine.into();
+        let recorders = Recorders::none(node.clone());
         Turns {
             memory: engine.as_node().and_then(|node| MemoryGauge::new(node.memory_bytes()?)),
             event_log: EventLog::new(node.clone()),
-            recorders: Recorders::none(node.clone()),
+            time: TimeSource::System(recorders.clock().clone()),
+            recorders,
             node,
             engine,
             opening: if has_disk { Opening::MayBeDone } else { Opening::Done },
-            clock: Clock::new(),
             messages: Vec::new(),
             tickets: Tickets::default(),
             dropped_writes: DroppedWrites::default(),
@@ -228,7 +240,7 @@ impl<R: Requester> Turns<R> {
     /// Shows every turn to the recorders of a node. Call this before the first turn.
     #[must_use]
     pub fn recorded_by(self, recorders: Recorders) -> Turns<R> {
-        Turns { clock: recorders.clock(), recorders, ..self }
+        Turns { time: TimeSource::System(recorders.clock().clone()), recorders, ..self }
     }
 
     /// Returns the flight recorder, for [`Link::with_flight`](crate::Link::with_flight).
@@ -238,32 +250,46 @@ impl<R: Requester> Turns<R> {
 
     /// Returns the clock of the engine.
     pub fn clock(&self) -> &Clock {
-        &self.clock
+        self.recorders.clock()
     }
 
     /// Returns how long the adapter may wait for something to arrive. `own` is its own next deadline.
     pub fn max_wait(&self, own: Option<Instant>) -> Duration {
+        self.next_turn(own).since(self.time.now())
+    }
+
+    pub(crate) fn next_turn(&self, own: Option<Instant>) -> Instant {
         if self.opening == Opening::MayBeDone {
-            return Duration::ZERO;
+            return Instant::ZERO;
         }
         let engine = self.engine.deadline();
         let others = engine.into_iter().chain(own).chain(self.stop_by).chain(self.recorders.deadline());
-        self.clock.until(others.chain(self.resume_at).fold(self.check_expiry_at, Instant::min))
+        others.chain(self.resume_at).fold(self.check_expiry_at, Instant::min)
     }
 
     /// Runs one turn of the engine and performs its effects. The adapter has collected everything that arrived.
     /// Returns why the node has ended, once it has.
     pub fn turn(&mut self, adapter: &mut impl Adapter<Reply = R>) -> Option<StopReason> {
+        self.observed_turn(adapter, &mut ())
+    }
+
+    #[inline]
+    pub(crate) fn observed_turn(
+        &mut self,
+        adapter: &mut impl Adapter<Reply = R>,
+        witness: &mut impl Witness,
+    ) -> Option<StopReason> {
         let first_request_at = adapter.inbox().take(&mut self.messages);
         // Everything of this turn has been received by now. This is the one place where the engine's
         // time is taken: a reading from before the reception could make an old lease look young.
-        let now = self.clock.now();
+        let now = self.time.now();
         adapter.expire(now);
         let mut recording = self.recorders.begin(now, first_request_at);
         adapter.inbox().local_reads.withdraw();
         let mut turn = self.engine.turn(now);
         let mut feed = |input: Input| {
             recording.input(&input);
+            witness.input(&input);
             turn.input(input);
         };
         let mut disk_answered = false;
@@ -323,6 +349,7 @@ impl<R: Requester> Turns<R> {
         let mut has_watches = false;
         for effect in turn.end() {
             recording.effect(&effect);
+            witness.effect(&effect);
             #[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
             match effect {
                 Effect::Send { conn, bytes } => adapter.send(conn, bytes),
@@ -354,7 +381,7 @@ impl<R: Requester> Turns<R> {
                         status.latencies_mut().add(&mut self.latencies, now);
                     }
                     if let Answer::Backup(Ok(backup)) = &mut answer {
-                        backup.set_date(since_1970().saturating_sub(self.clock.now().since(now)));
+                        backup.set_date(self.time.date_of(now));
                     }
                     if let Some(loopback) = adapter.loopback() {
                         loopback.add_to(&mut answer);
@@ -370,8 +397,7 @@ impl<R: Requester> Turns<R> {
                 }
                 Effect::Event(event) => self.events.push(event),
                 Effect::Lease { handle, valid_until } => {
-                    let clock = TimeSource::System(self.clock.clone());
-                    adapter.publish(|state| state.lease(handle, valid_until, &clock));
+                    adapter.publish(|state| state.lease(handle, valid_until, &self.time));
                 }
                 Effect::Halt { fault } => {
                     if self.opening == Opening::Done {

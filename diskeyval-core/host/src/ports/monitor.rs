@@ -3,6 +3,7 @@
 //! It only shows the state of the node, and everybody who can connect can read it. It runs on threads of its own, one
 //! for each connection, so that a slow client delays nobody.
 
+mod answers;
 mod http;
 mod openmetrics;
 mod page;
@@ -19,8 +20,11 @@ use diskeyval_proto::{Config, Error, Instant, Metrics, NodeId, Refusal, Status};
 use crate::driver::start::listen;
 use crate::ports::connections::{Connection, Connections};
 use crate::sync::lock;
-use crate::{AcceptErrors, Clock, StartError, resolve};
-use http::{Answer, Request, Target};
+use crate::{AcceptErrors, Clock, StartError, resolve, wait};
+#[cfg(feature = "inspect")]
+pub(crate) use answers::ready;
+use answers::{Blocking, respond};
+use http::{Answer, Request};
 pub use openmetrics::openmetrics;
 
 /// A node that can be monitored. The methods correspond to those of an adapter's `Node`.
@@ -68,12 +72,6 @@ const MAX_CONNECTIONS: usize = 8;
 
 /// The time for a request, and again for its answer.
 const IO_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The time limit for the status of the node.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The time limit for the read of `/ready`.
-const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time for a client to read its answer and close the connection.
 const LINGER: Duration = Duration::from_secs(1);
@@ -204,7 +202,7 @@ fn answer<N: Observe>(
     let (answer, is_head) = match http::read(&mut DeadlineStream::new(stream, io_timeout)) {
         Ok(Some(Request { target: Some(target), is_head })) => {
             connection.set_busy(true);
-            let answer = respond(target, node());
+            let answer = wait(respond(target, node().map(Blocking).as_ref()));
             connection.set_busy(false);
             (answer, is_head)
         }
@@ -217,30 +215,6 @@ fn answer<N: Observe>(
         // Closing a connection with unread data would discard the answer on its way. The client may still send a
         // request that was refused.
         let _ = io::copy(&mut DeadlineStream::new(stream, LINGER).take(64 << 10), &mut io::sink());
-    }
-}
-
-fn respond(target: Target, node: Option<impl Observe>) -> Answer {
-    let known = match &node {
-        None => Err("the node has ended".into()),
-        Some(node) => match node.status_within(STATUS_TIMEOUT) {
-            Some(Ok(status)) => Ok((node, status)),
-            Some(Err(error)) => Err(error.to_string()),
-            None => Err(format!("the node did not answer within {} s", STATUS_TIMEOUT.as_secs())),
-        },
-    };
-    match (target, known) {
-        (Target::Home, Ok((node, status))) => Answer::page(http::OK, page::page(&status, &node.metrics())),
-        (Target::Home, Err(why)) => Answer::page(http::UNAVAILABLE, page::failure(&why)),
-        (Target::Metrics(format), Ok((node, status))) => {
-            Answer::metrics(format, openmetrics::text(&status, &node.metrics(), format))
-        }
-        (Target::Ready, Ok((node, _))) => match node.wait_serving(READ_TIMEOUT) {
-            Ok(()) => Answer::ok("ready"),
-            Err(error) => Answer::unavailable(&error.to_string()),
-        },
-        (Target::Live, Ok(_)) => Answer::ok("live"),
-        (_, Err(why)) => Answer::unavailable(&why),
     }
 }
 

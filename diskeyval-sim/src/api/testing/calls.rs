@@ -78,11 +78,7 @@ fn outcome<T, U>(result: &Result<T, Error>, convert: impl FnOnce(&T) -> U) -> Ou
 
 impl CallLog for Calls {
     fn asked(&mut self, at: Time, place: Place, ticket: Ticket, request: &Request) {
-        let client = match place {
-            Place::Node(node) => node as u64 + 1,
-            Place::Client(client) => client,
-            Place::Outside => 0,
-        };
+        let client = place.number();
         for (key, action) in actions(request) {
             let key = text(&key);
             match action {

@@ -20,7 +20,7 @@ pub(super) type Service = Box<dyn Fn(Handle) -> Task>;
 /// The simulated cluster, as a test sees it.
 ///
 /// Its methods take functions of a node or client. That is a `diskeyval_smol::Node`, `Client` or `AnyStore`, or any other type that is
-/// made from a [`Handle`]. All its calls and timers are simulated, except for certificates and for the events of changed keys.
+/// made from a [`Handle`]. All its calls and timers are simulated, except for certificates.
 #[derive(Clone)]
 pub struct Cluster {
     shared: Rc<Shared>,

@@ -1,5 +1,8 @@
 //! The answer to a request that was sent.
 
+#[cfg(feature = "inspect")]
+pub(super) mod simulated;
+
 use std::cell::Cell;
 use std::fmt;
 use std::future::Future;
@@ -100,6 +103,9 @@ pub struct Promise {
     slot: Option<Arc<Slot>>,
     /// Whether the request may have had an effect by now.
     may_have_effect: bool,
+    /// The number by which the simulator knows the request.
+    #[cfg(feature = "inspect")]
+    ticket: Option<Ticket>,
 }
 
 impl Promise {
@@ -107,13 +113,22 @@ impl Promise {
     pub fn new<T>(read: ReadAnswer<T>) -> (Promise, Pending<T>) {
         let slot = Arc::new(Slot(Mutex::new(State::Open(None, None))));
         let pending = Pending { slot: Receiver(Some(slot.clone())), read, is_immediate: false };
-        (Promise { slot: Some(slot), may_have_effect: false }, pending)
+        (Promise::of(Some(slot)), pending)
     }
 
     /// Creates a promise that passes its answer to a function, on the thread that gives the answer. The function must not block.
     pub(super) fn with_callback(function: impl FnOnce(Result<Answer, Error>) + Send + 'static) -> Promise {
         let slot = Arc::new(Slot(Mutex::new(State::Callback(Box::new(function)))));
-        Promise { slot: Some(slot), may_have_effect: false }
+        Promise::of(Some(slot))
+    }
+
+    fn of(slot: Option<Arc<Slot>>) -> Promise {
+        Promise {
+            slot,
+            may_have_effect: false,
+            #[cfg(feature = "inspect")]
+            ticket: None,
+        }
     }
 
     /// Sends the answer.

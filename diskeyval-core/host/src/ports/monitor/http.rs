@@ -36,7 +36,7 @@ pub(super) struct Answer {
     kind: &'static str,
     /// Further header lines.
     headers: &'static str,
-    body: String,
+    pub(super) body: String,
 }
 
 const TEXT: &str = "text/plain; charset=utf-8";

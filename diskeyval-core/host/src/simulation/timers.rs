@@ -1,11 +1,13 @@
 //! The timers of a simulated process.
 
-use core::task::{Poll, Waker};
-use core::time::Duration;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
+use std::task::{Poll, Waker};
+use std::time::Duration;
 
-use diskeyval_core::Instant;
-use diskeyval_core::host::{Runtime, Sleep, TimeSource};
+use diskeyval_proto::Instant;
+
+use crate::sync::lock;
+use crate::{Runtime, Sleep, TimeSource};
 
 /// Clock and timers of a process.
 pub(super) struct Simulated {
@@ -16,7 +18,7 @@ pub(super) struct Simulated {
 impl Runtime for Simulated {
     fn sleep(&self, span: Duration) -> Sleep {
         let (clock, timers, due) = (self.clock.clone(), self.timers.clone(), self.clock.now() + span);
-        Box::pin(core::future::poll_fn(move |context| {
+        Box::pin(std::future::poll_fn(move |context| {
             if due <= clock.now() {
                 return Poll::Ready(());
             }
@@ -36,7 +38,7 @@ pub(super) struct Timers(Arc<Mutex<Vec<(Instant, Waker)>>>);
 
 impl Timers {
     fn with<T>(&self, change: impl FnOnce(&mut Vec<(Instant, Waker)>) -> T) -> T {
-        change(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        change(&mut lock(&self.0))
     }
 
     fn add(&self, due: Instant, waker: &Waker) {

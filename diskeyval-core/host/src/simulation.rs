@@ -1,0 +1,28 @@
+//! The adapter of the simulator: the turns, inbox, local reads and handles of a real node, on simulated time and without threads.
+//! `diskeyval-core` does not re-export this module.
+//!
+//! ```text
+//! simulator: inputs ──▶ Driver ──▶ Turns ──▶ Driver ──▶ simulator: messages, disk operations, what the program has got
+//! ```
+
+mod context;
+mod driver;
+mod timers;
+
+pub use context::{Call, Context, LocalRead};
+pub use driver::{Asked, Driver, Output};
+
+use crate::Handle;
+
+/// Answers `GET /ready`.
+///
+/// # Errors
+/// The text of any answer but `200 OK`.
+pub async fn ready(node: &Handle) -> Result<(), String> {
+    crate::ports::monitor::ready(node).await
+}
+
+/// Answers the command `health`.
+pub async fn health(node: &Handle) -> String {
+    crate::command::health(node.is_client(), |key, read| node.get_with(key, read), || node.status()).await
+}

@@ -1,0 +1,137 @@
+//! What the tasks of a simulated process use: a handle, a clock and timers.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_proto::{Instant, Limits, Read, Request, Ticket, Versioned};
+
+use super::timers::{Simulated, Timers};
+use crate::api::handle::{DropWatch, reset_yields};
+use crate::{Handle, InboxMessage, Link, NodeInfo, TimeSource};
+
+/// The handle, the clock and the timers of one process.
+#[derive(Clone)]
+pub struct Context {
+    handle: Handle,
+    /// What the clock shows, in nanoseconds.
+    time: Arc<AtomicU64>,
+    timers: Timers,
+    is_woken: Arc<AtomicBool>,
+}
+
+/// A request that a task has sent.
+pub struct Call {
+    /// The number by which the simulator knows the request.
+    pub ticket: Ticket,
+    /// The request.
+    pub request: Request,
+    /// Its time limit.
+    pub budget: Duration,
+    watch: DropWatch,
+}
+
+impl Call {
+    /// Returns `true` if the task no longer waits for the answer.
+    pub fn is_dropped(&self) -> bool {
+        self.watch.is_dropped()
+    }
+}
+
+/// A read that a handle has answered without the driver: the key, the freshness that was asked for, and the result.
+pub type LocalRead = (Bytes, Read, Option<Versioned>);
+
+impl Context {
+    /// Creates the context of a process. Its reads and writes take `budget` at most.
+    pub fn new(about: NodeInfo, limits: &Limits, budget: Duration) -> Context {
+        let (time, timers) = (Arc::<AtomicU64>::default(), Timers::default());
+        let runtime = Simulated { clock: TimeSource::Simulated(time.clone()), timers: timers.clone() };
+        // The simulator looks into the inbox.
+        let link = Link::new(about, limits, None, runtime, || ()).with_read_log();
+        Context { handle: Handle::new(Arc::new(link), budget), time, timers, is_woken: Arc::default() }
+    }
+
+    /// Returns the handle of the node or client.
+    pub fn handle(&self) -> &Handle {
+        &self.handle
+    }
+
+    pub(super) fn clock(&self) -> TimeSource {
+        TimeSource::Simulated(self.time.clone())
+    }
+
+    /// Sets the clock.
+    pub fn set_time(&self, now: Instant) {
+        self.time.store(now.as_nanos(), Ordering::Relaxed);
+    }
+
+    /// Wakes the tasks whose timers have ended. Call this before tasks are polled.
+    pub fn fire_timers(&self) {
+        // A run must not depend on what its thread has run before.
+        reset_yields();
+        self.timers.wake(self.handle.now());
+    }
+
+    /// Returns when the first timer ends.
+    pub fn next_timer(&self) -> Option<Instant> {
+        self.timers.first()
+    }
+
+    /// Returns the flag that the wakers of tasks set.
+    pub fn woken_flag(&self) -> Arc<AtomicBool> {
+        self.is_woken.clone()
+    }
+
+    /// Returns `true` if a task was woken since the last call, or if there are [new calls](Context::new_calls).
+    pub fn needs_poll(&self) -> bool {
+        let is_new = |message: &InboxMessage<_>| match message {
+            InboxMessage::Request { reply, .. } => crate::Promise::ticket(reply).is_none(),
+            _ => false,
+        };
+        // Only tasks share the flag.
+        Arc::strong_count(&self.is_woken) > 1
+            && self.is_woken.swap(false, Ordering::Relaxed)
+                | self.handle.link().inbox.edit(|messages| messages.iter().any(is_new))
+    }
+
+    /// Returns the requests in the inbox that have no ticket yet. `admit` gives each a ticket, or has it dropped, and may shorten its
+    /// time limit.
+    pub fn new_calls(&self, mut admit: impl FnMut(&Request, &mut Duration) -> Option<Ticket>) -> Vec<Call> {
+        let (mut calls, mut stops_listening) = (Vec::new(), false);
+        let is_refused = |message: &mut InboxMessage<_>| match message {
+            InboxMessage::Request { request, budget, reply } if crate::Promise::ticket(reply).is_none() => {
+                let Some(ticket) = admit(request, budget) else { return true };
+                let watch = reply.follow(ticket);
+                calls.push(Call { ticket, request: request.clone(), budget: *budget, watch });
+                false
+            }
+            InboxMessage::Listen { changes: false } => {
+                stops_listening = true;
+                false
+            }
+            _ => false,
+        };
+        let inbox = &self.handle.link().inbox;
+        // Dropping a request may send another one, so the inbox must be unlocked by then.
+        drop(inbox.edit(|messages| messages.extract_if(.., is_refused).collect::<Vec<_>>()));
+        // The checkers expect every change after the first that a node has reported.
+        if stops_listening {
+            inbox.listen(true);
+        }
+        calls
+    }
+
+    /// Takes the reads that were answered without the driver.
+    pub fn local_reads(&self) -> Vec<LocalRead> {
+        self.handle.link().take_read_log()
+    }
+
+    /// Returns the numbers of the valid leases that the program has, by themselves or with a lock.
+    pub fn held_leases(&self) -> Vec<u64> {
+        let link = self.handle.link();
+        let mut held = link.held_leases();
+        held.retain(|number| link.published.read(|state| !state.lease_left(*number).is_zero()));
+        held
+    }
+}
