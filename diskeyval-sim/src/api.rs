@@ -1,4 +1,6 @@
 //! Simulations of the programs of users.
 
 pub mod builder;
+#[doc(hidden)]
+pub mod replicas;
 pub mod testing;

@@ -6,6 +6,7 @@
 mod aims;
 mod byzantine;
 mod clients;
+mod cue;
 mod disks;
 mod events;
 mod faults;
@@ -15,10 +16,12 @@ mod load;
 mod members;
 mod node;
 mod options;
+mod probes;
 mod process_runs;
 mod programs;
 mod queries;
 mod recoveries;
+mod replicas;
 mod steps;
 mod turn;
 mod unhashed;
@@ -46,11 +49,13 @@ use aims::Aim;
 use byzantine::ByzantinePeer;
 pub(crate) use clients::CLIENTS_OF_TESTS;
 use clients::Client;
+use cue::Cue;
 use events::{Due, Undo};
 pub(crate) use guests::{Guests, Watchers};
 pub(crate) use load::{KEYS_OF_A_BATCH, LOAD_PREFIX};
 use node::Node;
-pub(crate) use options::{DRIFT, limits, node_id};
+pub(crate) use options::{DRIFT, limits, limits_of, node_id};
+pub(crate) use replicas::{Environment, Fleet};
 pub(crate) use steps::Upcoming;
 use unhashed::Unhashed;
 
@@ -74,6 +79,8 @@ pub(crate) struct State<G: ?Sized> {
     // The processes.
     nodes: Vec<Node>,
     names: Unhashed<Vec<NodeId>>,
+    /// The replicas that the nodes are, in a run with discovery.
+    pub(crate) fleet: Fleet,
     /// The nodes with inputs to handle, in order.
     ready: Vec<usize>,
     /// The clients outside the cluster.
@@ -84,6 +91,9 @@ pub(crate) struct State<G: ?Sized> {
     /// Rises when the recovery phase begins. Ends of faults that were scheduled in an earlier phase are
     /// ignored.
     phase: u32,
+    cue: Cue,
+    /// When the last fault that has begun ends.
+    disturbed_until: Unhashed<Time>,
     aims: Vec<Aim>,
     /// The sets of voters that were requested, and until when each may still be put in force.
     asked_for: Vec<(Time, Vec<NodeId>)>,
@@ -99,7 +109,7 @@ pub(crate) struct State<G: ?Sized> {
     own_answers: BTreeMap<Ticket, Option<Answer>>,
 
     // The results.
-    conduct: Conduct,
+    pub(crate) conduct: Conduct,
     violation: Option<Violation>,
     pub(crate) coverage: Unhashed<Coverage>,
     hash: Unhashed<Xxh3>,
@@ -115,20 +125,25 @@ impl<G: Guests> State<G> {
     /// Creates a world in which nothing has happened yet. The plan was checked.
     pub(crate) fn new(plan: &Plan, mut guests: G) -> State<G> {
         let Setting { delay, torn, buffer, election_timeout, .. } = plan.setting;
+        let variants = Variants::of(plan);
         State {
+            conduct: Conduct::new(election_timeout, options::handover(&variants)),
             setting: Unhashed(plan.setting.clone()),
-            variants: Unhashed(Variants::of(plan)),
-            steps: Unhashed(plan.deeds.iter().filter_map(|deed| Step::of(deed, &plan.setting)).collect()),
+            variants: Unhashed(variants),
+            steps: Unhashed(Step::all_of(plan)),
             noise: Unhashed(plan.setting.choices()),
             now: Time(0),
             queue: Queue::new(),
             network: Network::new(Links { delay, torn, buffer }),
             nodes: Vec::new(),
             names: Unhashed::default(),
+            fleet: Fleet::default(),
             ready: Vec::new(),
             clients: Vec::new(),
             byzantine_peers: Vec::new(),
             phase: 0,
+            cue: Cue::NotYet,
+            disturbed_until: Unhashed::default(),
             aims: Vec::new(),
             asked_for: Vec::new(),
             has_forgotten: false,
@@ -136,7 +151,6 @@ impl<G: Guests> State<G> {
             wishes: Unhashed::default(),
             next_ticket: 0,
             own_answers: BTreeMap::new(),
-            conduct: Conduct::new(election_timeout),
             violation: None,
             coverage: Unhashed::default(),
             hash: Unhashed(Xxh3::new()),
@@ -151,14 +165,15 @@ impl<G: Guests> State<G> {
 impl<'w> World<'w> {
     /// Starts the nodes and schedules everything in the plan.
     pub(crate) fn begin(&mut self) {
-        let hosts: Vec<String> = (0..self.setting.nodes).map(options::host_of).collect();
+        let fixed = if self.variants.discovery.is_some() { 0 } else { self.setting.nodes };
+        let hosts: Vec<String> = (0..fixed).map(options::host_of).collect();
         for (node, host) in hosts.iter().enumerate() {
             let options = options::of_member(&self.setting, &self.variants, node, &hosts);
             self.add_node(node_id(self.setting.namesake(node)), options, host.clone());
         }
         self.variants.outside_clients.clone().into_iter().for_each(|client| self.add_client(client));
-        for step in 0..self.steps.len() {
-            self.schedule_in(self.steps[step].at, Due::Step(step));
+        if fixed > 0 {
+            self.begin_steps();
         }
         self.with_program(|program, hands| program.begin(hands));
         for node in 0..self.nodes.len() {
@@ -167,6 +182,7 @@ impl<'w> World<'w> {
                 None => self.start(node),
             }
         }
+        self.variants.discovery.into_iter().for_each(|discovery| self.begin_replicas(discovery));
     }
 
     /// Adds a node with an empty disk, and does not start it. Returns its number.
@@ -174,7 +190,7 @@ impl<'w> World<'w> {
         let mut clock = Clock::new(self.noise.below(1 << 42));
         if self.setting.lease {
             // Leases tolerate the difference between the fastest and the slowest clock.
-            clock.set_rate(Time(0), self.noise.between(960, 1040));
+            clock.set_rate(self.now, self.noise.between(960, 1040));
         }
         self.nodes.push(Node::new(options, host, clock));
         self.names.push(id);

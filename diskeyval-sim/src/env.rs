@@ -2,5 +2,6 @@
 
 pub(crate) mod clock;
 pub(crate) mod disk;
+pub(crate) mod dns;
 pub(crate) mod network;
 pub(crate) mod queue;

@@ -43,8 +43,7 @@ pub mod conformance;
 
 #[cfg(feature = "testing")]
 #[doc(hidden)]
-pub mod replicas;
-
+pub use api::replicas;
 pub use checker::history::History;
 pub use checker::report::{Report, check};
 pub use checker::{history, linear, lines, report};

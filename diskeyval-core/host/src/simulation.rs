@@ -10,6 +10,7 @@ mod driver;
 mod timers;
 
 pub use context::{Call, Context, LocalRead};
+pub use diskeyval_proto::internal::{HANDOVER_LIMIT, node_of_superblock};
 pub use driver::{Asked, Driver, Output};
 
 use crate::Handle;

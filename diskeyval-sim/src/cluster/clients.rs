@@ -352,6 +352,10 @@ impl World<'_> {
         let Some(client) = self.clients.iter().position(|client| client.number == number) else { return };
         let now = self.now;
         self.conduct.upgrades.needs_new_entries();
+        self.count_during_change([
+            Some("during a founding: a remote client asks"),
+            Some("during a replacement: a remote client asks"),
+        ]);
         self.check(|checker| checker.client_asked(now, number, ticket, request));
         self.clients[client].is_ready = true;
         self.schedule(now, Due::Nothing);
@@ -363,6 +367,9 @@ impl World<'_> {
         });
         let (now, number) = (self.now, self.clients[client].number);
         self.coverage.count_client_answer(answer);
+        if matches!(answer, Answer::Batched(Ok(_)) | Answer::Read(Ok(_))) {
+            self.count_during_change([None, Some("during a replacement: a remote client is served")]);
+        }
         self.check(|checker| checker.client_answered(now, number, ticket, answer));
         self.pass_client_answer(ticket, answer);
     }

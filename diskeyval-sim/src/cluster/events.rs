@@ -27,7 +27,13 @@ pub(super) enum Due {
     },
     /// Only causes a step.
     Nothing,
+    /// A replica looks up the name.
+    Resolve {
+        node: usize,
+        life: u32,
+    },
     Step(usize),
+    EndOfFaults,
     Load(Load),
     Undo(u32, Undo),
     ByzantineStep(usize),
@@ -81,6 +87,8 @@ impl World<'_> {
             Due::Network(due) => self.with_network(|network, now, _| network.happen(now, due)),
             Due::Dialled { node, life, dial, to } => self.dialled(node, life, dial, to),
             Due::Disk { node, life } => self.disk_completes(node, life),
+            Due::Resolve { node, life } => self.resolve_name(node, life),
+            Due::EndOfFaults => self.end_faults(),
             Due::Step(step) => self.take_step(step),
             Due::Load(load) => self.go_on_with(load),
             Due::Undo(phase, undo) if phase == self.phase => self.undo(undo),

@@ -9,8 +9,9 @@ use diskeyval_host::simulation::Driver;
 use super::aims::Aim;
 use super::load::Load;
 use super::process_runs::Death;
-use super::{Due, Time, Undo, World};
+use super::{Due, Time, Undo, World, options};
 use crate::env::clock::{Clock, PROPER};
+use crate::env::disk::Disk;
 use crate::env::network::Far;
 use crate::schedule::plan::Target;
 use crate::schedule::steps::{Action, Injection, StepKind, Victim};
@@ -32,32 +33,49 @@ impl World<'_> {
     pub(super) fn take_step(&mut self, step: usize) {
         match self.steps[step].what.clone() {
             _ if self.phase > 0 => {}
-            StepKind::Ask(ask) => self.with_program(|program, hands| program.planned(hands, &ask)),
+            StepKind::Ask(mut ask) => {
+                // A client whose node is down asks another.
+                let places = self.places();
+                let mut nodes = places.iter().cycle().skip(ask.node).take(places.len());
+                if self.variants.discovery.is_some() {
+                    let Some(node) = nodes.find(|node| self.is_up(**node)) else { return };
+                    ask.node = *node;
+                }
+                self.with_program(|program, hands| program.planned(hands, &ask));
+            }
             StepKind::Fault(injection) => self.inject(injection),
         }
     }
 
-    fn resolve(&self, Victim { target, fallback }: Victim) -> usize {
-        let fallback = fallback % self.nodes.len();
+    fn resolve(&self, Victim { target, fallback }: Victim, places: &[usize]) -> usize {
+        let fallback = places[fallback % places.len()];
         match target {
-            Target::Node(node) => node,
+            Target::Node(place) => places[place % places.len()],
             Target::Leader => self.leader().map_or(fallback, |(node, _)| node),
             Target::Candidate => {
                 let stands = |node: &usize| {
                     let role = self.vitals(*node).map(|vitals| vitals.role);
                     matches!(role, Some(RoleName::PreCandidate | RoleName::Candidate))
                 };
-                let candidate = (0..self.nodes.len()).find(stands);
+                let candidate = places.iter().copied().find(stands);
                 candidate.or_else(|| self.leader().map(|(node, _)| node)).unwrap_or(fallback)
             }
         }
     }
 
     fn inject(&mut self, Injection { name: kind, action, one, other, group, lasting }: Injection) {
-        let (one, other) = (self.resolve(one), self.resolve(other));
-        let group: Vec<usize> = (0..self.nodes.len()).filter(|node| group & (1 << node) != 0).collect();
+        let places = self.places();
+        if places.is_empty() {
+            return;
+        }
+        let (one, other) = (self.resolve(one, &places), self.resolve(other, &places));
+        let is_in_group = |(place, _): &(usize, usize)| group & (1 << (place % self.setting.nodes)) != 0;
+        let group: Vec<usize> =
+            places.into_iter().enumerate().filter(is_in_group).map(|(_, node)| node).collect();
         let is_split = |from: usize, to: usize| group.contains(&from) != group.contains(&to);
         self.coverage.count_fault(kind);
+        self.count_during_change(during_change(action));
+        self.see_fault();
         match action {
             Action::Crash => self.die(one, Death::Crash, lasting),
             Action::Vanish => self.die(one, Death::Vanish, lasting),
@@ -70,6 +88,7 @@ impl World<'_> {
             Action::Wipe => self.wipe(one, lasting),
             Action::Stop => self.stop(one, lasting),
             Action::Freeze => self.freeze(one, lasting),
+            Action::Reschedule => self.reschedule(one, lasting),
             Action::OldProgram => self.run_old_program(one, lasting),
 
             Action::Partition => self.block_for(is_split, lasting),
@@ -146,13 +165,24 @@ impl World<'_> {
         match undo {
             Undo::Restart(node) => self.start(node),
             Undo::Thaw(node) => self.thaw(node),
-            Undo::Unblock(pairs) => self.with_network(|network, now, _| network.unblock(now, &pairs)),
-            Undo::Rejoin(node) => self.with_network(|network, now, _| network.rejoin(now, node)),
-            Undo::LinkSpeed(from, to) => self.network.set_slower(from, to, Duration::ZERO),
-            Undo::FarLink(node) => self.move_back(node),
-            Undo::DiskRoom(node) => self.nodes[node].disk.set_full(false),
-            Undo::DiskSpeed(node) => self.nodes[node].disk.set_slower(Duration::ZERO),
-            Undo::ClockRate(node) => self.change_clock(node, |clock, at| clock.set_rate(at, PROPER)),
+            // A fault of a machine outlives the id of its node.
+            Undo::Unblock(mut pairs) => {
+                pairs.iter_mut().for_each(|pair| *pair = (self.current(pair.0), self.current(pair.1)));
+                self.with_network(|network, now, _| network.unblock(now, &pairs));
+            }
+            Undo::Rejoin(node) => {
+                let node = self.current(node);
+                self.with_network(|network, now, _| network.rejoin(now, node));
+            }
+            Undo::LinkSpeed(from, to) => {
+                self.network.set_slower(self.current(from), self.current(to), Duration::ZERO)
+            }
+            Undo::FarLink(node) => self.move_back(self.current(node)),
+            Undo::DiskRoom(node) => self.disk_of(node).set_full(false),
+            Undo::DiskSpeed(node) => self.disk_of(node).set_slower(Duration::ZERO),
+            Undo::ClockRate(node) => {
+                self.change_clock(self.current(node), |clock, at| clock.set_rate(at, PROPER))
+            }
             Undo::Cut(one, other) => self.cut(one, other),
             Undo::Flap(node, _) if self.leader().is_some_and(|(leader, _)| leader == node) => {}
             Undo::Flap(node, peer) => self.cut(node, peer),
@@ -171,8 +201,16 @@ impl World<'_> {
     }
 
     pub(super) fn undo_in(&mut self, after: Duration, undo: Undo) {
+        if !matches!(undo, Undo::MustHaveStopped(_) | Undo::Exit { .. }) {
+            *self.disturbed_until = self.disturbed_until.max(self.now + after);
+        }
         let phase = self.phase;
         self.schedule_in(after, Due::Undo(phase, undo));
+    }
+
+    fn disk_of(&mut self, node: usize) -> &mut Disk {
+        let node = self.current(node);
+        &mut self.nodes[node].disk
     }
 
     // The network.
@@ -268,6 +306,9 @@ impl World<'_> {
     /// admitted again only by a majority of members that still have theirs, so there must be such a majority
     /// without it.
     pub(crate) fn can_lose_state(&self, node: usize) -> bool {
+        if self.variants.discovery.is_some() {
+            return self.keeps_majority_of_replicas(Some(node));
+        }
         if self.setting.reshape.is_some() {
             return self.can_lose_state_during_changes(node);
         }
@@ -283,7 +324,7 @@ impl World<'_> {
     /// incarnation. Such a node can lose its disk without harm.
     pub(super) fn is_unbound(&self, node: usize) -> bool {
         // While the members change, a node that is down may know of a binding.
-        if self.setting.reshape.is_some() {
+        if self.setting.reshape.is_some() || self.variants.discovery.is_some() {
             return false;
         }
         let others = self.nodes.iter().filter(|this| !this.forces_new_cluster);
@@ -301,14 +342,25 @@ impl World<'_> {
         if !self.is_up(node) || self.setting.memory && !self.can_lose_state(node) {
             return;
         }
-        self.say(&[node], || format!("{} is asked to stop", name(node)));
+        self.ask_to_stop(node, Request::Stop, lasting);
+    }
+
+    /// Sends a node that is up a request to stop or to leave.
+    pub(super) fn ask_to_stop(&mut self, node: usize, request: Request, lasting: Duration) {
+        let leaves = matches!(request, Request::Leave);
+        self.say(&[node], || format!("{} is asked to {}", name(node), if leaves { "leave" } else { "stop" }));
+        // Without a directory, nothing can come back.
+        if leaves || self.setting.memory {
+            self.conduct.replicas.is_asked_to_leave();
+        }
+        let handover = options::handover(&self.variants);
         self.nodes[node].stopping = true;
         self.nodes[node].stopped = self.nodes[node].driver.as_ref().is_some_and(Driver::has_ended);
         self.conduct.stops.is_asked(node, self.nodes[node].clock.reckon(self.now));
-        self.ask(node, Request::Stop, STOP_WITHIN);
-        self.undo_in(self.setting.election_timeout * 5 / 2, Undo::MustHaveStopped(node));
+        self.ask(node, request, handover + STOP_WITHIN);
+        self.undo_in(handover + self.setting.election_timeout * 5 / 2, Undo::MustHaveStopped(node));
         let life = self.nodes[node].life;
-        self.undo_in(STOP_WITHIN, Undo::Exit { node, life, lasting });
+        self.undo_in(handover + STOP_WITHIN, Undo::Exit { node, life, lasting });
     }
 
     /// Asks a node to transfer leadership away from the current leader, if there is another node.
@@ -351,7 +403,7 @@ impl World<'_> {
         self.undo_in(Duration::from_millis(1), Undo::Exit { node, life, lasting });
     }
 
-    pub(super) fn freeze(&mut self, node: usize, lasting: Duration) {
+    pub(crate) fn freeze(&mut self, node: usize, lasting: Duration) {
         if self.is_up(node) && !self.nodes[node].frozen {
             self.nodes[node].frozen = true;
             self.nodes[node].thawed_at = Time(u64::MAX);
@@ -399,4 +451,25 @@ impl World<'_> {
         this.wakes_at = None;
         self.set_alarm(node);
     }
+}
+
+/// Returns the names under which a fault is counted during a founding, and during a replacement.
+fn during_change(action: Action) -> [Option<&'static str>; 2] {
+    match action {
+        Action::PowerCut { .. } => ["during a founding: power cut", "during a replacement: power cut"],
+        Action::OneWay | Action::Mute => {
+            ["during a founding: one-way cut", "during a replacement: one-way cut"]
+        }
+        Action::ClockRate { .. } | Action::ClockStep { .. } => {
+            ["during a founding: clock fault", "during a replacement: clock fault"]
+        }
+        Action::SlowDisk { .. }
+        | Action::StalledDisk
+        | Action::FullDisk
+        | Action::FailedSync
+        | Action::FailedWrite
+        | Action::FailedRead { .. } => ["during a founding: disk fault", "during a replacement: disk fault"],
+        _ => return [None; 2],
+    }
+    .map(Some)
 }

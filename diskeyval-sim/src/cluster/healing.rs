@@ -58,26 +58,15 @@ impl World<'_> {
             let this = &mut self.nodes[node];
             this.old_until =
                 if may_stay_old && this.is_old { Time(u64::MAX) } else { this.old_until.min(self.now) };
-            self.nodes[node].disk.heal(self.now);
-            let life = self.nodes[node].life;
-            self.schedule(self.now, Due::Disk { node, life });
-            self.change_clock(node, |clock, at| clock.heal(at));
+            self.heal_machine(node);
             self.thaw(node);
         }
         for node in 0..self.nodes.len() {
-            // A short read looks like damage. The next start reads everything again.
             let this = &self.nodes[node];
-            let is_misled = this.engine().is_some_and(|engine| {
-                !this.opened && matches!(engine.status().standing, Standing::Damaged(_))
-            });
             // A damaged node that may be a member in the end has to detect the damage now, not when it leads
             // later.
             let finds_out = self.setting.reshape.is_some() && this.has_damaged_disk;
-            if this.stopping
-                || this.is_old && !may_stay_old
-                || finds_out
-                || is_misled && !this.has_damaged_disk
-            {
+            if this.stopping || this.is_old && !may_stay_old || finds_out || self.is_misled(node) {
                 self.kill(node, Death::Process);
             }
         }
@@ -117,6 +106,27 @@ impl World<'_> {
             self.treat_rest(node, &core);
         }
         core
+    }
+
+    /// Ends the faults of a node's disk and clock.
+    pub(super) fn heal_machine(&mut self, node: usize) {
+        self.nodes[node].disk.heal(self.now);
+        let life = self.nodes[node].life;
+        self.schedule(self.now, Due::Disk { node, life });
+        self.change_clock(node, |clock, at| clock.heal(at));
+    }
+
+    /// Returns whether a node has taken a short read for damage. The next start reads everything again.
+    pub(super) fn is_misled(&self, node: usize) -> bool {
+        let this = &self.nodes[node];
+        let is_damaged =
+            |engine: &diskeyval_core::Engine| matches!(engine.status().standing, Standing::Damaged(_));
+        !this.opened && !this.has_damaged_disk && this.engine().is_some_and(is_damaged)
+    }
+
+    /// Ends the steady writes and all faults of a run with discovery, which are over by now.
+    pub(crate) fn end_fault_phase(&mut self) {
+        self.phase += 1;
     }
 
     /// Returns whether a node is needed before it has received an entry: it runs, and all members of the core

@@ -17,11 +17,26 @@ pub(crate) const KEYS_OF_A_BATCH: u32 = 1000;
 /// The shortest pause between two steps of a load. Faster writes arrive together, as from a pipeline.
 const PAUSE: Duration = Duration::from_millis(10);
 
+/// The pause between two steady writes.
+const STEADY_PAUSE: Duration = Duration::from_millis(200);
+
 /// What is left of a workload.
 #[derive(Clone, Copy, Hash)]
 pub(super) enum Load {
-    Writes { node: usize, until: Time, rate: u32, size: u32, keys: u32 },
-    Burst { node: usize, left: u32, ttl: Duration },
+    Writes {
+        node: usize,
+        until: Time,
+        rate: u32,
+        size: u32,
+        keys: u32,
+    },
+    Burst {
+        node: usize,
+        left: u32,
+        ttl: Duration,
+    },
+    /// A write at a replica that is ready, for the whole run.
+    Steady,
 }
 
 impl World<'_> {
@@ -44,6 +59,19 @@ impl World<'_> {
                 let keys = left.min(KEYS_OF_A_BATCH);
                 self.write_short_lived(node, keys, ttl.clamp(PAUSE, Duration::from_secs(3600)));
                 self.schedule_in(PAUSE, Due::Load(Load::Burst { node, left: left - keys, ttl }));
+            }
+            Load::Steady => {
+                let mut ready: Vec<usize> =
+                    self.running(0).into_iter().map(|replica| self.node_of(replica)).collect();
+                ready.retain(|node| {
+                    self.nodes[*node].driver.as_ref().is_some_and(|it| it.context().handle().ready())
+                });
+                if !ready.is_empty() {
+                    let node = *self.noise.pick(&ready);
+                    self.write_value(node, self.own_answers.len() % 16, 0);
+                }
+                self.judge(self.conduct.replicas.check_pause(self.now));
+                self.schedule_in(STEADY_PAUSE, Due::Load(load));
             }
             Load::Writes { .. } | Load::Burst { .. } => {}
         }

@@ -23,8 +23,11 @@ impl World<'_> {
         format!("{}:1", self.nodes[node].host)
     }
 
-    /// Returns where each node listens.
+    /// Returns where each node listens, or the name of all replicas.
     pub(super) fn hosts(&self) -> Vec<String> {
+        if self.variants.discovery.is_some() {
+            return vec![options::NAME.into()];
+        }
         self.nodes.iter().map(|node| node.host.clone()).collect()
     }
 
@@ -112,7 +115,7 @@ impl World<'_> {
 
     /// Records the members in the log of a node, for when it is down.
     pub(super) fn see_members(&mut self, node: usize) {
-        if self.setting.reshape.is_none() {
+        if self.setting.reshape.is_none() && self.variants.discovery.is_none() {
             return;
         }
         if self.has_own_cluster(node) {
@@ -132,6 +135,7 @@ impl World<'_> {
             (true, false) => "members: with learners",
             (true, true) => "members: only voters",
         });
+        self.see_members_of_replica(node);
     }
 
     /// Returns whether the requested voters still have a majority if `node` loses its state, too.

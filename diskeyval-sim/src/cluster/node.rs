@@ -19,6 +19,8 @@ pub(super) struct Node {
     pub(super) about: Unhashed<NodeInfo>,
     /// Where it listens.
     pub(super) host: String,
+    /// The replica that it is, or was.
+    pub(super) replica: Option<usize>,
     pub(super) clock: Clock,
     pub(super) disk: Disk,
     pub(super) log: Log,
@@ -79,6 +81,7 @@ impl Node {
             settings,
             about: Unhashed(about),
             host,
+            replica: None,
             clock,
             disk: Disk::default(),
             log: Log::default(),

@@ -1,8 +1,11 @@
 //! The options of simulated nodes.
 
+use core::time::Duration;
+
 use diskeyval_core::host::NodeInfo;
-use diskeyval_core::{Config, Limits, NodeId, Persistence, Settings};
+use diskeyval_core::{Address, Config, Limits, NodeId, Persistence, Settings};
 use diskeyval_host::SettingsExt;
+use diskeyval_host::simulation::HANDOVER_LIMIT;
 
 use super::clients;
 use crate::schedule::plan::Setting;
@@ -33,6 +36,29 @@ pub(crate) fn limits(log_bytes: usize) -> Limits {
     limits
 }
 
+/// Returns the limits of the nodes of a run. Replicas probe each other, so they need more connections.
+pub(crate) fn limits_of(setting: &Setting, variants: &Variants) -> Limits {
+    let mut limits = limits(setting.log_bytes);
+    if variants.discovery.is_some() {
+        let usual = Limits::default();
+        (limits.max_strangers, limits.max_per_identity) = (usual.max_strangers, usual.max_per_identity);
+    }
+    limits
+}
+
+/// Returns how long a node that is asked to stop may look for a successor.
+pub(super) fn handover(variants: &Variants) -> Duration {
+    variants.discovery.map_or(Duration::ZERO, |_| HANDOVER_LIMIT)
+}
+
+/// The name that lists all replicas.
+pub(super) const NAME: &str = "replicas";
+
+/// Returns the address of a node on a host.
+pub(super) fn address_at(host: &str) -> Address {
+    Address::new(host, 1).expect("an address")
+}
+
 /// Returns the host on which a node listens at first.
 pub(super) fn host_of(node: usize) -> String {
     format!("host-{}", node + 1)
@@ -52,11 +78,26 @@ pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hos
         config = config.peer(node_id(peer).as_str(), &hosts[peer], 1).expect("a good name");
     }
     config.join = node >= founders;
+    config.leader_priority = variants.priority_of(node);
+    complete(config, setting, variants, node)
+}
+
+/// Returns the options of a replica with discovery. They are the same for all, and the id is what a process would draw or read.
+pub(super) fn of_replica(setting: &Setting, variants: &Variants, id: &NodeId) -> Options {
+    let discovery = variants.discovery.expect("only such runs have replicas");
+    let mut config = Config::discover(&address_at(NAME).to_string()).expect("a name");
+    config.node_id = id.clone();
+    config.founding_grace = discovery.patience() / 10;
+    config.rpc_timeout = (config.rpc_timeout / discovery.haste).max(Duration::from_secs(1));
+    config.discovery.iter_mut().for_each(|options| options.replace_after = discovery.patience());
+    complete(config, setting, variants, 0)
+}
+
+fn complete(mut config: Config, setting: &Setting, variants: &Variants, node: usize) -> Options {
     config.election_timeout = setting.election_timeout;
     config.heartbeat = setting.heartbeat;
-    config.leader_priority = variants.priority_of(node);
     config.max_clock_drift = (setting.lease && variants.allows_leases(node)).then_some(DRIFT);
-    config.limits = limits(setting.log_bytes);
+    config.limits = limits_of(setting, variants);
     config.limits.state_bytes = variants.quota_of(node);
     config.clients = variants
         .outside_clients

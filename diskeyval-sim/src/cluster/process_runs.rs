@@ -26,6 +26,8 @@ pub(crate) enum Death {
     Vanish,
     /// The disk is lost, too.
     Wipe,
+    /// The same, and its peers are not notified.
+    Loss,
 }
 
 /// The jitters of the nodes in an exact run, in per mille. Further nodes begin again with the first.
@@ -34,9 +36,7 @@ const JITTERS: [u16; 7] = [0, 300, 600, 900, 150, 450, 750];
 impl World<'_> {
     /// Starts a node with what is on its disk.
     pub(crate) fn start(&mut self, node: usize) {
-        if self.is_up(node) {
-            return;
-        }
+        let Some(node) = self.node_to_start(node).filter(|node| !self.is_up(*node)) else { return };
         let now = self.now;
         let seed = Seed::from_u64(self.noise.below(u64::MAX));
         let this = &mut self.nodes[node];
@@ -94,6 +94,7 @@ impl World<'_> {
         let now = self.now;
         self.conduct.intruders.process_ended(self.vitals(node).map_or(Term(0), |vitals| vitals.term));
         self.conduct.crashed(node);
+        let is_silent = matches!(death, Death::Vanish | Death::Loss);
         let this = &mut self.nodes[node];
         if !this.opened {
             self.coverage.count("disk: crash before the node was open");
@@ -101,7 +102,7 @@ impl World<'_> {
         this.driver = None;
         this.opened = false;
         this.frozen = false;
-        this.silent = death == Death::Vanish;
+        this.silent = is_silent;
         this.stopping = false;
         this.inbox.clear();
         this.wakes_at = None;
@@ -109,7 +110,7 @@ impl World<'_> {
         let power = match death {
             Death::Process => false,
             Death::Crash => self.noise.chance(3, 4),
-            Death::PowerCut | Death::Vanish | Death::Wipe => true,
+            Death::PowerCut | Death::Vanish | Death::Wipe | Death::Loss => true,
         };
         let this = &mut self.nodes[node];
         let Survived { pending, kept } = this.disk.crash(now, power, &mut self.noise);
@@ -119,17 +120,21 @@ impl World<'_> {
             self.coverage.count("crash: unsynced operations still in the page cache");
         }
         this.was_torn = power && kept < pending;
-        let wiped = death == Death::Wipe || self.setting.memory;
+        let wiped = matches!(death, Death::Wipe | Death::Loss) || self.setting.memory;
         if wiped {
             this.disk.wipe();
             this.log = Log::default();
             this.was_member = false;
             this.was_damaged = false;
             this.forces_new_cluster = false;
+            if this.replica.is_some() {
+                // Its id is gone with its state.
+                (this.members, this.incarnation) = (None, None);
+            }
         }
         self.hash_event(3, node as u64, kept as u64);
         self.note(What::Crash { node, wiped });
-        self.with_network(|network, now, _| network.drop_all(now, Party::Node(node), death == Death::Vanish));
+        self.with_network(|network, now, _| network.drop_all(now, Party::Node(node), is_silent));
         self.check(|checker| checker.crashed(now, node, wiped));
         self.with_program(|program, hands| program.down(hands, node));
     }

@@ -25,7 +25,7 @@ impl World<'_> {
             machines: &Seen { nodes: &self.nodes, clients: &self.clients },
             told: self.is_traced,
             at_rest: self.program_has_ended,
-            has_aims: !self.aims.is_empty(),
+            has_aims: !self.aims.is_empty() || self.variants.discovery.is_some(),
             choices: &mut self.noise,
             next_ticket: &mut self.next_ticket,
             wishes: &mut self.wishes,
@@ -61,7 +61,10 @@ impl World<'_> {
                 Wish::Say { node, text } => self.note(What::Event { node, text }),
                 Wish::AddClient(client) => self.add_client(client),
                 Wish::Stop(node) => self.stop(node, RESTART),
-                Wish::Holds { place, ttl, step } => self.aim_at_holder(place, ttl, step),
+                Wish::Holds { place, ttl, step } => {
+                    self.count_during_change([None, Some("during a replacement: a lock or lease is held")]);
+                    self.aim_at_holder(place, ttl, step);
+                }
                 Wish::Dropped(Place::Node(node), ticket) if self.is_up(node) => {
                     let now = self.now;
                     self.check(|checker| checker.dropped(now, node, ticket));
@@ -141,6 +144,12 @@ impl World<'_> {
         if is_write(request) && !self.own_answers.contains_key(&ticket) {
             self.aim_at_write(place, budget);
         }
+        if matches!(request, Request::Lease { .. }) {
+            self.count_during_change([
+                Some("during a founding: a program asks for a lock or lease"),
+                Some("during a replacement: a program asks for a lock or lease"),
+            ]);
+        }
         let now = self.now;
         let Place::Node(node) = place else {
             return self.see_client_request(place.number(), ticket, request);
@@ -172,6 +181,9 @@ impl World<'_> {
     pub(super) fn pass_answer(&mut self, node: usize, ticket: Ticket, answer: &Answer) {
         self.recovery_answered(node, answer);
         self.coverage.count_answer(answer);
+        if matches!(answer, Answer::Written(Ok(_))) {
+            self.conduct.replicas.was_acknowledged(self.now);
+        }
         match self.own_answers.get_mut(&ticket) {
             Some(own) => *own = Some(answer.clone()),
             None => self.with_program(|program, hands| program.answered(hands, node, ticket, answer)),

@@ -13,11 +13,12 @@ use crate::workload::program::Wish;
 const OWN_TICKETS: u64 = 1_000_000_000;
 
 impl World<'_> {
-    /// Returns the live leader of the highest term. A leader that forced a new cluster does not count.
+    /// Returns the live leader of the highest term. One that forced a new cluster, or is of another environment, does not count.
     pub(crate) fn leader(&self) -> Option<(usize, Term)> {
         let leads = |(node, this): (usize, &Node)| {
             let vitals = this.engine()?.vitals();
-            (!self.has_own_cluster(node) && vitals.role == RoleName::Leader).then_some((node, vitals.term))
+            (vitals.role == RoleName::Leader && !self.has_own_cluster(node) && self.is_ours(node))
+                .then_some((node, vitals.term))
         };
         self.nodes.iter().enumerate().filter_map(leads).max_by_key(|(_, term)| *term)
     }

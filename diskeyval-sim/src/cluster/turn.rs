@@ -11,7 +11,7 @@ use super::{World, ask_checkers};
 use crate::env::network::End;
 use crate::rules::conduct::check_synced;
 use crate::trace::notes::What;
-use crate::trace::observe::Turn;
+use crate::trace::observe::{Turn, incarnation};
 use crate::workload::tasks::Place;
 
 /// The results of one turn. The buffers are reused, so that most turns allocate nothing.
@@ -85,6 +85,9 @@ impl World<'_> {
             if matches!(event, Event::Removed) {
                 self.coverage.count("members: a removed node learns of its removal");
             }
+            if let Event::Decision { what, .. } = &event {
+                self.see_decision(node, what);
+            }
             self.with_program(|program, hands| program.event(hands, node, &event));
         }
         scratch.words.clear();
@@ -124,6 +127,9 @@ impl World<'_> {
         let durable = engine.journal_durable();
         if !this.opened {
             let Some(kept) = engine.found().map(<[Record]>::to_vec) else { return };
+            if this.replica.is_some() {
+                this.incarnation = incarnation(&kept);
+            }
             this.opened = true;
             this.durable = durable;
             this.log.open(durable);
@@ -188,6 +194,7 @@ impl World<'_> {
         self.judge(conduct);
         if before != Some(vitals) {
             self.coverage.count_role(role, vitals.role);
+            self.fleet.is_founded |= vitals.commit.0 > 0 && self.is_ours(node);
             self.hash_event(1, (node as u64) << 8 | vitals.role as u64, vitals.term.0);
             self.hash_event(
                 2,

@@ -82,7 +82,8 @@ impl World<'_> {
 
     /// Returns the node that listens at an address.
     pub(super) fn node_at(&mut self, address: &Address) -> Option<usize> {
-        self.nodes.iter().position(|node| node.host == address.host())
+        let listens = |node: &usize| self.nodes[*node].host == address.host() && self.is_present(*node);
+        (0..self.nodes.len()).find(listens).or_else(|| self.any_replica_at(address.host()))
     }
 
     pub(super) fn dial(&mut self, node: usize, dial: DialId, address: &Address, within: Duration) {
@@ -100,9 +101,13 @@ impl World<'_> {
         if self.nodes[node].life != life || !self.is_up(node) {
             return;
         }
-        let (what, why) = match to {
+        let secret = |node: usize| self.environment_of(node).map(|environment| environment.secret);
+        let (what, why) = match to.map(|to| self.current(to)) {
             None => ("dial: silent", DialError::Silent),
             Some(to) if !self.is_up(to) => ("dial: refused", DialError::Refused),
+            Some(to) if secret(to) != secret(node) => {
+                ("dial: refused", DialError::Other("another secret".into()))
+            }
             Some(to) => {
                 self.coverage.count("dial: connected");
                 return self.connect(Party::Node(node), Identity::Node(self.id(node)), dial, to);
@@ -189,7 +194,11 @@ impl World<'_> {
             Party::Byzantine(_) => None,
         };
         if let (Some(one), Some(other)) = (peer(end), peer(end.other())) {
-            self.judge(check_close(one, other, why));
+            let replica = match other {
+                Peer::Node { node, .. } => self.nodes[node].replica.map(|_| &self.names[node]),
+                Peer::Client(_) => None,
+            };
+            self.judge(check_close(one, other, replica, why));
         }
         self.with_network(|network, now, _| network.close(now, end));
     }

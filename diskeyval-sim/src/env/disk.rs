@@ -259,6 +259,11 @@ impl Disk {
         format(0).max(format(4096))
     }
 
+    /// Returns the superblock, as a process would read it.
+    pub(crate) fn superblock(&self) -> Option<Vec<u8>> {
+        Some(self.files.get(&FileName::Superblock)?.read(0, 8192))
+    }
+
     /// Forgets all damage: its node has quarantined the damaged files.
     pub(crate) fn forget_damage(&mut self) {
         (self.is_damaged, self.is_robbed) = (false, false);

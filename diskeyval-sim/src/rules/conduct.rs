@@ -6,6 +6,7 @@ mod intruders;
 mod leaders;
 mod pace;
 mod promises;
+mod replicas;
 mod stops;
 mod upgrades;
 
@@ -21,6 +22,7 @@ use leaders::Leaders;
 use pace::Pace;
 use promises::Votes;
 pub(crate) use promises::check_synced;
+use replicas::Replicas;
 use stops::Stops;
 use upgrades::Upgrades;
 
@@ -36,17 +38,20 @@ pub(crate) struct Conduct {
     pub(crate) leaders: Leaders,
     pub(crate) stops: Stops,
     pub(crate) intruders: Intruders,
+    pub(crate) replicas: Replicas,
 }
 
 impl Conduct {
-    pub(crate) fn new(election_timeout: Duration) -> Conduct {
+    /// A node that is asked to stop may take `handover` to find a successor first.
+    pub(crate) fn new(election_timeout: Duration, handover: Duration) -> Conduct {
         Conduct {
             pace: Pace::default(),
             votes: Votes::default(),
             upgrades: Upgrades::new(election_timeout),
             leaders: Leaders::new(election_timeout),
-            stops: Stops::new(election_timeout * 3 / 2),
+            stops: Stops::new(handover + election_timeout * 3 / 2),
             intruders: Intruders::default(),
+            replicas: Replicas::default(),
         }
     }
 

@@ -149,7 +149,7 @@ struct Disk {
 
 impl Invariants {
     /// Creates checkers for nodes with these names, in the order of their numbers. The first `founders` are
-    /// the initial members.
+    /// the initial members. With discovery, there are none of either: nodes are [added](Checker::added).
     pub fn new(names: &[NodeId], founders: usize, limits: Limits) -> Invariants {
         Invariants {
             clusters: Clusters::new(names, founders),
@@ -366,6 +366,22 @@ impl Invariants {
 }
 
 impl Checker for Invariants {
+    fn added(&mut self, _: Time, _: usize, id: &NodeId, cluster: usize) -> Result<(), Violation> {
+        self.clusters.add_node(id, cluster);
+        self.caps.add_node();
+        self.commit_messages.add_node();
+        self.entries.add_node();
+        self.promises.iter_mut().for_each(Promises::add_node);
+        self.expiry.iter_mut().for_each(Expiry::add_node);
+        self.disks.push(Disk::default());
+        Ok(())
+    }
+
+    fn copied(&mut self, _: Time, from: usize, to: usize) -> Result<(), Violation> {
+        self.clusters.of(to).facts.copied(from, to);
+        Ok(())
+    }
+
     fn started(&mut self, _: Time, node: usize, kept: &[Record]) -> Result<(), Violation> {
         if self.clusters.opens(node, kept, &mut self.findings) {
             (self.disks[node].told, self.disks[node].damaged) = (false, false);

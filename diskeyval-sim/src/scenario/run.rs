@@ -23,7 +23,7 @@ use diskeyval_core::{
 };
 
 use crate::checker::history::History;
-use crate::cluster::{DRIFT, State, Watchers, World, limits, node_id};
+use crate::cluster::{DRIFT, State, Watchers, World, limits_of, node_id};
 use crate::rules::invariants::Invariants;
 use crate::schedule::plan::extra::ExtraSetting;
 use crate::schedule::plan::{Plan, Rest, Setting};
@@ -73,7 +73,7 @@ pub(crate) const OWN_KEY: &str = "last";
 
 /// How long a dial or a dead connection of the fault phase may still delay a node: the time after which an
 /// engine closes a silent connection, and the longest pause before it dials again.
-const RECONNECT: Duration = Duration::from_secs(4);
+pub(super) const RECONNECT: Duration = Duration::from_secs(4);
 
 /// How long a bootstrap may take if some members are silent.
 const FOUNDING: Duration = Duration::from_secs(11);
@@ -106,9 +106,11 @@ pub fn run_without(plan: &Plan, wanted: Wanted<'_>, off: &[&str]) -> Ran {
 /// Returns the checkers for a plan.
 pub(crate) fn invariants(plan: &Plan) -> Invariants {
     let (setting, variants) = (&plan.setting, Variants::of(plan));
-    let names: Vec<NodeId> = (0..setting.nodes).map(|node| node_id(setting.namesake(node))).collect();
+    // Replicas are added during the run.
+    let (fixed, founders) = variants.discovery.map_or((setting.nodes, setting.founders()), |_| (0, 0));
+    let names: Vec<NodeId> = (0..fixed).map(|node| node_id(setting.namesake(node))).collect();
     let quotas: Option<Vec<usize>> = (0..setting.nodes).map(|node| variants.quota_of(node)).collect();
-    let invariants = Invariants::new(&names, setting.founders(), limits(setting.log_bytes))
+    let invariants = Invariants::new(&names, founders, limits_of(setting, &variants))
         .with_quota(quotas.and_then(|quotas| quotas.into_iter().max()))
         .with_bounded_turns(variants.applies_later)
         .with_expiry(setting.election_timeout, plan.has_even_clocks());
@@ -176,6 +178,9 @@ fn go(world: &mut World<'_>) -> Result<(), Violation> {
 
 /// Runs the rest of the fault phase, and the recovery phase.
 pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
+    if let Some(discovery) = world.variants.discovery {
+        return super::platform::run(world, discovery);
+    }
     loop {
         let hostile = world.setting.hostile;
         world.run(Time(0) + hostile, |_| false)?;
@@ -238,22 +243,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
         },
     )?;
     go_on(world, &alone, &bounds)?;
-    world.with_program(|program, hands| program.recovered(hands));
-    world.carry_out_requests();
-    if !world.run(world.now + PATIENCE, World::program_is_done)? {
-        let waits = world.program_waits_for().map(|what| format!("waits for {what}, and "));
-        return Err(too_late(
-            world,
-            "P1",
-            PATIENCE,
-            &format!("the program {}is not finished", waits.unwrap_or_default()),
-        ));
-    }
-    leases::end_with_clients(world, &core, &bounds)?;
-    converge(world, &core, &bounds)?;
-    must(world, "V2", LONGEST_BUDGET, "there is always an unanswered request", |world| {
-        world.has_answered(&core)
-    })?;
+    end_program(world, &core, &bounds)?;
     // A node that is no member in the end may have been in a later term.
     let grown = highest_term(world, &core).saturating_sub(before);
     leaders::needed_few_terms(world, grown)?;
@@ -273,6 +263,37 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     world.finish(&core)
 }
 
+/// Runs the recovery phase of replicas that have mended their cluster.
+pub(super) fn finish_replicas(world: &mut World<'_>, members: &[usize]) -> Result<(), Violation> {
+    let bounds = Bounds::new(&world.setting, false);
+    world.end_fault_phase();
+    world.with_program(|program, hands| program.calm(hands));
+    go_on(world, members, &bounds)?;
+    end_program(world, members, &bounds)?;
+    converge(world, members, &bounds)?;
+    world.finish(members)
+}
+
+/// Waits until the program is done, and all its requests are answered.
+fn end_program(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+    world.with_program(|program, hands| program.recovered(hands));
+    world.carry_out_requests();
+    if !world.run(world.now + PATIENCE, World::program_is_done)? {
+        let waits = world.program_waits_for().map(|what| format!("waits for {what}, and "));
+        return Err(too_late(
+            world,
+            "P1",
+            PATIENCE,
+            &format!("the program {}is not finished", waits.unwrap_or_default()),
+        ));
+    }
+    leases::end_with_clients(world, core, bounds)?;
+    converge(world, core, bounds)?;
+    must(world, "V2", LONGEST_BUDGET, "there is always an unanswered request", |world| {
+        world.has_answered(core)
+    })
+}
+
 /// Runs the steps under load that the settings ask for.
 fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
     for setting in world.variants.extras.clone() {
@@ -288,7 +309,7 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             ExtraSetting::SmallChanges { writes } => {
                 small_changes::make_a_snapshot_due(world, core, bounds, writes)?
             }
-            ExtraSetting::Quota { .. } | ExtraSetting::NoLease { .. } => {}
+            ExtraSetting::Quota { .. } | ExtraSetting::NoLease { .. } | ExtraSetting::Discovery { .. } => {}
         }
     }
     quota::work_goes_on_at_the_quota(world, core, bounds)
@@ -358,14 +379,14 @@ fn must<'w>(
 
 /// Returns the violation of a time limit, with the state of all nodes.
 fn too_late(world: &World<'_>, rule: &'static str, within: Duration, otherwise: &str) -> Violation {
-    let stands = (0..world.setting.nodes).map(|node| stand(world, node)).collect::<Vec<_>>().join("; ");
+    let stands = world.places().into_iter().map(|node| stand(world, node)).collect::<Vec<_>>().join("; ");
     let comes_to = explained(world);
     Violation { rule, what: format!("{otherwise} within {within:?}: {stands}. The nodes report: {comes_to}") }
 }
 
 /// Explains the statuses of all nodes that are up.
 fn explained(world: &World<'_>) -> Explanation {
-    let living = (0..world.setting.nodes).filter_map(|node| world.engine(node));
+    let living = world.places().into_iter().filter_map(|node| world.engine(node));
     explain(&living.map(Engine::status).collect::<Vec<_>>())
 }
 
@@ -412,7 +433,7 @@ fn converge(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<()
         return result;
     }
     // A lease that lives for less than a trip takes is renewed so often that a follower always lacks the last entry.
-    for node in 0..world.setting.nodes {
+    for node in world.places() {
         for handle in world.engine(node).map(Engine::leases).unwrap_or_default() {
             world.ask(node, Request::EndLease { handle }, bounds.request);
         }

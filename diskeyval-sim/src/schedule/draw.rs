@@ -8,8 +8,10 @@ mod budget;
 mod load;
 mod moments;
 pub(crate) mod programs;
+mod replicas;
 mod scenarios;
 
+use core::ops::Range;
 use core::time::Duration;
 
 use crate::schedule::choice::Choices;
@@ -24,6 +26,9 @@ pub const FIRST_UNDER_LOAD: u64 = 1 << 61;
 
 /// The same for the runs with the programs with locks.
 pub(crate) const FIRST_WITH_PROGRAMS: u64 = 1 << 62;
+
+/// The seeds of the runs with discovery.
+pub(crate) const WITH_DISCOVERY: Range<u64> = 1 << 63..(1 << 63) + (1 << 61);
 
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,6 +45,9 @@ pub struct Wishes {
 
 /// Draws the plan of a seed, and keeps it cheap. `wishes` must be possible: 1 to 7 nodes.
 pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
+    if WITH_DISCOVERY.contains(&seed) {
+        return replicas_of(seed, wishes);
+    }
     let mut choices = Choices::from_seed(seed);
     let begins_at = |first: u64| (first..2 * first).contains(&seed);
     let mut plan = if begins_at(FIRST_WITH_PROGRAMS) {
@@ -53,6 +61,13 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     if wishes.hostile.is_none() {
         budget::shorten(&mut plan);
     }
+    plan
+}
+
+/// Draws a plan with discovery from any seed.
+pub(crate) fn replicas_of(seed: u64, wishes: &Wishes) -> Plan {
+    let mut plan = replicas::draw(&mut Choices::from_seed(seed), wishes);
+    budget::limit_leases(&mut plan);
     plan
 }
 
@@ -445,7 +460,7 @@ mod tests {
     #[test]
     fn every_plan_is_possible_and_in_order() {
         for seed in 0..300 {
-            for draw in [draw, load::draw] {
+            for draw in [draw, load::draw, replicas::draw] {
                 let plan = draw(&mut Choices::from_seed(seed), &Wishes::default());
                 assert_eq!(plan.check(), Ok(()), "seed {seed}");
                 assert!(plan.deeds.is_sorted_by_key(|deed| deed.at));

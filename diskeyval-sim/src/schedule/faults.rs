@@ -69,6 +69,23 @@ faults! {
     Renew = "renew": "The certificates of nodes are renewed: each replaces its connections, while the former ones stay in use.",
 }
 
+impl Fault {
+    /// The faults that do nothing in a run with discovery. They need an operator, or name the members of a configuration.
+    #[cfg(feature = "testing")]
+    pub(crate) const NEED_FIXED_PEERS: &'static [Fault] = &[
+        Fault::BitFlip,
+        Fault::ZeroedSector,
+        Fault::MisdirectedWrite,
+        Fault::LostFile,
+        Fault::SwappedFile,
+        Fault::PutBack,
+        Fault::Liar,
+        Fault::Reshape,
+        Fault::Recover,
+        Fault::OldProgram,
+    ];
+}
+
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())

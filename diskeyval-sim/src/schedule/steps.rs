@@ -6,7 +6,7 @@
 use core::time::Duration;
 
 use super::faults::Fault;
-use super::plan::extra::{Extra, ExtraFault, ExtraSetting};
+use super::plan::extra::{Extra, ExtraFault, ExtraSetting, Scenario};
 use super::plan::{
     Ask, Deed, Disturbance, ENDS_PROCESS, HOLDS, Plan, Setting, TIMES_OUT, Target, Targets, What,
 };
@@ -59,6 +59,7 @@ pub(crate) enum Action {
     Stop,
     Freeze,
     OldProgram,
+    Reschedule,
     // The network.
     Partition,
     OneWay,
@@ -172,6 +173,20 @@ pub(crate) enum Aimed {
 }
 
 impl Step {
+    /// Decodes the deeds of a plan that do something in it.
+    pub(crate) fn all_of(plan: &Plan) -> Vec<Step> {
+        let has_discovery = Discovery::of(plan).is_some();
+        let is_void = |deed: &Deed| {
+            has_discovery
+                && matches!(&deed.what, What::Disturb(it) if Fault::NEED_FIXED_PEERS.contains(&it.fault))
+        };
+        plan.deeds
+            .iter()
+            .filter(|deed| !is_void(deed))
+            .filter_map(|deed| Step::of(deed, &plan.setting))
+            .collect()
+    }
+
     /// Decodes a deed. Returns `None` for one that stands for a setting.
     pub(crate) fn of(deed: &Deed, setting: &Setting) -> Option<Step> {
         let what = match (Extra::unpack(&deed.what), &deed.what) {
@@ -270,6 +285,7 @@ fn action(fault: Fault, strength: u64, setting: &Setting) -> Action {
 fn extra_action(fault: ExtraFault) -> Action {
     match fault {
         ExtraFault::Load { rate, size, keys } => Action::Load { rate, size, keys },
+        ExtraFault::Reschedule {} => Action::Reschedule,
         ExtraFault::Burst { keys } => Action::Burst { keys },
         ExtraFault::FarLink { delay, rate } => Action::FarLink { delay, rate },
         ExtraFault::PauseHolder { steps, within } => {
@@ -282,11 +298,41 @@ fn extra_action(fault: ExtraFault) -> Action {
     }
 }
 
+/// The number of voters that replicas with discovery want.
+pub(crate) const VOTERS: usize = 3;
+
+/// How replicas with discovery run. [`ExtraSetting::Discovery`] describes the fields.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Discovery {
+    pub(crate) scenario: Scenario,
+    pub(crate) replicas: usize,
+    pub(crate) haste: u32,
+    pub(crate) after: u32,
+}
+
+impl Discovery {
+    pub(crate) fn of(plan: &Plan) -> Option<Discovery> {
+        ExtraSetting::all_of(&plan.deeds).find_map(|setting| match setting {
+            ExtraSetting::Discovery { scenario, replicas, haste, after } => {
+                Some(Discovery { scenario, replicas: replicas as usize, haste, after })
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns both the grace period of a founding and the time after which a silent member is replaced.
+    pub(crate) fn patience(self) -> Duration {
+        Duration::from_secs(10) / self.haste
+    }
+}
+
 /// What a plan says about its run beyond its [`Setting`].
 #[derive(Clone, Debug)]
 pub(crate) struct Variants {
     /// The further settings.
     pub(crate) extras: Vec<ExtraSetting>,
+    /// Without this, the nodes have fixed peers.
+    pub(crate) discovery: Option<Discovery>,
     /// The numbers of the clients outside the cluster.
     pub(crate) outside_clients: Vec<u64>,
     /// Clients may get answers from two clusters.
@@ -306,6 +352,7 @@ impl Variants {
         let variant = plan.setting.variant();
         Variants {
             extras: ExtraSetting::all_of(&plan.deeds).collect(),
+            discovery: Discovery::of(plan),
             outside_clients: Plan::outside_clients(&plan.deeds),
             may_have_two_clusters: plan.parts(),
             applies_later: !variant.is_multiple_of(7),

@@ -6,16 +6,16 @@ use std::sync::Mutex;
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::replicas;
 use crate::scenario::run::{Ran, Wanted, run_without};
-use crate::schedule::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
+use crate::schedule::draw::{FIRST_UNDER_LOAD, WITH_DISCOVERY, Wishes, plan_of};
 use crate::trace::coverage::Coverage;
 use crate::trace::observe::Violation;
 use crate::workload::procedures;
 
 /// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`], one under load, and one with discovery. They find
 /// other faults than the standard clients do.
-const FURTHER_RUNS: [(u64, u64); 3] = [(8, procedures::FIRST), (10, FIRST_UNDER_LOAD), (4, replicas::FIRST)];
+const FURTHER_RUNS: [(u64, u64); 3] =
+    [(8, procedures::FIRST), (10, FIRST_UNDER_LOAD), (6, WITH_DISCOVERY.start)];
 
 /// The options of a hunt.
 #[derive(Clone, Debug)]
@@ -57,10 +57,6 @@ pub struct Bag {
 
 /// Draws the plan of a seed, and runs it.
 pub fn run_seed(seed: u64, wishes: &Wishes, wanted: Wanted<'_>, off: &[&str]) -> Ran {
-    if replicas::SEEDS.contains(&seed) {
-        let ran = replicas::run(seed, None);
-        return Ran { violation: ran.violation.filter(|violation| !off.contains(&violation.rule)), ..ran };
-    }
     let plan = plan_of(seed, wishes);
     run_without(&plan, wanted, off)
 }
@@ -84,10 +80,7 @@ pub fn hunt(quarry: &Quarry, go_on: &(dyn Fn(&Bag) -> bool + Sync)) -> Bag {
             let wanted = Wanted { notes: None, history: searched };
             let ran = run_seed(seed, &quarry.wishes, wanted, &quarry.off);
             shared.lock().expect("no thread panics").1.add(seed, ran);
-            // Runs with discovery have no options.
-            let fits = |first: u64| first != replicas::FIRST || quarry.wishes == Wishes::default();
-            let is_due =
-                |(every, first): &(u64, u64)| seed % every == 0 && seed < FIRST_UNDER_LOAD && fits(*first);
+            let is_due = |(every, _): &(u64, u64)| seed % every == 0 && seed < FIRST_UNDER_LOAD;
             for (_, first) in FURTHER_RUNS.into_iter().filter(is_due) {
                 let seed = first + seed;
                 let wanted = Wanted { notes: None, history: false };

@@ -87,6 +87,22 @@ const NAMED: &[&str] = &[
     "disk: damaged node reset",
     "disk: interrupted reset of a damaged node continued",
     "dial: connected",
+    "discovery: a replica returns with a new id",
+    "discovery: platform and faults together have taken the majority",
+    "during a founding: power cut",
+    "during a founding: disk fault",
+    "during a founding: clock fault",
+    "during a founding: one-way cut",
+    "during a founding: a remote client asks",
+    "during a founding: a program asks for a lock or lease",
+    "during a replacement: power cut",
+    "during a replacement: disk fault",
+    "during a replacement: clock fault",
+    "during a replacement: one-way cut",
+    "during a replacement: a remote client asks",
+    "during a replacement: a program asks for a lock or lease",
+    "during a replacement: a remote client is served",
+    "during a replacement: a lock or lease is held",
     "dial: refused",
     "dial: silent",
     "rest: fine",
@@ -297,9 +313,7 @@ impl Coverage {
                 rows.push((format!("role: {} to {}", ROLES[from], ROLES[to]), *count));
             }
         }
-        for (kind, name) in
-            Word::KINDS.iter().enumerate().filter(|(_, name)| !WORDS_OF_DISCOVERY.contains(name))
-        {
+        for (kind, name) in Word::KINDS.iter().enumerate() {
             for (role, role_name) in ROLES.iter().enumerate() {
                 if !IMPOSSIBLE_WORDS.contains(&(*name, *role_name)) {
                     let count = self.words.get(kind).map_or(0, |counts| counts[role]);
@@ -335,9 +349,6 @@ const IMPOSSIBLE_TURNS: &[(usize, usize)] = &[
     (3, 1),
     (3, 2),
 ];
-
-/// Messages of the runs with discovery, whose network does not decode them.
-const WORDS_OF_DISCOVERY: [&str; 3] = ["probe", "ending", "no-successor"];
 
 /// Messages that do not reach a node in that role, or so rarely that they are not required.
 const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[

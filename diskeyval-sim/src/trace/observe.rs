@@ -8,8 +8,8 @@ use core::fmt;
 use bytes::Bytes;
 use diskeyval_core::inspect::{Vitals, Word};
 use diskeyval_core::{
-    Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, Read, Record, Request, Ticket,
-    Versioned,
+    Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, NodeId, Read, Record, Request,
+    Ticket, Versioned,
 };
 
 pub use crate::trace::time::Time;
@@ -95,6 +95,19 @@ pub enum Wrong {
 
 /// Observes a run and reports violations.
 pub trait Checker {
+    /// In a run with discovery, a node is added with the next number, and has not started yet. Nodes with different numbers of their
+    /// `cluster` must never be in one: they are of different environments, or all replicas have lost their state in between.
+    fn added(&mut self, at: Time, node: usize, id: &NodeId, cluster: usize) -> Result<(), Violation> {
+        let _ = (at, node, id, cluster);
+        Ok(())
+    }
+
+    /// A node that was just added has a copy of the disk of another one.
+    fn copied(&mut self, at: Time, from: usize, to: usize) -> Result<(), Violation> {
+        let _ = (at, from, to);
+        Ok(())
+    }
+
     /// A node has opened: it has recovered its state from the disk, and takes part from now on. `kept` is its
     /// incarnation, its term and vote, the end of its snapshot if it has one, and the entries after that; all
     /// of it is durable. The first turn after opening follows. A node that crashes or halts before that has

@@ -175,7 +175,7 @@ pub struct Hands<'h, 'c> {
     pub(crate) told: bool,
     /// Whether the program is done, and sends no more requests.
     pub(crate) at_rest: bool,
-    /// Whether a fault waits for a holder or a write.
+    /// Whether the world wants to know when a process holds a lease or a lock.
     pub(crate) has_aims: bool,
     pub(crate) choices: &'h mut Choices<'c>,
     pub(crate) next_ticket: &'h mut u64,

@@ -6,10 +6,9 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use diskeyval_sim::explore::{Bounds, Counts, End, Scope};
-use diskeyval_sim::replicas;
 
 use crate::args::ExploreArgs;
-use crate::exit::{Failure, UNDECIDED, VIOLATED, say};
+use crate::exit::{Failure, UNDECIDED, say};
 use crate::hunt::jobs;
 use crate::progress::Progress;
 use crate::shrink::write_failing;
@@ -23,25 +22,7 @@ pub(crate) fn explore(args: &ExploreArgs) -> Result<ExitCode, Failure> {
         jobs: jobs(args.jobs),
     };
     let mut is_finished = true;
-    let (of_replicas, others): (Vec<String>, Vec<String>) =
-        args.scopes.iter().cloned().partition(|name| replicas::SCOPES.contains(&name.as_str()));
-    for name in &of_replicas {
-        let started = Instant::now();
-        match replicas::explore(name, args.moves, bounds.jobs) {
-            Ok(runs) => say(format_args!(
-                "{name}: moves up to {}, {runs} runs in {:.1} s",
-                args.moves,
-                started.elapsed().as_secs_f64()
-            )),
-            Err(violation) => {
-                say(format_args!("{name}: violated: {violation}"));
-                return Ok(ExitCode::from(VIOLATED));
-            }
-        }
-    }
-    for (name, scope) in
-        if others.is_empty() && !of_replicas.is_empty() { Vec::new() } else { scopes(&others)? }
-    {
+    for (name, scope) in scopes(&args.scopes)? {
         let (started, progress) = (Instant::now(), Progress::new());
         let explored = diskeyval_sim::explore::explore(&scope, &bounds, &|counts| {
             progress.show(|| format!("{name}: {}", describe(counts)));
@@ -77,8 +58,7 @@ fn describe(counts: &Counts) -> String {
 /// Returns the scopes with these names or in these files; without any, all that are ready-made.
 pub(crate) fn scopes(wanted: &[String]) -> Result<Vec<(String, Scope)>, Failure> {
     let all: Vec<String> = Scope::names().map(str::to_owned).collect();
-    let help =
-        format!("a scope is a schedule file, or one of {}, {}", all.join(", "), replicas::SCOPES.join(", "));
+    let help = format!("a scope is a schedule file, or one of {}", all.join(", "));
     let find = |name: &String| {
         if let Some(scope) = Scope::named(name) {
             return Ok((name.clone(), scope));

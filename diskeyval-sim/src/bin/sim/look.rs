@@ -30,20 +30,6 @@ pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Re
     Ok(tell(&ran, command))
 }
 
-/// Runs a seed with discovery. Such a run has a trace, but no plan.
-pub(crate) fn look_at_replicas(seed: u64, command: &str, args: &LookArgs) -> Result<ExitCode, Failure> {
-    if args.html.is_some() || args.history.is_some() {
-        return Err(Failure::new("a run with discovery has no page and no history: use --trace"));
-    }
-    let mut lines = Vec::new();
-    let ran = diskeyval_sim::replicas::run(seed, Some(&mut |line| lines.push(line)));
-    if let Some((file, mut out)) = args.trace.as_deref().map(create).transpose()? {
-        written(file, writeln!(out, "{}", lines.join("\n")).and_then(|()| out.flush()))?;
-    }
-    say(&ran);
-    Ok(tell(&ran, command))
-}
-
 /// Returns the lines of a schedule that are settings.
 fn settings(plan: &Plan) -> Vec<String> {
     plan.to_string().lines().skip(1).filter(|line| !line.starts_with("at ")).map(ToOwned::to_owned).collect()

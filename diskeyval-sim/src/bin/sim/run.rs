@@ -6,20 +6,16 @@ use std::process::ExitCode;
 
 use diskeyval_sim::draw::plan_of;
 use diskeyval_sim::plan::Plan;
-use diskeyval_sim::replicas;
 
 use crate::args::{ReplayArgs, RunArgs, list_faults};
 use crate::exit::{Failure, say};
-use crate::look::{look, look_at_replicas};
+use crate::look::look;
 
 pub(crate) fn run(args: &RunArgs) -> Result<ExitCode, Failure> {
     let Some(wishes) = args.wishes.wishes()? else {
         list_faults();
         return Ok(ExitCode::SUCCESS);
     };
-    if replicas::SEEDS.contains(&args.seed) {
-        return look_at_replicas(args.seed, &format!("cargo sim run --seed {}", args.seed), &args.look);
-    }
     let plan = plan_of(args.seed, &wishes);
     if args.plan {
         say(plan.to_string().trim_end());

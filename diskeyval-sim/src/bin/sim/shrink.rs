@@ -54,7 +54,9 @@ pub(crate) fn write_failing(
 ) -> Result<ExitCode, Failure> {
     let text = plan.to_string();
     let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
-    let text = format!("{first}\n{head}{rest}");
+    // The message of a panic may have several lines.
+    let comment = |line: &str| format!("# {}\n", line.trim_start_matches("# "));
+    let text = format!("{first}\n{}{rest}", head.lines().map(comment).collect::<String>());
     match out {
         None => say(text.trim_end()),
         Some(file) => {

@@ -1,6 +1,6 @@
 //! L2: no node and no client is accused of a protocol violation. Only Byzantine peers commit any.
 
-use diskeyval_core::CloseReason;
+use diskeyval_core::{CloseReason, NodeId};
 
 use super::Checked;
 use crate::trace::notes::name;
@@ -26,18 +26,18 @@ impl Peer {
     }
 }
 
-/// Checks why one process closes its connection to another.
-pub(crate) fn check_close(one: Peer, other: Peer, why: &CloseReason) -> Checked {
+/// Checks why one process closes its connection to another. `replica` is the id of the other one, if addresses pass from id to id.
+pub(crate) fn check_close(one: Peer, other: Peer, replica: Option<&NodeId>, why: &CloseReason) -> Checked {
     let is_accusation = match (why, one, other) {
         (CloseReason::Version { .. }, Peer::Node { was_old, .. }, Peer::Node { was_old: other, .. }) => {
             !was_old && !other
         }
+        (CloseReason::WrongPeer { wanted, .. }, ..) => replica.is_none_or(|id| id == wanted),
         // The release before serves no clients.
         (CloseReason::NotANode, Peer::Node { was_old, .. }, Peer::Client(_)) => !was_old,
         _ => matches!(
             why,
-            CloseReason::WrongPeer { .. }
-                | CloseReason::HelloMismatch { .. }
+            CloseReason::HelloMismatch { .. }
                 | CloseReason::NotANode
                 | CloseReason::OwnName
                 | CloseReason::ClusterName { .. }

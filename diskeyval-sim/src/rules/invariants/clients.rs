@@ -123,6 +123,12 @@ impl Clients {
         }
     }
 
+    pub(crate) fn add_node(&mut self, id: &NodeId) {
+        self.names.push(id.clone());
+        self.unknown_outcomes.push(BTreeMap::new());
+        self.lives.push(Life::default());
+    }
+
     /// Returns the model of a new cluster that one node was forced to start: with the state of the node's
     /// log, and with its unanswered requests.
     pub(crate) fn new_cluster(

@@ -1,5 +1,5 @@
-//! Tracks several clusters: the one that was bootstrapped, and one for each node that was forced to start a
-//! new cluster. Each has its own log, leaders and clients.
+//! Tracks several clusters: the one that was bootstrapped, one for each node that was forced to start a
+//! new cluster, and one for each set of replicas that founds its own. Each has its own log, leaders and clients.
 
 use std::collections::BTreeMap;
 
@@ -25,6 +25,8 @@ pub(super) struct Cluster {
 pub(super) struct Clusters {
     clusters: Vec<Cluster>,
     of: Vec<usize>,
+    /// The cluster of each node as long as it has not forced a new one.
+    home: Vec<usize>,
     /// The same for clients outside, unless it is the first cluster.
     of_clients: BTreeMap<u64, usize>,
     /// The same for each node when it last welcomed a client, unless it was the first cluster.
@@ -40,10 +42,30 @@ impl Clusters {
         Clusters {
             clusters: vec![Cluster { facts, clients, cluster: None }],
             of: vec![0; nodes],
+            home: vec![0; nodes],
             of_clients: BTreeMap::new(),
             at_welcome: BTreeMap::new(),
             was_asked: vec![false; nodes],
         }
+    }
+
+    /// Adds a replica. No cluster is forced in a run with discovery, so its number is its place.
+    pub(super) fn add_node(&mut self, id: &NodeId, cluster: usize) {
+        while self.clusters.len() <= cluster {
+            let names = self.first().facts.names();
+            self.clusters.push(Cluster {
+                facts: Facts::new(names, 0),
+                clients: Clients::new(names),
+                cluster: None,
+            });
+        }
+        for era in &mut self.clusters {
+            era.facts.add_node(id);
+            era.clients.add_node(id);
+        }
+        self.of.push(cluster);
+        self.home.push(cluster);
+        self.was_asked.push(false);
     }
 
     /// Returns the cluster that was bootstrapped.
@@ -101,7 +123,7 @@ impl Clusters {
     /// again.
     pub(super) fn was_reset(&mut self, node: usize, findings: &mut Findings) {
         self.clusters.iter_mut().for_each(|era| era.facts.was_reset(node, findings));
-        self.of[node] = 0;
+        self.of[node] = self.home[node];
     }
 
     /// Handles that a running node has replaced its log by a snapshot, which may be the start of a new
@@ -138,8 +160,11 @@ impl Clusters {
         // It was asked to force a new cluster, but crashed before that was durable. It still belongs to the
         // former one.
         let own = self.of[node];
-        let era =
-            if knows(&self.clusters[own]) { own } else { self.clusters.iter().rposition(knows).unwrap_or(0) };
+        let era = if knows(&self.clusters[own]) {
+            own
+        } else {
+            self.clusters.iter().rposition(knows).unwrap_or(self.home[node])
+        };
         if era != self.of[node] && self.of(node).facts.has_durable_cluster(node) {
             findings.broken("S15", || {
                 format!("{} has forced a new cluster, but opens as a member of the former one", name(node))
@@ -164,7 +189,10 @@ impl Clusters {
     /// Checks after a turn that no other cluster has the same id.
     pub(super) fn check_cluster(&mut self, turn: &Turn<'_>, findings: &mut Findings) {
         let era = self.of[turn.node];
-        if era == 0 || self.clusters[era].cluster.is_some() || !self.clusters[era].facts.is_up(turn.node) {
+        if era == self.home[turn.node]
+            || self.clusters[era].cluster.is_some()
+            || !self.clusters[era].facts.is_up(turn.node)
+        {
             return;
         }
         let cluster = turn.engine.status().cluster_id;
@@ -183,7 +211,7 @@ impl Clusters {
             era.clients.crashed(node);
         }
         if wiped {
-            self.of[node] = 0;
+            self.of[node] = self.home[node];
         }
     }
 }

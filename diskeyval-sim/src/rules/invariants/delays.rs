@@ -28,6 +28,10 @@ impl Delays {
         Delays { what, pause, postponed: vec![Vec::new(); nodes] }
     }
 
+    pub(super) fn add_node(&mut self) {
+        self.postponed.push(Vec::new());
+    }
+
     /// Checks a node at the end of a turn. For each follower, `told` has what it was sent, and what it could be sent.
     pub(crate) fn check<'t>(
         &mut self,

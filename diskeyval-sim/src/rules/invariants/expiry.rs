@@ -46,6 +46,10 @@ impl Expiry {
         Expiry { counted: Duration::ZERO, most: election_timeout, has_even_clocks, nodes, clients }
     }
 
+    pub(super) fn add_node(&mut self) {
+        self.nodes.push(Node::default());
+    }
+
     pub(super) fn counted(&self) -> Duration {
         self.counted
     }

@@ -13,6 +13,7 @@ mod commits;
 mod elections;
 mod entries;
 mod recoveries;
+mod replicas;
 mod resets;
 mod seats;
 #[cfg(test)]
@@ -36,7 +37,7 @@ pub(crate) use recoveries::LEAP;
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Facts {
     names: Vec<NodeId>,
-    /// The number of initial members, which are the first nodes.
+    /// The number of initial members, which are the first nodes. With discovery it is 0: a genesis names its voters.
     founders: usize,
     pub(crate) tree: Tree,
     nodes: Vec<Node>,
@@ -160,10 +161,9 @@ const UNBORN: Vitals = Vitals {
     hands_over: false,
 };
 
-impl Facts {
-    /// Creates the model. The first `founders` names are the initial members.
-    pub(crate) fn new(names: &[NodeId], founders: usize) -> Facts {
-        let node = Node {
+impl Node {
+    fn unborn() -> Node {
+        Node {
             up: false,
             storage: None,
             is_damaged: false,
@@ -175,12 +175,18 @@ impl Facts {
             goes_by: (EntryId::default(), EMPTY),
             recovers_from: EntryId::default(),
             beliefs: Vec::new(),
-        };
+        }
+    }
+}
+
+impl Facts {
+    /// Creates the model. The first `founders` names are the initial members.
+    pub(crate) fn new(names: &[NodeId], founders: usize) -> Facts {
         Facts {
             names: names.to_vec(),
             founders,
             tree: Tree::default(),
-            nodes: vec![node; names.len()],
+            nodes: vec![Node::unborn(); names.len()],
             storages: Vec::new(),
             votes: BTreeMap::new(),
             granted: BTreeMap::new(),

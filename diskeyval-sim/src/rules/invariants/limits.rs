@@ -36,6 +36,11 @@ impl Caps {
         Caps { limits, leaderships: vec![None; nodes], full: vec![false; nodes] }
     }
 
+    pub(super) fn add_node(&mut self) {
+        self.leaderships.push(None);
+        self.full.push(false);
+    }
+
     pub(crate) fn check(&mut self, node: usize, vitals: &Vitals, burden: &Burden, findings: &mut Findings) {
         let limits = &self.limits;
         // A full log does not prevent the first entry of a leader, a genesis, or entries about members. And a

@@ -39,6 +39,10 @@ impl Promises {
         }
     }
 
+    pub(super) fn add_node(&mut self) {
+        self.promised.push(None);
+    }
+
     pub(crate) fn check(&mut self, turn: &Turn<'_>, findings: &mut Findings) {
         for (to, word) in turn.words {
             self.says(turn.at, turn.node, *to, &word.claim(), findings);

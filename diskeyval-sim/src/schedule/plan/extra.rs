@@ -6,6 +6,7 @@
 
 mod packing;
 mod parameter;
+mod scenario;
 
 use core::fmt;
 use core::time::Duration;
@@ -16,6 +17,7 @@ use super::{Deed, Target};
 use crate::schedule::faults::Fault;
 use packing::kinds;
 pub(crate) use parameter::Group;
+pub(crate) use scenario::Scenario;
 
 const SHORT: core::ops::RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(1);
 
@@ -35,6 +37,8 @@ kinds! {
         CutHolder = "cut-holder" { steps: u32, within: Duration },
         /// After `writes` writes of programs, the next one gets no answer, for the duration longer than its time limit.
         LoseAnswer = "lose-answer" { writes: u32 },
+        /// With discovery, the machine of the target vanishes. After the duration, the replica has a new one, with an empty volume.
+        Reschedule = "reschedule" {},
     }
 }
 
@@ -59,6 +63,9 @@ kinds! {
         NarrowLinks = "narrow-links" { rate: u32 [12_000..=u32::MAX] },
         /// In the recovery phase, so many small writes change one large value at once.
         SmallChanges = "small-changes" { writes: u32 [1..=60] },
+        /// The nodes are so many replicas with discovery, on a platform that follows a scenario. Their times of waiting are divided
+        /// by `haste`. The times of the plan count from so many decisions `after` the cue of the scenario.
+        Discovery = "discovery" { scenario: Scenario, replicas: u32 [1..=40], haste: u32 [1..=10], after: u32 [0..=100] },
     }
 }
 

@@ -18,6 +18,7 @@ use super::{
     What,
 };
 use crate::schedule::faults::Fault;
+use crate::schedule::steps::Discovery;
 
 /// The first line of every schedule file.
 const HEAD: &str = "diskeyval schedule 1";
@@ -263,7 +264,31 @@ impl Plan {
     /// A message that says what is impossible.
     pub fn check(&self) -> Result<(), String> {
         self.setting.check()?;
+        self.check_discovery()?;
         self.check_nodes()
+    }
+
+    fn check_discovery(&self) -> Result<(), String> {
+        let Some(discovery) = Discovery::of(self) else { return Ok(()) };
+        let Setting { reshape, doomed, ruin, late, memory, election_timeout, .. } = &self.setting;
+        if reshape.is_some() || *doomed || *ruin || !late.is_empty() {
+            return Err(
+                "`reshape`, `doomed`, `ruin` and `late` need fixed peers: leave them out, or `discovery`"
+                    .into(),
+            );
+        }
+        if *election_timeout > Duration::from_millis(500) {
+            return Err("with `discovery`, the election timeout is at most 500ms".into());
+        }
+        let runs_all_the_time = self.setting.has_programs() || !Plan::outside_clients(&self.deeds).is_empty();
+        if runs_all_the_time && discovery.scenario.may_found_twice(*memory) {
+            let name = discovery.scenario.name();
+            return Err(format!(
+                "`{name}` may have two clusters: leave out programs, and clients from {} on",
+                super::OUTSIDE
+            ));
+        }
+        Ok(())
     }
 
     fn check_nodes(&self) -> Result<(), String> {

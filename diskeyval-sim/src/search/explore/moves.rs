@@ -62,9 +62,12 @@ pub(super) fn before(world: &World<'_>, at: Time, next: Time, kinds: &[Move]) ->
     };
     let (hop, soon, long) =
         (next.since(at) + world.setting.delay.0, until(SOON, SOON / 10), until(timeout, timeout * 2));
-    let mut deeds = Vec::new();
+    let (mut deeds, places) = (Vec::new(), world.places());
+    let place =
+        |node: usize| places.iter().position(|other| *other == node).filter(|at| *at < world.setting.nodes);
     let mut add =
         |kind: Move, fault: Fault, (one, other): (usize, usize), lasting: Duration, strength: u64| {
+            let (Some(one), Some(other)) = (place(one), place(other)) else { return };
             let nodes = Targets { one: Target::Node(one), other: Target::Node(other), group: 1 << one };
             let what = What::Disturb(Disturbance { fault, nodes, lasting, strength });
             let deed = Deed { at: at.since(Time(0)), what };
@@ -106,8 +109,7 @@ pub(super) fn before(world: &World<'_>, at: Time, next: Time, kinds: &[Move]) ->
             add(Move::Crash, Fault::PowerCut, (node, node), soon, keeps);
         }
     }
-    for node in (0..world.setting.nodes).filter(|node| !upcoming.is_empty() && world.may_time_out(*node, at))
-    {
+    for node in places.iter().copied().filter(|node| !upcoming.is_empty() && world.may_time_out(*node, at)) {
         add(Move::TimeOut, Fault::Transfer, (node, node), Duration::ZERO, TIMES_OUT);
     }
     deeds

@@ -4,7 +4,9 @@ use core::ops::Range;
 use core::time::Duration;
 
 use super::Move;
+use crate::schedule::plan::extra::Scenario;
 use crate::schedule::plan::{EXACT, Plan};
+use crate::schedule::steps::Discovery;
 
 /// A run to explore.
 #[derive(Clone, Debug)]
@@ -26,6 +28,9 @@ const SCOPES: &[(&str, &str)] = &[
     ("upgrade", include_str!("scopes/upgrade.schedule")),
     ("reset-node", include_str!("scopes/reset-node.schedule")),
     ("snapshot", include_str!("scopes/snapshot.schedule")),
+    ("discovery-founding", include_str!("scopes/discovery-founding.schedule")),
+    ("discovery-in-memory", include_str!("scopes/discovery-in-memory.schedule")),
+    ("discovery-replacing", include_str!("scopes/discovery-replacing.schedule")),
 ];
 
 impl Scope {
@@ -38,6 +43,11 @@ impl Scope {
         plan.check()?;
         if plan.setting.has_programs() {
             return Err("programs on the nodes cannot be explored: use a `noise` below 4294967296".into());
+        }
+        if Discovery::of(&plan).is_some_and(|it| it.scenario != Scenario::Steady || it.after > 0) {
+            return Err(
+                "a platform that reacts cannot be explored: use `scenario steady` and `after 0`".into()
+            );
         }
         if plan.forgets() {
             return Err("no rule holds after `put-back`, so there is nothing to explore: leave it out".into());

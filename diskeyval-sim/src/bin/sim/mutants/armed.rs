@@ -146,13 +146,7 @@ fn look_at(mutant: Mutant, args: &MutantsArgs) -> Result<ExitCode, Failure> {
     let (plan, command) = match &args.file {
         Some(file) => (read_plan(file)?, format!("{only} --file {}", file.display())),
         None => match killing_run(mutant, args)? {
-            Case::Seed(seed) => {
-                if diskeyval_sim::replicas::SEEDS.contains(&seed) {
-                    arm(Some(mutant));
-                    return crate::look::look_at_replicas(seed, &format!("{only} --seed {seed}"), &args.look);
-                }
-                (plan_of(seed, &Wishes::default()), format!("{only} --seed {seed}"))
-            }
+            Case::Seed(seed) => (plan_of(seed, &Wishes::default()), format!("{only} --seed {seed}")),
             Case::Schedule { name, noise } => (kept_plan(&name, noise)?, format!("{only} --trace -")),
             Case::Disk(..) => unreachable!("only seeds and schedules were searched"),
         },

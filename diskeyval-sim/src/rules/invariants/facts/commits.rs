@@ -120,8 +120,10 @@ impl Facts {
         let now = node.now;
         self.comparisons.beliefs += 1;
         // An incarnation that no node ever had belongs to a Byzantine peer, and counts for nothing.
-        if let Some(storage) = self.storage_of(belief.incarnation)
-            && !self.has_agreed(storage, now.term, now.last, belief.matched.0)
+        if self.storage_of(belief.incarnation).is_some()
+            && !self
+                .copies_of(belief.incarnation)
+                .any(|copy| self.has_agreed(copy, now.term, now.last, belief.matched.0))
         {
             findings.broken("S10", || {
                 let (leader, peer, matched) = (name(at), belief.peer, belief.matched);

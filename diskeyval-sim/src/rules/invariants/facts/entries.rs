@@ -55,6 +55,11 @@ impl Facts {
         }
         let said = said.unwrap_or(Said { term: diskeyval_core::Term(now.term), what: What::Noop });
         let term = said.term.0;
+        if self.founds(at, &said) {
+            let place = self.tree.grow(now.last, term, said.what, bytes.clone());
+            self.check_proposal(at, place, findings);
+            return place;
+        }
         // A node that has voted for itself may have been elected in this turn. Its first entry shows that.
         let leads = term == now.term && (self.has_led_term(at) || now.vote == Some(self.namesake(at)));
         if leads {

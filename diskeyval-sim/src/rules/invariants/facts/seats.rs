@@ -103,7 +103,9 @@ impl Facts {
         };
         let mut founders = self.names[..self.founders].to_vec();
         founders.sort();
-        if !names(seats).eq(&founders) {
+        // With discovery, the founder chooses them among the replicas that have answered.
+        let are_all_bound = seats.iter().all(|(_, bound)| bound.is_some());
+        if !(names(seats).eq(&founders) || founders.is_empty() && are_all_bound) {
             findings
                 .broken("S12", || format!("the genesis of {} does not name the initial members", name(at)));
         }

@@ -88,7 +88,7 @@ pub(crate) struct Group(pub(crate) u32);
 
 impl Group {
     pub(crate) fn contains(self, node: usize) -> bool {
-        self.0 & (1 << node) != 0
+        node < 32 && self.0 & (1 << node) != 0
     }
 }
 

@@ -1,0 +1,67 @@
+//! A2, A4 and A5: what holds at any time among replicas with discovery.
+
+use core::time::Duration;
+
+use diskeyval_core::NodeId;
+use diskeyval_core::inspect::Members;
+
+use super::Checked;
+use crate::schedule::steps::VOTERS;
+use crate::trace::observe::{Time, Violation};
+
+/// The longest time between two acknowledged writes while replicas end in order.
+const MAX_PAUSE: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Default, Hash)]
+pub(crate) struct Replicas {
+    /// While replicas only end in order: the time of the last acknowledged write.
+    last_write: Option<Time>,
+    /// Replicas have been asked to leave, so the cluster may have fewer voters.
+    may_shrink: bool,
+    /// The id of a directory that runs twice.
+    copied: Option<NodeId>,
+}
+
+impl Replicas {
+    /// From this time on, writes must not pause. With `None`, they may.
+    pub(crate) fn expect_writes_from(&mut self, at: Option<Time>) {
+        self.last_write = at;
+    }
+
+    pub(crate) fn was_acknowledged(&mut self, at: Time) {
+        self.last_write = self.last_write.and(Some(at));
+    }
+
+    pub(crate) fn is_asked_to_leave(&mut self) {
+        self.may_shrink = true;
+    }
+
+    pub(crate) fn set_copied(&mut self, id: Option<NodeId>) {
+        self.copied = id;
+    }
+
+    pub(crate) fn check_pause(&self, now: Time) -> Checked {
+        if self.last_write.is_some_and(|at| now.since(at) > MAX_PAUSE) {
+            return Err(Violation::new(
+                "A2",
+                "no write is acknowledged for 2 s, although replicas only end in order",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Checks the members in the log of a replica. `is_foreign` says whether an id belongs to another environment.
+    pub(crate) fn check_members(&self, members: &Members, is_foreign: impl Fn(&NodeId) -> bool) -> Checked {
+        let voters: Vec<&NodeId> = members.seats.iter().map(|(id, _)| id).collect();
+        if voters.len() < VOTERS && !self.may_shrink {
+            return Err(Violation::new("A5", format!("the voters are {voters:?}, although nobody has left")));
+        }
+        if self.copied.as_ref().is_some_and(|copied| voters.contains(&copied)) {
+            return Err(Violation::new("A4", "an id that two processes have is promoted"));
+        }
+        match members.seats.iter().chain(&members.learners).find(|(id, _)| is_foreign(id)) {
+            Some((id, _)) => Err(Violation::new("A4", format!("{id} of another environment is a member"))),
+            None => Ok(()),
+        }
+    }
+}

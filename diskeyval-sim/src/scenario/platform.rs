@@ -1,0 +1,280 @@
+//! The platform of a run with discovery: it starts, stops and moves replicas, probes them, and expects that they mend their cluster.
+//!
+//! Without faults, each wait has a time limit from its beginning. Once a fault has hit, the limit counts from the end of all faults.
+
+mod scenarios;
+
+use core::time::Duration;
+use std::collections::BTreeSet;
+
+use diskeyval_core::host::Handle;
+use diskeyval_core::{Engine, NodeId, Part, Request, Status};
+use diskeyval_host::simulation;
+
+use super::run::{RECONNECT, finish_replicas};
+use crate::cluster::{Environment, World};
+use crate::schedule::choice::Choices;
+use crate::schedule::steps::{Discovery, VOTERS};
+use crate::trace::notes::name;
+use crate::trace::observe::{Time, Violation};
+
+const MS: Duration = Duration::from_millis(1);
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The default of the replicas.
+const MAX_MEMBERS: usize = VOTERS + 7;
+
+/// How long the platform waits for the answer to a probe, and the time limit of a program's `wait_serving`.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+const SERVING_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Why a scenario ends early.
+enum Stop {
+    Violated(Violation),
+    /// The platform and the faults together have taken a majority for good. Nothing is expected to mend that.
+    LostMajority,
+}
+
+impl From<Violation> for Stop {
+    fn from(violation: Violation) -> Stop {
+        Stop::Violated(violation)
+    }
+}
+
+type Checked<T = ()> = Result<T, Stop>;
+
+struct Platform<'p, 'w> {
+    world: &'p mut World<'w>,
+    discovery: Discovery,
+    /// The choices of the scenario. They do not shift when a plan loses a fault.
+    choices: Choices<'static>,
+    /// Readiness is a program's `wait_serving`, and not `/ready`.
+    asks_program: bool,
+}
+
+/// Runs the scenario of a plan to its end.
+pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Violation> {
+    let mut choices = Choices::from_seed(!world.setting.noise);
+    let mut platform = Platform { asks_program: choices.chance(1, 2), world, discovery, choices };
+    match scenarios::run(&mut platform).and_then(|()| platform.finish()) {
+        Ok(()) => Ok(()),
+        Err(Stop::Violated(Violation { rule, what })) => {
+            Err(Violation { rule, what: format!("{}: {what}", discovery.scenario.name()) })
+        }
+        Err(Stop::LostMajority) => {
+            world.coverage.count("discovery: platform and faults together have taken the majority");
+            Ok(())
+        }
+    }
+}
+
+fn members(status: &Status, is_wanted: impl Fn(Part) -> bool) -> BTreeSet<&NodeId> {
+    status.members.iter().filter(|member| is_wanted(member.part)).map(|member| &member.node_id).collect()
+}
+
+/// Replicas.
+impl Platform<'_, '_> {
+    /// Creates a replica of the first environment, and does not start it.
+    fn create(&mut self) -> usize {
+        self.world.create_replica(Environment::default(), false)
+    }
+
+    /// Creates and starts replicas.
+    fn add(&mut self, count: usize) -> Vec<usize> {
+        let replicas: Vec<usize> = (0..count).map(|_| self.create()).collect();
+        replicas.iter().for_each(|replica| self.world.start_replica(*replica));
+        replicas
+    }
+
+    /// Starts replicas, and waits until they are a cluster.
+    fn found(&mut self, count: usize) -> Checked<Vec<usize>> {
+        let replicas = self.add(count);
+        self.mend(0)?;
+        self.run_for(SECOND).map(|()| replicas)
+    }
+
+    fn cut(&mut self, replica: usize, span: Duration) {
+        self.world.isolate(self.world.node_of(replica), span);
+    }
+
+    fn freeze(&mut self, replica: usize, span: Duration) {
+        self.world.freeze(self.world.node_of(replica), span);
+    }
+
+    fn set_listed(&mut self, replicas: &[usize], is_listed: bool) {
+        replicas.iter().for_each(|replica| self.world.fleet.dns.record(*replica).is_listed = is_listed);
+    }
+
+    /// Ends replicas at about the same time, and waits until their processes have exited.
+    fn end_all(&mut self, replicas: &[usize], request: &Request) -> Checked {
+        let apart = *self.choices.pick(&[Duration::ZERO, MS * 30, MS * 300]);
+        for replica in replicas {
+            self.world.stop_replica(*replica, request.clone());
+            self.pause(apart)?;
+        }
+        let have_exited =
+            |platform: &mut Self| Ok(replicas.iter().all(|replica| platform.engine(*replica).is_none()));
+        self.wait(SECOND * 11, MS * 10, "replicas end within 11 s", have_exited)
+    }
+
+    fn engine(&self, replica: usize) -> Option<&Engine> {
+        self.world.engine(self.world.node_of(replica))
+    }
+
+    fn id_of(&self, replica: usize) -> NodeId {
+        self.world.id(self.world.node_of(replica))
+    }
+
+    fn leader(&self, environment: usize) -> Option<usize> {
+        let term =
+            |replica: usize| Some((self.engine(replica).filter(|it| it.is_leader())?.vitals().term, replica));
+        self.world.running(environment).into_iter().filter_map(term).max().map(|(_, replica)| replica)
+    }
+
+    fn status_of_leader(&self, environment: usize) -> Option<Status> {
+        Some(self.engine(self.leader(environment)?)?.status())
+    }
+
+    /// Returns the running replicas of the first environment that its leader has in a role.
+    fn in_role(&self, role: Part) -> Vec<usize> {
+        let Some(status) = self.status_of_leader(0) else { return Vec::new() };
+        let ids = members(&status, |part| part == role);
+        self.world.running(0).into_iter().filter(|replica| ids.contains(&self.id_of(*replica))).collect()
+    }
+
+    /// Probes replicas, and returns how many are ready.
+    fn count_ready(&mut self, replicas: &[usize]) -> Checked<usize> {
+        let nodes: Vec<usize> = replicas.iter().map(|replica| self.world.node_of(*replica)).collect();
+        let asks_program = self.asks_program;
+        let answers = self.world.probe(&nodes, PROBE_TIMEOUT, |node: Handle| async move {
+            match asks_program {
+                true => node.wait_serving(SERVING_TIMEOUT).await.is_ok(),
+                false => simulation::ready(&node).await.is_ok(),
+            }
+        })?;
+        for (replica, answer) in replicas.iter().zip(&answers) {
+            self.world.fleet.dns.record(*replica).is_ready = *answer == Some(true);
+        }
+        Ok(answers.into_iter().filter(|answer| *answer == Some(true)).count())
+    }
+}
+
+/// Time.
+impl Platform<'_, '_> {
+    fn run_for(&mut self, span: Duration) -> Checked {
+        self.world.run(self.world.now + span, |_| false)?;
+        Ok(())
+    }
+
+    /// Returns a time of at most `longest`.
+    fn span(&mut self, longest: Duration) -> Duration {
+        self.choices.span((Duration::ZERO, longest))
+    }
+
+    fn pause(&mut self, longest: Duration) -> Checked {
+        let span = self.span(longest);
+        self.run_for(span)
+    }
+
+    /// Returns whether a time limit is over that has begun at a time.
+    fn is_late(&self, began: Time, limit: Duration) -> bool {
+        let began = match self.world.faults_ended_at() {
+            // Connections that broke without notice have to time out first.
+            Some(at) => began.max(at + RECONNECT),
+            None if self.world.has_had_faults() => return false,
+            None => began,
+        };
+        self.world.now >= began + limit
+    }
+
+    /// Looks `every` so often whether a condition holds, which must be within a time limit.
+    fn wait(
+        &mut self,
+        limit: Duration,
+        every: Duration,
+        what: &str,
+        mut holds: impl FnMut(&mut Self) -> Checked<bool>,
+    ) -> Checked {
+        let began = self.world.now;
+        while !holds(self)? {
+            if self.is_late(began, limit) {
+                return Err(self.stuck(what));
+            }
+            self.run_for(every)?;
+        }
+        Ok(())
+    }
+
+    /// From now on, writes must not pause, unless there are faults.
+    fn expect_no_pause(&mut self) {
+        let from = (!self.world.has_had_faults()).then_some(self.world.now);
+        self.world.conduct.replicas.expect_writes_from(from);
+    }
+}
+
+/// Progress.
+impl Platform<'_, '_> {
+    /// Returns the members if they are the running replicas, as many as fit, and as many of them vote as can.
+    fn mended_members(&self, environment: usize) -> Option<Vec<usize>> {
+        let (status, running) = (self.status_of_leader(environment)?, self.world.running(environment));
+        let all = members(&status, |part| part != Part::Stranger);
+        let inside: Vec<usize> =
+            running.iter().copied().filter(|replica| all.contains(&self.id_of(*replica))).collect();
+        let is_mended = all.len() == running.len().min(MAX_MEMBERS)
+            && inside.len() == all.len()
+            && members(&status, |part| part == Part::Voter).len() == running.len().min(VOTERS);
+        is_mended.then_some(inside)
+    }
+
+    /// Waits until the cluster of an environment is founded and mended, and all members are ready.
+    fn mend(&mut self, environment: usize) -> Checked {
+        let limit = self.discovery.patience() * 4 + self.world.fleet.dns.lag + SECOND * 15;
+        self.wait(limit, SECOND / 4, "the members are the replicas that run", |platform| {
+            let Some(members) = platform.mended_members(environment) else { return Ok(false) };
+            Ok(members.len() < VOTERS || platform.count_ready(&members)? == members.len())
+        })
+    }
+
+    /// Says what all replicas see.
+    fn stuck(&self, what: &str) -> Stop {
+        if self.world.has_had_faults() && !self.world.keeps_majority_of_replicas(None) {
+            return Stop::LostMajority;
+        }
+        let describe = |node: usize| {
+            let status = self.world.engine(node)?.status();
+            let members: Vec<String> =
+                status.members.iter().map(|one| format!("{} {:?}", one.node_id, one.part)).collect();
+            let (role, standing, obstacles) =
+                (status.role, status.standing, status.discovery.map(|it| it.obstacles));
+            Some(format!("{}: {role:?}, {standing:?}, knows {members:?}, {obstacles:?}", name(node)))
+        };
+        let all: Vec<String> = self.world.places().into_iter().filter_map(describe).collect();
+        Violation::new("A3", format!("in vain: {what}. {}", all.join("; "))).into()
+    }
+
+    /// Checks that the cluster mends, is healthy, and then stays as it is for some time.
+    fn finish(&mut self) -> Checked {
+        self.world.conduct.replicas.expect_writes_from(None);
+        self.world.begin_steps();
+        self.world.run(Time(u64::MAX), World::steps_are_over)?;
+        // Connections that have broken meanwhile take their time.
+        self.world.run(self.world.now.max(self.world.disturbed_until()) + SECOND * 5, |_| false)?;
+        self.mend(0)?;
+        let decided = self.world.fleet.decisions.len();
+        self.wait(SECOND * 10, SECOND / 4, "`health` says that the cluster serves", |platform| {
+            let Some(leader) = platform.leader(0).map(|leader| platform.world.node_of(leader)) else {
+                return Ok(false);
+            };
+            let health = |node: Handle| async move { simulation::health(&node).await };
+            let verdict = platform.world.probe(&[leader], PROBE_TIMEOUT, health)?.pop().flatten();
+            Ok(verdict.is_some_and(|verdict| !verdict.starts_with("unhealthy")))
+        })?;
+        self.run_for(self.discovery.patience() + SECOND * 2)?;
+        if let Some((_, what)) = self.world.fleet.decisions.get(decided) {
+            return Err(Violation::new("A4", format!("nothing has happened, and the leader {what}")).into());
+        }
+        let members = self.mended_members(0).ok_or_else(|| self.stuck("the cluster stays mended"))?;
+        let nodes: Vec<usize> = members.into_iter().map(|replica| self.world.node_of(replica)).collect();
+        Ok(finish_replicas(self.world, &nodes)?)
+    }
+}

@@ -1,0 +1,99 @@
+//! Draws runs with discovery: a scenario of the platform, and the ordinary faults and requests over it.
+//!
+//! These runs have seeds of their own, so a change here leaves the plans of all other seeds as they are.
+
+use core::time::Duration;
+
+use super::{
+    CLOCKS, Wishes, draw_asks, draw_batches, draw_expiry, draw_fault, draw_fault_kinds, draw_outside_clients,
+    draw_target, draw_watches, programs,
+};
+use crate::schedule::choice::Choices;
+use crate::schedule::faults::Fault;
+use crate::schedule::plan::extra::{ExtraFault, ExtraSetting, Scenario};
+use crate::schedule::plan::{Deed, Plan, Setting, What};
+
+pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
+    let (scenario, _) = *choices.pick(&Scenario::ALL);
+    let drawn = match scenario {
+        Scenario::Founding if choices.chance(1, 8) => choices.between(7, 12),
+        Scenario::Founding => choices.between(1, 6),
+        Scenario::BadName | Scenario::CopiesAndEnvironments => 4,
+        Scenario::BlankReplicas | Scenario::Scaling => 3,
+        _ => choices.between(3, 5),
+    };
+    let replicas = wishes.nodes.unwrap_or(usize::try_from(drawn).expect("small"));
+    let setting = draw_setting(choices, wishes, replicas);
+    let (haste, after) = (*choices.pick(&[1, 3, 3, 3]), *choices.pick(&[0, 0, 1, 1, 2, 3]));
+    let may_found_twice = scenario.may_found_twice(setting.memory);
+
+    // Programs are busy on every replica for the whole run, so only short runs with few replicas have them.
+    let is_short =
+        matches!(scenario, Scenario::Steady | Scenario::Founding | Scenario::Rollout | Scenario::Partitions);
+    let has_programs = is_short && haste > 1 && replicas <= 4 && choices.chance(1, 8);
+    // The platform writes all the time, so a third of the runs need no further requests.
+    let mut deeds = Vec::new();
+    if !choices.chance(1, 3) {
+        // Replicas of the release before are not simulated.
+        let wishes = &Wishes { faults: Some(Vec::new()), ..wishes.clone() };
+        draw_asks(choices, &setting, &mut deeds);
+        draw_watches(choices, &setting, &mut deeds);
+        draw_batches(choices, wishes, &setting, &mut deeds);
+        draw_expiry(choices, &setting, &mut deeds);
+    }
+    // A run without faults has the strictest limits.
+    let calm = Wishes { faults: Some(Vec::new()), ..wishes.clone() };
+    let wishes = if wishes.faults.is_none() && choices.chance(2, 5) { &calm } else { wishes };
+    if !may_found_twice {
+        draw_outside_clients(choices, wishes, &setting, &mut deeds);
+    }
+    draw_faults(choices, wishes, &setting, &mut deeds);
+    deeds.retain(|deed| deed.at < setting.hostile);
+    let replicas = u32::try_from(replicas).expect("few");
+    deeds.insert(0, ExtraSetting::Discovery { scenario, replicas, haste, after }.deed());
+    deeds.sort_by_key(|deed| deed.at);
+    let plan = Plan { setting, deeds };
+    if has_programs { programs::with_programs(plan, wishes) } else { plan }
+}
+
+fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes, replicas: usize) -> Setting {
+    let (longest, slowest) =
+        (*choices.pick(&[1_000, 3_000, 15_000]), *choices.pick(&[100, 1_000, 3_000, 15_000]));
+    let skews =
+        wishes.faults.as_ref().is_some_and(|faults| faults.iter().any(|fault| CLOCKS.contains(fault)));
+    Setting {
+        noise: choices.below(1 << 32),
+        hostile: wishes.hostile.unwrap_or_else(|| Duration::from_secs(choices.between(2, 8))),
+        delay: (Duration::from_micros(20), Duration::from_micros(longest)),
+        disk: (Duration::from_micros(slowest / 10), Duration::from_micros(slowest)),
+        torn: *choices.pick(&[0, 0, 0, 5]),
+        compact_every: *choices.pick(&[64 << 10, 256 << 10]),
+        memory: choices.chance(2, 5),
+        lease: !skews && choices.chance(1, 6),
+        // Faults name the replicas that the platform adds, too.
+        ..Setting::plain((replicas + 2).min(7))
+    }
+}
+
+/// The first fault follows the cue closely, since a change of the voters takes milliseconds.
+fn draw_faults(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+    let mut armed = wishes.faults.clone().unwrap_or_else(|| draw_fault_kinds(choices, setting));
+    armed.retain(|fault| !Fault::NEED_FIXED_PEERS.contains(fault));
+    if armed.is_empty() {
+        return;
+    }
+    let (pause, longest) = (*choices.pick(&[200, 600, 2_000]), *choices.pick(&[100, 500, 2_000, 6_000]));
+    let reschedules = wishes.faults.is_none() && choices.chance(1, 3);
+    let mut at =
+        Duration::from_micros(choices.below(4 * u64::try_from(setting.delay.1.as_micros()).expect("short")));
+    while at < setting.hostile {
+        let disturbance = draw_fault(choices, &armed, setting, longest);
+        deeds.push(match reschedules && choices.chance(1, 4) {
+            true => ExtraFault::Reschedule {}.deed(at, draw_target(choices, setting), disturbance.lasting),
+            false => Deed { at, what: What::Disturb(disturbance) },
+        });
+        if !choices.chance(1, 4) {
+            at += Duration::from_micros(choices.between(10_000, 2_000 * pause));
+        }
+    }
+}

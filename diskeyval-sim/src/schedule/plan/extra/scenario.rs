@@ -1,0 +1,64 @@
+//! The scenarios of runs with discovery.
+
+use super::parameter::Parameter;
+
+/// What the platform does to the replicas.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
+pub(crate) enum Scenario {
+    /// It starts them together, and leaves them alone.
+    Steady,
+    Founding,
+    BadName,
+    BlankReplicas,
+    Rollout,
+    Scaling,
+    RestartAll,
+    Partitions,
+    CopiesAndEnvironments,
+}
+
+impl Scenario {
+    /// All scenarios, with their names in schedules.
+    pub(crate) const ALL: [(Scenario, &'static str); 9] = [
+        (Scenario::Steady, "steady"),
+        (Scenario::Founding, "founding"),
+        (Scenario::BadName, "bad-name"),
+        (Scenario::BlankReplicas, "blank-replicas"),
+        (Scenario::Rollout, "rollout"),
+        (Scenario::Scaling, "scaling"),
+        (Scenario::RestartAll, "restart-all"),
+        (Scenario::Partitions, "partitions"),
+        (Scenario::CopiesAndEnvironments, "copies-and-environments"),
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        Scenario::ALL[self as usize].1
+    }
+
+    /// Returns whether the replicas may rightly found a second cluster. A program that runs all the time would see both.
+    pub(crate) fn may_found_twice(self, is_in_memory: bool) -> bool {
+        self == Scenario::CopiesAndEnvironments || self == Scenario::RestartAll && is_in_memory
+    }
+}
+
+impl Parameter for Scenario {
+    fn to_bits(self) -> u32 {
+        self as u32
+    }
+
+    fn from_bits(bits: u32) -> Scenario {
+        Scenario::ALL[bits as usize % Scenario::ALL.len()].0
+    }
+
+    fn parse(word: &str) -> Result<Scenario, String> {
+        let found = Scenario::ALL.iter().find(|(_, name)| *name == word);
+        let names = || Scenario::ALL.map(|(_, name)| name).join(", ");
+        found
+            .map(|(scenario, _)| *scenario)
+            .ok_or_else(|| format!("{word:?} is no scenario: say {}", names()))
+    }
+
+    fn text(self) -> String {
+        self.name().into()
+    }
+}
