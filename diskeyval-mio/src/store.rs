@@ -313,6 +313,9 @@ impl<K> Store<K> {
     /// Waits until this node can serve: until a linearizable read is answered. Membership changes do not matter for that, other
     /// than for [`ready`](Node::ready). The monitor asks this for `/ready`.
     ///
+    /// With discovery, a new replica also waits until it is a voter, or is connected to all voters. So a rollout that waits for this
+    /// does not go on while a dead voter is being replaced.
+    ///
     /// This costs a round of messages between the nodes, which it shares with other reads, or none on a leader with a lease
     /// ([`Config::max_clock_drift`](crate::Config::max_clock_drift)).
     ///

@@ -86,6 +86,7 @@ extend!(BatchResultExt for BatchResult {
 extend!(EngineExt for Engine {
     fn prepare_apply(&self) { self.prepare_apply() }
     fn reader(&self) -> Option<Reader> { self.reader() }
+    fn has_settled(&self) -> bool { self.has_settled() }
     fn memory_bytes(&self) -> Option<usize> { self.memory_bytes() }
     fn local_state(&self) -> LocalState { self.local_state() }
 });

@@ -23,6 +23,8 @@ pub struct NodeState {
     pub is_open: bool,
     /// Why the node has ended, once everything is closed.
     pub end: Option<StopReason>,
+    /// This replica has neither been a voter, nor been linked to all voters.
+    is_settling: bool,
     /// The time until which each lease of this node is valid, by `clock`.
     leases: BTreeMap<u64, Instant>,
     clock: TimeSource,
@@ -45,6 +47,11 @@ impl NodeState {
         self.is_leader = is_leader;
         self.is_member = is_member;
         true
+    }
+
+    /// Notes whether a replica has settled.
+    pub(crate) fn settle(&mut self, has_settled: bool) -> bool {
+        std::mem::replace(&mut self.is_settling, !has_settled) && has_settled
     }
 
     /// Notes until when a lease is valid; `None` if it has ended.
@@ -85,6 +92,11 @@ impl NodeState {
     /// Returns success once this node is a member, or why it will not be. `None` means: wait.
     pub fn member_or_end(&self) -> Option<Result<(), Error>> {
         self.ended().or_else(|| self.is_member.then_some(Ok(())))
+    }
+
+    /// Returns success once a rollout may go on, or why it will not. `None` means: wait.
+    pub(crate) fn settled_or_end(&self) -> Option<Result<(), Error>> {
+        self.ended().or_else(|| (!self.is_settling).then_some(Ok(())))
     }
 
     /// Returns success once this node has read its directory, or why it cannot. `None` means: wait. Other errors are

@@ -137,6 +137,7 @@ impl Driven {
         match self {
             Driven::Node(engine) => {
                 state.update(engine.leader(), engine.is_leader(), engine.is_ready(), metrics)
+                    | state.settle(engine.has_settled())
             }
             Driven::Client(engine) => state.update(None, false, engine.is_connected(), metrics),
         }

@@ -66,6 +66,11 @@ impl Autopilot {
 }
 
 impl Engine {
+    /// Returns `false` while a rollout must not go on: this replica has neither been a voter, nor been linked to all voters.
+    pub(crate) fn has_settled(&self) -> bool {
+        self.autopilot.has_settled
+    }
+
     /// Runs the checks if they are due. Heartbeats, probes and the election timer cause enough turns for them.
     #[inline]
     pub(super) fn tick_autopilot(&mut self) {

@@ -17,6 +17,9 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for a snapshot: a snapshot in progress has to end first, and the disk serves the log as well.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
+const NOT_SETTLED: &str = "this replica has not reached all voters yet, so a rollout must wait: a voter that is gone is replaced \
+    after `replaceAfterMs`, and `status` names it";
+
 /// # State
 impl Handle {
     /// Returns the state of this node, and what it knows about its peers. A client gets that of its node.
@@ -68,10 +71,14 @@ impl Handle {
         }
     }
 
-    /// Waits until a linearizable read is answered.
+    /// Waits until a linearizable read is answered. With discovery, the node must also have been a voter, or linked to all voters.
     pub async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
+        let handle = self.with_timeout(timeout);
+        let end = handle.deadline();
         // Any key serves; the value is not needed.
-        self.with_timeout(timeout).get_with(Bytes::new(), Read::Lease).await.map(drop)
+        handle.get_with(Bytes::new(), Read::Lease).await?;
+        let settled = self.within(end.since(self.now()), self.link.published.wait(NodeState::settled_or_end));
+        settled.await.unwrap_or_else(|| Err(Refusal::NotAdmitted { why: NOT_SETTLED.into() }.into()))
     }
 
     /// Waits until everything is closed.
