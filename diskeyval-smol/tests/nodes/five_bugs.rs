@@ -1,4 +1,4 @@
-//! The simulator finds the bugs of the example with its default settings. `.ci/release five-bugs` tries more seeds.
+//! The simulator finds the bugs of the example with its default settings. `.ci/release examples` tries more seeds.
 
 #[path = "../../examples/five_bugs/service.rs"]
 mod service;
