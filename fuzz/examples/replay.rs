@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-use diskeyval_fuzz::TARGETS;
+use diskeyval_fuzz::{TARGETS, corpus};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut args = env::args().skip(1);
@@ -12,6 +12,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let names: Vec<&str> = TARGETS.iter().map(|(target, _)| *target).collect();
         return Err(format!("no target is called {name:?}; there are {}", names.join(", ")).into());
     };
+    corpus::unpack(&name);
     for path in args {
         for file in files(Path::new(&path)).map_err(|why| format!("{path}: {why}"))? {
             run(&fs::read(file)?);

@@ -2,4 +2,7 @@
 
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| diskeyval_fuzz::simulator::run(bytes));
+libfuzzer_sys::fuzz_target!(
+    init: { diskeyval_fuzz::corpus::unpack("simulator"); },
+    |bytes: &[u8]| diskeyval_fuzz::simulator::run(bytes)
+);

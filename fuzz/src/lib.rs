@@ -8,6 +8,7 @@
 pub mod certificate;
 pub mod checker;
 pub mod command;
+pub mod corpus;
 pub mod directory;
 pub mod engine;
 pub mod frames;

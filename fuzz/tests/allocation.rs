@@ -13,7 +13,7 @@ use diskeyval_core::inspect::state::State;
 use diskeyval_core::{Command, Incarnation, NodeId};
 use diskeyval_fuzz::directory::kept;
 use diskeyval_fuzz::seeds::{every_word, noise};
-use diskeyval_fuzz::{TARGETS, write};
+use diskeyval_fuzz::{TARGETS, corpus, write};
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 
 #[global_allocator]
@@ -63,8 +63,7 @@ fn stream(bytes: &Bytes) -> bool {
 fn inputs() -> Vec<Bytes> {
     let mut inputs: Vec<Vec<u8>> = vec![Vec::new()];
     for (name, _) in TARGETS {
-        let corpus = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(name);
-        for entry in std::fs::read_dir(corpus).expect("a corpus") {
+        for entry in std::fs::read_dir(corpus::unpack(name)).expect("a corpus") {
             let bytes = std::fs::read(entry.expect("an entry").path()).expect("readable");
             // The first bytes of some inputs only choose options of the target.
             inputs.extend([

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use diskeyval_core::identity::of_certificate;
 use diskeyval_core::inspect::decode::Format;
 use diskeyval_core::inspect::{Ear, Word};
+use diskeyval_fuzz::corpus::{PACKED, unpack};
 use diskeyval_fuzz::write::framed;
 use diskeyval_fuzz::{TARGETS, Target};
 use diskeyval_sim::lines;
@@ -36,7 +37,7 @@ fn targets() -> BTreeSet<String> {
 fn stored_inputs_pass() {
     let most = if std::env::var_os("DISKEYVAL_THOROUGH").is_some() { usize::MAX } else { 50 };
     let files_of = |(name, run): &Target| {
-        let corpus = folder("corpus").join(name);
+        let corpus = unpack(name);
         let run = *run;
         let (found, others): (Vec<_>, Vec<_>) =
             names(&corpus).into_iter().partition(|file| file.starts_with("found-"));
@@ -100,6 +101,7 @@ fn each_target_has_a_corpus_and_each_corpus_a_target() {
     for (name, _) in TARGETS {
         assert!(!names(&folder("corpus").join(name)).is_empty(), "the corpus of {name} is empty");
     }
+    assert_eq!(names(&folder("packed")), PACKED.iter().map(|name| format!("{name}.bin")).collect());
 }
 
 #[test]
@@ -111,6 +113,8 @@ fn each_target_has_a_file_for_the_fuzzer() {
         let file = folder("fuzz_targets").join(format!("{name}.rs"));
         let source = fs::read_to_string(file).expect("readable");
         assert!(source.contains(&format!("diskeyval_fuzz::{name}::run(bytes)")), "{name} runs another");
+        let unpacks = source.contains(&format!("corpus::unpack(\"{name}\")"));
+        assert_eq!(unpacks, PACKED.contains(name), "{name} must unpack its archive if it has one");
         assert!(manifest.contains(&format!("name = \"{name}\"")), "{name} is not in the manifest");
     }
 }
