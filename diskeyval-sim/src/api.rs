@@ -3,4 +3,6 @@
 pub mod builder;
 #[doc(hidden)]
 pub mod replicas;
+#[cfg(feature = "proptest")]
+pub mod strategies;
 pub mod testing;

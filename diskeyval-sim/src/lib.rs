@@ -44,13 +44,13 @@ pub mod conformance;
 #[cfg(feature = "testing")]
 #[doc(hidden)]
 pub use api::replicas;
+#[cfg(feature = "proptest")]
+pub use api::strategies;
 pub use checker::history::History;
 pub use checker::report::{Report, check};
 pub use checker::{history, linear, lines, report};
 #[cfg(any(feature = "testing", feature = "processes"))]
 pub use schedule::choice;
-#[cfg(feature = "proptest")]
-pub use search::strategies;
 #[cfg(feature = "timeline")]
 pub use trace::{notes, picture, timeline};
 #[cfg(feature = "testing")]

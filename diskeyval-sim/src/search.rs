@@ -4,5 +4,3 @@ pub mod explore;
 pub mod hunt;
 pub mod images;
 pub mod shrink;
-#[cfg(feature = "proptest")]
-pub mod strategies;

@@ -1,4 +1,4 @@
-//! The dependency map: which crates each crate may depend on, and which modules each module of the engine may name.
+//! The dependency map: which crates each crate may depend on, and which modules each module of the engine and the simulator may name.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -143,6 +143,26 @@ const MAY_NAME_ALL: &[&str] = &["engine", "inspect"];
 /// Everything may use these. Outside the tests of the simulator, they contain no code.
 pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants"];
 
+const SIM: &str = "diskeyval-sim/src/";
+
+/// The folders of the simulator. Each may name only those before it.
+const SIM_ORDER: &[&str] = &[
+    "checker",
+    "schedule",
+    "trace",
+    "env",
+    "rules",
+    "workload",
+    "cluster",
+    "scenario",
+    "search",
+    "api",
+    "processes",
+];
+
+/// The rest of its library and its command, which may name all folders.
+const SIM_REST: &[&str] = &["conformance", "bin/", "lib.rs"];
+
 #[test]
 fn crates_follow_the_dependency_map() {
     let of = |package: &str| {
@@ -177,6 +197,46 @@ fn the_modules_of_the_engine_follow_the_dependency_map() {
         if !is_listed(path) {
             broken.push(format!("{path} is not on the map: give it a line in MAY_NAME"));
         }
+    }
+    report(&broken);
+}
+
+#[test]
+fn the_folders_of_the_simulator_keep_their_order() {
+    let mut broken = Vec::new();
+    for (place, folder) in SIM_ORDER.iter().enumerate() {
+        for (path, code) in sources(&[&format!("{SIM}{folder}")]) {
+            for name in strangers(code, &SIM_ORDER[..place], folder) {
+                broken.push(format!("{path} names `crate::{name}`, which is no folder before `{folder}`"));
+            }
+            // The types at the top of the crate are those of `api` and `checker`.
+            if *folder != "api"
+                && code.split("crate::").skip(1).any(|rest| rest.starts_with(char::is_uppercase))
+            {
+                broken.push(format!("{path} names a type by its path at the top: name its folder"));
+            }
+        }
+    }
+    for (path, _) in sources(&[SIM]) {
+        if !SIM_ORDER.iter().chain(SIM_REST).any(|part| path[SIM.len()..].starts_with(part)) {
+            broken.push(format!("{path} is in no folder of SIM_ORDER"));
+        }
+    }
+    report(&broken);
+}
+
+/// A rule has a name such as `S1`. The world only shows what happens to the checkers in `rules/`.
+#[test]
+fn the_simulated_world_names_no_rule() {
+    let is_rule = |word: &&str| {
+        let number = word.strip_prefix(|c: char| c.is_ascii_uppercase());
+        number.is_some_and(|number| number.len() <= 2 && number.parse::<u8>().is_ok())
+    };
+    let mut broken = Vec::new();
+    for (path, _) in sources(&[&format!("{SIM}env"), &format!("{SIM}cluster")]) {
+        let text = fs::read_to_string(root().join(path)).expect(path);
+        let rules = text.split(|c: char| !c.is_alphanumeric()).filter(is_rule);
+        broken.extend(rules.map(|rule| format!("{path} names the rule {rule}")));
     }
     report(&broken);
 }

@@ -175,17 +175,14 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: SIM,
-        // A hunt and a search run each run on one thread, and combine the results in any order. Functions of an adapter can
-        // be sent to other threads, so what they share in a simulation is as if they were.
+        // A hunt and a search run each run on one thread, and combine the results in any order.
         but: &[
             SIM_COMMAND,
             "diskeyval-sim/src/search/hunt.rs",
             "diskeyval-sim/src/search/explore/search.rs",
-            "diskeyval-sim/src/workload/tasks/timers.rs",
             SUITE,
             SUITE_PARTS,
             PROCESSES,
-            "diskeyval-sim/src/replicas/explore.rs",
         ],
         words: &["std::thread", "mpsc", "Mutex", "RwLock", "Condvar"],
         why: "one thread with one event queue, since several would race",

@@ -155,7 +155,7 @@ impl World<'_> {
         }
         let (who, mask) = self.mask(kind, victim, other);
         let words = self.lies(kind, victim, &mask);
-        // The limit of connections is checked after every step (V7).
+        // The limit of connections is checked after every step.
         for nth in 0..if kind.is_crowd() { CROWD } else { 1 } {
             let who = match kind {
                 Kind::Crowd => Identity::Node(NodeId::new(&format!("stranger-{nth}")).expect("a good name")),

@@ -185,6 +185,13 @@ impl World<'_> {
         if self.is_up(node) && !this.opened && this.has_damaged_disk || this.forces_new_cluster {
             return false;
         }
+        if this.replica.is_some() {
+            // A damaged replica may belong to a cluster, so no other would found one.
+            return self.fleet.is_founded
+                && self.is_present(node)
+                && self.is_ours(node)
+                && self.can_lose_state(node);
+        }
         let seated = self.setting.core.iter().all(|node| self.nodes[*node].was_member);
         // If the members change, or a node forced a new cluster, the planned core may not be the one that
         // remains. The same holds after one of the core was damaged meanwhile.
@@ -247,7 +254,7 @@ impl World<'_> {
         (node..node + nodes).map(|node| node % nodes).find(|node| self.may_be_damaged(*node))
     }
 
-    fn is_damaged(&mut self, node: usize, what: &str) {
+    pub(super) fn is_damaged(&mut self, node: usize, what: &str) {
         self.say(&[node], || format!("on the disk of {}, {what}", name(node)));
         self.nodes[node].has_damaged_disk = true;
         let now = self.now;

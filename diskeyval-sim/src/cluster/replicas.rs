@@ -198,6 +198,9 @@ impl World<'_> {
         let [former_node, next] = self.nodes.get_disjoint_mut([former, node]).expect("two nodes");
         (next.disk, next.clock) = (core::mem::take(&mut former_node.disk), former_node.clock.clone());
         self.network.hand_over(former, node);
+        if self.nodes[former].has_damaged_disk && self.nodes[node].disk.has_files() {
+            self.is_damaged(node, "the id cannot be read");
+        }
         self.coverage.count("discovery: a replica returns with a new id");
         node
     }

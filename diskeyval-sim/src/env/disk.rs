@@ -259,6 +259,10 @@ impl Disk {
         format(0).max(format(4096))
     }
 
+    pub(crate) fn has_files(&self) -> bool {
+        !self.files.is_empty()
+    }
+
     /// Returns the superblock, as a process would read it.
     pub(crate) fn superblock(&self) -> Option<Vec<u8>> {
         Some(self.files.get(&FileName::Superblock)?.read(0, 8192))

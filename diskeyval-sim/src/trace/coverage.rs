@@ -398,6 +398,12 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     ("room", "candidate"),
     // The former leader would have to become a candidate while a session request is on its way to it.
     ("open-session", "candidate"),
+    // A leader sends this to a follower, which would have to stand for election within one network latency.
+    ("no-successor", "pre-candidate"),
+    ("no-successor", "candidate"),
+    ("no-successor", "leader"),
+    // A replica announces its end once on each link, and a node is a candidate only for one round trip.
+    ("ending", "candidate"),
     // A damaged node has no role in elections, and a node with a role accepts none of these.
     ("offer", "pre-candidate"),
     ("offer", "candidate"),

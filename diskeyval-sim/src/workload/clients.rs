@@ -521,6 +521,8 @@ pub(crate) fn tell(answer: &Answer) -> String {
 /// Describes an event, if it is of interest.
 pub(crate) fn tell_event(event: &Event) -> Option<String> {
     match event {
+        Event::Decision { what, .. } => Some(what.clone()),
+        Event::Obstacle { why, .. } => Some(format!("is held up: {why}")),
         Event::Change(change) => {
             let value = change.value.as_ref().map_or("gone".into(), |value| text(value));
             Some(format!("sees {} = {value} (revision {})", text(&change.key), change.revision))

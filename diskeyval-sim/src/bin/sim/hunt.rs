@@ -63,6 +63,11 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
         say(format_args!("replay: cargo sim run --seed {seed}{}", args.wishes.typed()));
     }
     let unhit = bag.coverage.unhit();
+    let wished = quarry.wishes.faults.iter().flatten().map(|fault| fault.name());
+    let unused: Vec<&str> = wished.filter(|name| unhit.contains(&format!("fault: {name}"))).collect();
+    if !unused.is_empty() {
+        say(format_args!("none of these seeds has had: {}", unused.join(", ")));
+    }
     if !unhit.is_empty() && all && passed {
         say(format_args!("never reached: {}", unhit.join("; ")));
         passed = bag.seeds < ENOUGH_FOR_ALL;

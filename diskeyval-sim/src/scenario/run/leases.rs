@@ -4,8 +4,9 @@ use core::time::Duration;
 
 use diskeyval_core::{Answer, KeyRange, LeaseId, Op, Position, Request, Ticket, Watched};
 
-use super::{Bounds, must, settled};
+use super::{Bounds, highest_term, must, settled};
 use crate::cluster::World;
+use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
 use crate::trace::observe::Violation;
 
@@ -54,7 +55,21 @@ pub(super) fn end_with_clients(
         let holder = Holder::Client(client);
         held.extend(take(world, holder, bounds)?.map(|revision| (holder, revision)));
     }
+    let term = highest_term(world, core);
     world.end_program();
+    if !held.is_empty() {
+        must(
+            world,
+            "V2",
+            bounds.leader + bounds.request,
+            "a client does not stop",
+            World::clients_have_answered,
+        )?;
+    }
+    // A client waits only briefly for its leases to end. That needs a leader, which a flapping node may have deposed just then.
+    if world.setting.rest == Rest::Flapping && highest_term(world, core) > term {
+        return Ok(());
+    }
     for (holder, revision) in held {
         is_soon_gone(world, core[0], holder, revision, bounds)?;
     }

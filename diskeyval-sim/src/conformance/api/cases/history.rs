@@ -10,8 +10,8 @@ use diskeyval_core::{Error, Event, Expect, Read};
 use super::super::AGES;
 use super::super::calls::{Events, Node};
 use super::super::fixture::Fixture;
-use crate::check;
 use crate::checker::history::{Action, Event as Told, History, Operation, Outcome, Record};
+use crate::checker::report::check;
 use crate::processes::lock;
 
 const CLIENTS: u64 = 9;

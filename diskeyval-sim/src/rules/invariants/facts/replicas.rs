@@ -3,7 +3,7 @@
 use diskeyval_core::inspect::{Said, What};
 use diskeyval_core::{Incarnation, NodeId};
 
-use super::{EMPTY, Facts, Node, Storage};
+use super::{EMPTY, Facts, Node, Place, Storage};
 
 impl Facts {
     pub(crate) fn names(&self) -> &[NodeId] {
@@ -26,6 +26,16 @@ impl Facts {
     /// Returns the storages of an incarnation: more than one if a disk was copied.
     pub(super) fn copies_of(&self, incarnation: Incarnation) -> impl Iterator<Item = usize> {
         (0..self.storages.len()).filter(move |storage| self.storages[*storage].incarnation == incarnation)
+    }
+
+    /// Returns whether a replica is elected with another genesis than a former founder that is down, before any cluster exists. Each
+    /// genesis begins with the first term.
+    pub(super) fn founds_again(&self, at: usize, former: usize, its_log: Place) -> bool {
+        let genesis = |log: Place| self.tree.at(log, 1);
+        self.founders == 0
+            && self.founded.is_none()
+            && !self.nodes[former].up
+            && genesis(its_log) != genesis(self.nodes[at].now.last)
     }
 
     /// Returns whether a new entry is the genesis of a replica that founds a cluster in its current term.
