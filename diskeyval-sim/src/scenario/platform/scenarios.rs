@@ -264,7 +264,12 @@ fn scaling(platform: &mut Platform<'_, '_>) -> Checked {
     }
     platform.add(if kind == 1 { 10 } else { 6 });
     platform.mend(0)?;
-    let all = platform.shuffled(platform.world.running(0));
+    let mut all = platform.shuffled(platform.world.running(0));
+    if kind == 1 && platform.choices.chance(1, 2) {
+        // The replicas that stay are those that have found no room.
+        let members = platform.mended_members(0).unwrap_or_default();
+        all.sort_by_key(|replica| members.contains(replica));
+    }
     if scales_to_zero {
         platform.world.conduct.replicas.expect_writes_from(None);
         platform.end_all(&all, &Request::Stop)?;
