@@ -286,8 +286,8 @@ impl Sim {
 
     /// Returns a strategy for proptest that draws plans as seeds do.
     #[cfg(feature = "proptest")]
-    pub fn plans(&self) -> crate::search::strategies::Plans {
-        crate::search::strategies::Plans::of(self.clone())
+    pub fn plans(&self) -> crate::api::strategies::Plans {
+        crate::api::strategies::Plans::of(self.clone())
     }
 
     fn draw(&self, choices: &mut Choices<'_>) -> Plan {

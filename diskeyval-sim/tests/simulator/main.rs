@@ -6,6 +6,7 @@ mod command;
 mod command_run;
 mod common;
 mod determinism;
+mod discovery;
 mod explore;
 mod format;
 mod generate;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use diskeyval_sim::Sim;
 use diskeyval_sim::plan::Plan;
 use diskeyval_sim::testing::{Cluster, Test};
-use diskeyval_smol::{AnyStore, Client, Command, Error, Node, Read, Refusal};
+use diskeyval_smol::{AnyStore, Client, Command, Error, Event, Node, Notice, Read, Refusal};
 
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
@@ -284,4 +284,21 @@ fn a_test_that_does_not_end_says_what_it_waits_for() {
         failure.contains("waits for a function of `on_leader`") && failure.contains("watch lock/3/job/"),
         "{failure}"
     );
+}
+
+#[test]
+fn a_subscriber_gets_the_changes_of_keys() {
+    let body = |cluster: Cluster| async move {
+        cluster.recovered().await;
+        let changed = cluster.on_leader(|node: Node| async move {
+            let mut events = node.events().expect("there is room");
+            node.set("k", "v").await.expect("it is written");
+            std::iter::from_fn(|| events.try_next()).find_map(|notice| match notice {
+                Notice::Event(Event::Change(change)) => Some(change.key),
+                _ => None,
+            })
+        });
+        assert_eq!(changed.await, Some(Some("k".into())));
+    };
+    assert_eq!(failure("hostile 1s", body), None);
 }

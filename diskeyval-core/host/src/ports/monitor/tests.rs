@@ -6,6 +6,7 @@ use diskeyval_proto::internal::fixtures::node;
 use diskeyval_proto::testkit::id;
 use diskeyval_proto::{CertificateStatus, Certificates, Index, Refusal, RoleName};
 
+use super::http::Target;
 use super::*;
 
 #[derive(Clone)]
