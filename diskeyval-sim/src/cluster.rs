@@ -116,7 +116,7 @@ pub(crate) struct State<G: ?Sized> {
     /// The number of messages so far.
     words: Unhashed<u64>,
     is_traced: bool,
-    scratch: Unhashed<turn::Scratch>,
+    scratch: Unhashed<Option<Box<turn::Scratch>>>,
 
     guests: G,
 }

@@ -34,10 +34,10 @@ impl World<'_> {
         match self.steps[step].what.clone() {
             _ if self.phase > 0 => {}
             StepKind::Ask(mut ask) => {
-                // A client whose node is down asks another.
-                let places = self.places();
-                let mut nodes = places.iter().cycle().skip(ask.node).take(places.len());
                 if self.variants.discovery.is_some() {
+                    // A client whose replica is down asks another.
+                    let places = self.places();
+                    let mut nodes = places.iter().cycle().skip(ask.node).take(places.len());
                     let Some(node) = nodes.find(|node| self.is_up(**node)) else { return };
                     ask.node = *node;
                 }

@@ -51,7 +51,11 @@ impl World<'_> {
     }
 
     pub(crate) fn carry_out_requests(&mut self) {
-        for wish in core::mem::take(&mut *self.wishes) {
+        if self.wishes.is_empty() {
+            return;
+        }
+        let mut wishes = core::mem::take(&mut *self.wishes);
+        for wish in wishes.drain(..) {
             match wish {
                 Wish::Wake { after, tag } => self.schedule_in(after, Due::Program(tag)),
                 Wish::WakeNode { node, after, tag } => {
@@ -89,6 +93,9 @@ impl World<'_> {
                     self.see_answer_of_handle(place, ticket, &request, &answer);
                 }
             }
+        }
+        if self.wishes.is_empty() {
+            *self.wishes = wishes;
         }
     }
 

@@ -29,7 +29,7 @@ impl World<'_> {
         if this.driver.as_ref().is_none_or(|driver| driver.has_ended()) {
             return this.inbox.clear();
         }
-        let mut scratch = core::mem::take(&mut *self.scratch);
+        let mut scratch = self.scratch.take().unwrap_or_default();
         let role = this.last.map_or(RoleName::Follower, |vitals| vitals.role);
         let with_byzantine_peers =
             this.last.filter(|_| role == RoleName::Leader && !self.byzantine_peers.is_empty());
@@ -92,7 +92,7 @@ impl World<'_> {
         }
         scratch.words.clear();
         scratch.output.leases.clear();
-        *self.scratch = scratch;
+        *self.scratch = Some(scratch);
         self.wake_tasks(Place::Node(node));
         match halted {
             Some(Fault::Storage(_)) => self.has_halted(node),

@@ -274,10 +274,13 @@ impl Adapter for Buffers<'_> {
         self.events.extend_from_slice(events);
         self.link.subscribers.publish(events);
         for (promise, answer) in answers.drain(..) {
-            if let Some((ticket, request)) = promise.ticket().and_then(|it| self.waiting.remove_entry(&it)) {
-                self.answers.push((ticket, answer.clone().unwrap_or_else(|why| request.refused(why))));
+            let asked = promise.ticket().and_then(|ticket| self.waiting.remove_entry(&ticket));
+            if !promise.is_detached() {
+                promise.keep(answer.clone());
             }
-            promise.keep(answer);
+            if let Some((ticket, request)) = asked {
+                self.answers.push((ticket, answer.unwrap_or_else(|why| request.refused(why))));
+            }
         }
     }
 }

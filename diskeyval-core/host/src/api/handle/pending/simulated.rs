@@ -23,9 +23,13 @@ impl Promise {
         promise
     }
 
+    pub(crate) fn is_detached(&self) -> bool {
+        self.slot.is_none()
+    }
+
     /// Copies such a promise.
     pub(crate) fn copy(&self) -> Promise {
-        assert!(self.slot.is_none(), "the request of a task cannot be copied");
+        assert!(self.is_detached(), "the request of a task cannot be copied");
         Promise::detached(self.ticket)
     }
 
