@@ -249,7 +249,8 @@ impl Transport {
             }
         }
         let (Some(link), Some(peer)) = (self.links.get_mut(&conn), self.peers.get_mut(&who)) else {
-            return Ok(());
+            // This node has forgotten the peer since its hello, with a founding that it gave up. The peer dials again.
+            return Err(CloseReason::Replaced);
         };
         let (is_damaged, incarnation) = (partner.damaged, partner.incarnation);
         link.establish(partner, MAX_FRAME);
