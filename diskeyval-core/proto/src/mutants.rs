@@ -317,6 +317,7 @@ mutants! {
     ProbedAddressUnused, "probed-address-unused", "A3", "A member is dialled only at the address that the log has.";
     SilentLearnerStays, "silent-learner-stays", "A3", "A learner that is silent is never removed.";
     AbsentLearnerStays, "absent-learner-stays", "A2", "A learner that has never joined keeps its place while a replica waits.";
+    ReleasesBeforeProbes, "releases-before-probes", "A2", "A leader lets voters stop without a successor before it has probed the replicas that wait.";
     AdmitsOtherCluster, "admits-other-cluster", "A4", "The leader adds a replica of another cluster as a learner.";
     SilenceShrinks, "silence-shrinks", "A5", "A silent voter is removed without a successor.";
     PromotesCopy, "promotes-copy", "A4", "An id that two processes have is admitted and promoted.";

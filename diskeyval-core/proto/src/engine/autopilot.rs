@@ -45,6 +45,8 @@ pub(super) struct Autopilot {
     pub(super) handover: Option<Handover>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
     pub(super) has_settled: bool,
+    /// Since when this leader has had no successor for a member that is ending.
+    lacks_successor_since: Option<Instant>,
     decisions: VecDeque<String>,
     obstacles: Vec<String>,
 }
@@ -59,6 +61,7 @@ impl Autopilot {
             departures: BTreeMap::new(),
             handover: None,
             has_settled: settings.discovery.is_none(),
+            lacks_successor_since: None,
             decisions: VecDeque::new(),
             obstacles: Vec::new(),
         }
@@ -167,14 +170,32 @@ impl Engine {
             }
             return None;
         }
-        roles.without_successor().for_each(|id| self.release(id));
+        if roles.without_successor().next().is_none() {
+            self.autopilot.lacks_successor_since = None;
+        } else if !self.may_find_successor(&members) {
+            roles.without_successor().for_each(|id| self.release(id));
+        }
         Some(roles.obstacles())
+    }
+
+    /// Returns `true` until each listed address that is no member's has had its next probe. A new leader may have missed a replica
+    /// that has been waiting for room.
+    fn may_find_successor(&mut self, members: &Membership) -> bool {
+        let since = *self.autopilot.lacks_successor_since.get_or_insert(self.now);
+        let is_unknown =
+            |address: &Address| members.members().all(|seat| seat.address.as_ref() != Some(address));
+        self.transport.replicas().is_some_and(|replicas| {
+            self.now.since(since) < replicas.interval() + self.settings.election_timeout
+                && replicas.unanswered().any(is_unknown)
+                && !is(Mutant::ReleasesBeforeProbes)
+        })
     }
 
     /// Silence counts from the election of this leader, or from the admission of the member.
     fn note_heard(&mut self, members: &Membership) {
         let (term, heard) = &mut self.autopilot.heard;
         let is_same_term = core::mem::replace(term, self.raft.term()) == self.raft.term();
+        self.autopilot.lacks_successor_since.take_if(|_| !is_same_term);
         heard.retain(|id, _| is_same_term && members.member(id).is_some());
         for seat in members.members() {
             let contact = match seat.id == self.own.id {

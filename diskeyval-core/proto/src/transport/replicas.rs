@@ -116,6 +116,16 @@ impl Replicas {
         now.since(replica.probed_at) <= self.interval + self.rpc_timeout
     }
 
+    /// Returns the addresses that have not answered their last probes.
+    pub(crate) fn unanswered(&self) -> impl Iterator<Item = &Address> {
+        self.targets.iter().filter(|(_, target)| target.answer.is_err()).map(|(address, _)| address)
+    }
+
+    /// Returns the time between two probes of an address.
+    pub(crate) fn interval(&self) -> Duration {
+        self.interval
+    }
+
     /// Returns the addresses of two processes with this id that have been running at the same time.
     pub(crate) fn duplicate_of(&self, id: &NodeId) -> Option<(&Address, &Address)> {
         let same_id = self.answered().filter(|(_, replica)| replica.id == *id);
