@@ -338,6 +338,11 @@ impl World<'_> {
         })
     }
 
+    /// Returns whether a cluster was founded, and no replica with any of its data is left.
+    pub(crate) fn has_lost_all_data(&self) -> bool {
+        self.fleet.is_founded && self.latest_members().is_none()
+    }
+
     /// Counts something that happens during a founding, or while a voter is being replaced.
     pub(super) fn count_during_change(&mut self, [founding, replacement]: [Option<&'static str>; 2]) {
         if self.variants.discovery.is_none() {

@@ -162,8 +162,17 @@ impl Platform<'_, '_> {
 /// Time.
 impl Platform<'_, '_> {
     fn run_for(&mut self, span: Duration) -> Checked {
-        self.world.run(self.world.now + span, |_| false)?;
-        Ok(())
+        let end = self.world.now + span;
+        loop {
+            // Blank replicas may then found an empty cluster, which takes them at least a second.
+            if self.world.has_had_faults() && self.world.has_lost_all_data() {
+                return Err(Stop::LostMajority);
+            }
+            self.world.run(end.min(self.world.now + SECOND / 2), |_| false)?;
+            if self.world.now >= end {
+                return Ok(());
+            }
+        }
     }
 
     /// Returns a time of at most `longest`.
@@ -256,9 +265,11 @@ impl Platform<'_, '_> {
     fn finish(&mut self) -> Checked {
         self.world.conduct.replicas.expect_writes_from(None);
         self.world.begin_steps();
-        self.world.run(Time(u64::MAX), World::steps_are_over)?;
+        while !self.world.steps_are_over() {
+            self.run_for(SECOND / 10)?;
+        }
         // Connections that have broken meanwhile take their time.
-        self.world.run(self.world.now.max(self.world.disturbed_until()) + SECOND * 5, |_| false)?;
+        self.run_for(self.world.now.max(self.world.disturbed_until()).since(self.world.now) + SECOND * 5)?;
         self.mend(0)?;
         let decided = self.world.fleet.decisions.len();
         self.wait(SECOND * 10, SECOND / 4, "`health` says that the cluster serves", |platform| {
