@@ -51,7 +51,9 @@ impl World<'_> {
             match effect {
                 Effect::Send { conn, bytes } => self.send(node, End::of(conn.0), bytes, &mut scratch.words),
                 Effect::Disk { op, what } => scratch.ops.push((op, what)),
-                Effect::Dial { dial, address, within, .. } => self.dial(node, dial, &address, within),
+                Effect::Dial { dial, peer, address, within } => {
+                    self.dial(node, dial, &peer, &address, within)
+                }
                 Effect::Close { conn, why } => self.close(End::of(conn.0), &why),
                 _ => unreachable!("the driver keeps the other effects"),
             }

@@ -5,7 +5,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::inspect::{Claim, Ear, Word};
-use diskeyval_core::{Address, CloseReason, ConnId, DialError, DialId, Input, Origin};
+use diskeyval_core::{Address, CloseReason, ConnId, DialError, DialId, Input, NodeId, Origin};
 
 use super::{Due, World};
 use crate::env::network::{End, Event, Mark, Network, Party};
@@ -86,9 +86,16 @@ impl World<'_> {
         (0..self.nodes.len()).find(listens).or_else(|| self.any_replica_at(address.host()))
     }
 
-    pub(super) fn dial(&mut self, node: usize, dial: DialId, address: &Address, within: Duration) {
+    pub(super) fn dial(
+        &mut self,
+        node: usize,
+        dial: DialId,
+        peer: &NodeId,
+        address: &Address,
+        within: Duration,
+    ) {
         let answered = self.node_at(address).and_then(|to| {
-            let checked = self.conduct.pace.dials(node, self.nodes[node].clock.reckon(self.now), to);
+            let checked = self.conduct.pace.dials(node, self.nodes[node].clock.reckon(self.now), to, peer);
             self.judge(checked);
             let takes = self.network.round_trip(node, to, &mut self.noise)?;
             (takes <= within && !self.nodes[to].is_mute()).then_some((takes, to))

@@ -3,7 +3,7 @@
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 
-use diskeyval_core::{Instant, Timer};
+use diskeyval_core::{Instant, NodeId, Timer};
 
 use super::Checked;
 use crate::trace::notes::name;
@@ -32,7 +32,7 @@ pub(crate) struct Pace {
 #[derive(Clone, Default, Hash)]
 struct Node {
     /// Its recent dials, by its own clock.
-    dials: VecDeque<(Instant, usize)>,
+    dials: VecDeque<(Instant, usize, NodeId)>,
     woken: Recent,
     refused: Recent,
 }
@@ -76,12 +76,12 @@ impl Pace {
         self.nodes[node].dials.clear();
     }
 
-    /// Checks that a node backs off from a peer that it cannot reach.
-    pub(crate) fn dials(&mut self, node: usize, clock: Instant, to: usize) -> Checked {
+    /// Checks that a node backs off from a peer that it cannot reach. Several ids may have had the address of `to`.
+    pub(crate) fn dials(&mut self, node: usize, clock: Instant, to: usize, wanted: &NodeId) -> Checked {
         let dials = &mut self.nodes[node].dials;
-        dials.push_back((clock, to));
-        while dials.pop_front_if(|(at, _)| clock.since(*at) > DIALS_WITHIN).is_some() {}
-        let dials = dials.iter().filter(|(_, peer)| *peer == to).count();
+        dials.push_back((clock, to, wanted.clone()));
+        while dials.pop_front_if(|(at, ..)| clock.since(*at) > DIALS_WITHIN).is_some() {}
+        let dials = dials.iter().filter(|(_, peer, id)| *peer == to && id == wanted).count();
         if dials <= DIALS {
             return Ok(());
         }
