@@ -318,6 +318,7 @@ mutants! {
     SilentLearnerStays, "silent-learner-stays", "A3", "A learner that is silent is never removed.";
     AbsentLearnerStays, "absent-learner-stays", "A2", "A learner that has never joined keeps its place while a replica waits.";
     ReleasesBeforeProbes, "releases-before-probes", "A2", "A leader lets voters stop without a successor before it has probed the replicas that wait.";
+    LinkedStrangerIsNotProbed, "linked-stranger-is-not-probed", "A3", "A removed replica that still has a link is not probed, and so never admitted again.";
     AdmitsOtherCluster, "admits-other-cluster", "A4", "The leader adds a replica of another cluster as a learner.";
     SilenceShrinks, "silence-shrinks", "A5", "A silent voter is removed without a successor.";
     PromotesCopy, "promotes-copy", "A4", "An id that two processes have is admitted and promoted.";

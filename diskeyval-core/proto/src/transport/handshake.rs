@@ -249,8 +249,7 @@ impl Transport {
             }
         }
         let (Some(link), Some(peer)) = (self.links.get_mut(&conn), self.peers.get_mut(&who)) else {
-            // This node has forgotten the peer since its hello, with a founding that it gave up. The peer dials again.
-            return Err(CloseReason::Replaced);
+            return Ok(());
         };
         let (is_damaged, incarnation) = (partner.damaged, partner.incarnation);
         link.establish(partner, MAX_FRAME);

@@ -70,16 +70,25 @@ impl Transport {
     pub(crate) fn forget_founding(&mut self) {
         (self.hello.configuration, self.hello.named, self.members.latest) = (EntryId::default(), None, None);
         let unlinked = |peer: &super::Peer| peer.link.is_none() && matches!(peer.dial, Dial::At(_));
-        self.peers.retain(|_, peer| !unlinked(peer));
+        // A handshake that has passed its hello needs the peer.
+        let is_shaking_hands = |id: &NodeId| {
+            self.links.values().any(|link| link.who == *id && matches!(link.phase, Phase::AwaitConfirm(_)))
+        };
+        self.peers.retain(|id, peer| !unlinked(peer) || is_shaking_hands(id));
         self.idle = None;
     }
 
     pub(super) fn begin_probes(&mut self) {
         let Some(mut replicas) = self.replicas.take() else { return };
         let mut next_dial = self.next_dial;
+        // A leader admits only replicas that have answered lately, and a removed one may still have a link.
+        let is_member = |id: &NodeId| {
+            self.members.latest.as_ref().is_none_or(|(_, members)| members.member(id).is_some())
+                || is(Mutant::LinkedStrangerIsNotProbed)
+        };
         let is_known = |replica: &Replica| match replica.id == self.hello.node {
             true => replica.said.boot == self.hello.boot && self.hello.cluster.is_some(),
-            false => self.boot_of(&replica.id) == Some(replica.said.boot),
+            false => self.boot_of(&replica.id) == Some(replica.said.boot) && is_member(&replica.id),
         };
         let dials = replicas.begin_probes(self.now, &mut next_dial, is_known);
         let within = self.timeouts.rpc;
