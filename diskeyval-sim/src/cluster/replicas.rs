@@ -307,8 +307,16 @@ impl World<'_> {
 
     /// Returns the latest members that a replica of the first environment has in its log.
     fn latest_members(&self) -> Option<&Members> {
-        let known =
-            self.places().into_iter().map(|node| &self.nodes[node]).filter(|this| this.members.is_some());
+        self.latest_members_among(|_| true)
+    }
+
+    fn latest_members_among(&self, is_among: impl Fn(&usize) -> bool) -> Option<&Members> {
+        let known = self
+            .places()
+            .into_iter()
+            .filter(is_among)
+            .map(|node| &self.nodes[node])
+            .filter(|this| this.members.is_some());
         known.max_by_key(|this| (this.members_at.term, this.members_at.index))?.members.as_ref()
     }
 
@@ -332,7 +340,12 @@ impl World<'_> {
     /// Returns whether the latest voters have a majority of intact replicas, also `without` one node. That holds before any founding.
     pub(crate) fn keeps_majority_of_replicas(&self, without: Option<usize>) -> bool {
         let Some(members) = self.latest_members() else { return !self.fleet.is_founded };
-        [&members.seats, &members.outgoing].into_iter().all(|seats| {
+        // Voters stand for election by their own logs, which may lack what a learner has.
+        let votes = |node: &usize| {
+            Some(*node) != without && members.seats.iter().any(|(id, _)| *id == self.names[*node])
+        };
+        let all = [Some(members), self.latest_members_among(votes)].into_iter().flatten();
+        all.flat_map(|members| [&members.seats, &members.outgoing]).all(|seats| {
             seats.is_empty()
                 || seats.iter().filter(|seat| self.is_intact(seat, without)).count() > seats.len() / 2
         })
