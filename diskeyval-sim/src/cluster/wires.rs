@@ -150,7 +150,12 @@ impl World<'_> {
                 while let Some((mark, word)) = self.next_word(end) {
                     self.see_word(node, (to, end.other()), mark, &word);
                     marks.push(mark);
-                    words.push((to, word));
+                    // A vote on the connection of a process that has ended is no vote for the next process.
+                    let is_vote =
+                        || matches!(word.claim(), Claim::VoteReply { pre: false, granted: true, .. });
+                    if self.network.is_open(end.other()) || !is_vote() {
+                        words.push((to, word));
+                    }
                 }
             }
             Party::Client(client) => _ = self.hear_of_client(client, end, &bytes),

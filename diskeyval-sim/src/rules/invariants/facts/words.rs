@@ -94,9 +94,7 @@ impl Facts {
         self.comparisons.promises += 1;
         let storage = self.nodes[at].storage.expect("who speaks has a storage");
         let now = self.nodes[at].now;
-        // A vote on the connection of a lost incarnation is not for the next one. `conduct` checks that none reads a vote unasked.
-        let has_campaigned = |life: &usize| self.votes.get(&(*life, term)) == Some(&self.namesake(candidate));
-        if let Some(life) = self.nodes[candidate].storage.filter(has_campaigned) {
+        if let Some(life) = self.nodes[candidate].storage {
             let first = *self.granted.entry((storage, term)).or_insert(life);
             if first != life {
                 findings.broken("S2", || {
