@@ -448,7 +448,7 @@ fn leaderless(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
 /// Reports why there is no leader, from the status of a single node.
 fn alone(scene: &Scene<'_>, view: &Status, findings: &mut Vec<Finding>) {
     match &view.standing {
-        Standing::Member | Standing::Learner => {
+        Standing::Member | Standing::Learner | Standing::Observer => {
             findings.push(Finding::NoLeader);
             former(scene, None, view.term, findings);
             findings.push(reach(scene, view));
@@ -556,7 +556,7 @@ fn standings(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
         match &view.standing {
             // Reported by `removed`.
             Standing::Removed(_) => {}
-            Standing::Member | Standing::Learner => {}
+            Standing::Member | Standing::Learner | Standing::Observer => {}
             Standing::Opening
             | Standing::Damaged(_)
             | Standing::Founding(_)

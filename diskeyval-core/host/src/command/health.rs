@@ -33,7 +33,9 @@ pub(crate) fn problems(status: &Status) -> Vec<String> {
 pub(super) fn verdict(status: &Status) -> String {
     let problems = problems(status).join("; ");
     match &status.leader {
-        Some(leader) if matches!(status.standing, Standing::Member | Standing::Learner) => {
+        Some(leader)
+            if matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer) =>
+        {
             let led = format!("{leader} leads in term {}", status.term);
             match problems.is_empty() {
                 true => format!("healthy: {led}, and nothing is wrong"),

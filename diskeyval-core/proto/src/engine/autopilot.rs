@@ -325,6 +325,8 @@ impl Engine {
             addresses: replicas.targets.iter().map(describe).collect(),
             decisions: self.autopilot.decisions.iter().cloned().collect(),
             obstacles: self.autopilot.obstacles.clone(),
+            voters: self.autopilot.discovery.as_ref()?.voters,
+            other_cluster: None,
         })
     }
 }

@@ -60,7 +60,11 @@ pub(super) fn hears(view: &Status, id: &NodeId) -> bool {
 /// Returns `true` if a node takes part in the cluster, so that its connections are meaningful.
 pub(super) fn is_at_work(view: &Status) -> bool {
     match view.standing {
-        Standing::Founding(_) | Standing::Waiting(_) | Standing::Member | Standing::Learner => true,
+        Standing::Founding(_)
+        | Standing::Waiting(_)
+        | Standing::Member
+        | Standing::Learner
+        | Standing::Observer => true,
         Standing::Opening
         | Standing::Damaged(_)
         | Standing::Removed(_)
@@ -174,7 +178,7 @@ impl<'s> Scene<'s> {
             let same_life = member.view.is_none_or(|view| match view.standing {
                 Standing::Damaged(_) | Standing::Waiting(_) | Standing::Removed(_) => false,
                 Standing::Opening | Standing::Stopping | Standing::Halted(_) => true,
-                Standing::Founding(_) | Standing::Member | Standing::Learner => {
+                Standing::Founding(_) | Standing::Member | Standing::Learner | Standing::Observer => {
                     member.seat == Some(view.incarnation)
                 }
             });
@@ -245,7 +249,9 @@ fn is_up(seat: &Member<'_>, views: &[&Status], founded: bool) -> bool {
     }
     match seat.view {
         Some(view) => match view.standing {
-            Standing::Member | Standing::Learner => !founded || seat.seat == Some(view.incarnation),
+            Standing::Member | Standing::Learner | Standing::Observer => {
+                !founded || seat.seat == Some(view.incarnation)
+            }
             // After the bootstrap the admitted incarnation counts; before it, the node id.
             Standing::Founding(_) | Standing::Waiting(_) if founded => seat.seat == Some(view.incarnation),
             Standing::Founding(_) => true,

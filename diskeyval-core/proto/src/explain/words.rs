@@ -135,6 +135,7 @@ impl fmt::Display for Finding {
                 Standing::Removed(why) => write!(f, "{node} is no member any more: {why}"),
                 Standing::Member => write!(f, "{node} is a member"),
                 Standing::Learner => write!(f, "{node} is a learner"),
+                Standing::Observer => write!(f, "{node} is an observer"),
                 Standing::Stopping => write!(f, "{node} is stopping"),
                 Standing::Halted(why) => write!(f, "{node} has halted: {why}"),
             },

@@ -145,6 +145,7 @@ pub fn node(number: usize) -> Status {
         version: None,
         lag: None,
         snapshot_bytes: None,
+        zone: None,
         matched: leads.then_some(Index(100)),
         heard: None,
     };

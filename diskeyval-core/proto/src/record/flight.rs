@@ -284,7 +284,11 @@ impl FlightRecorder {
         let now = self.rings.now;
         let (period, busy) = (now - self.status_at, core::mem::take(&mut self.busy));
         // The difference of two hashes of the state is the hash of what has changed.
-        let status = Status { state_hash: 0, ..engine.status() };
+        let mut status = Status { state_hash: 0, ..engine.status() };
+        if status.standing == crate::types::Standing::Observer {
+            // The format has no such standing.
+            status.standing = crate::types::Standing::Learner;
+        }
         self.rings.push_history(&Note::Status(Box::new(StatusNote { status, period, busy })));
         (self.status_at, self.status_due) = (now, now + STATUS_INTERVAL);
     }

@@ -97,6 +97,11 @@ pub struct DiscoveryStatus {
     pub decisions: Vec<String>,
     /// What keeps this node from founding or joining a cluster, or from mending it.
     pub obstacles: Vec<String>,
+    /// The number of voters that the cluster shall have.
+    pub voters: usize,
+    /// Where another cluster answers among the replicas, and what to do. This is one of the `obstacles`.
+    #[serde(rename = "otherCluster", skip_serializing_if = "Option::is_none")]
+    pub other_cluster: Option<String>,
 }
 
 fn is_zero(bytes: &usize) -> bool {
@@ -166,6 +171,8 @@ pub enum Standing {
     Stopping,
     /// The node has halted because of a fault. The text names it.
     Halted(String),
+    /// The cluster has no place for this replica. It serves through a member, which sends it the committed entries.
+    Observer,
 }
 
 /// Raft role of a node.
@@ -279,6 +286,9 @@ pub struct MemberStatus {
     /// Bytes that it has received of a snapshot that is on its way. Only on the leader, and on that member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot_bytes: Option<u64>,
+    /// Its [zone](crate::Discovery::zone), if it has told this node one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
 }
 
 fn as_text<S: serde::Serializer>(value: &impl fmt::Display, serializer: S) -> Result<S::Ok, S::Error> {

@@ -69,6 +69,8 @@ enum StoredStanding {
     Learner,
     Stopping,
     Halted(String),
+    /// Flight recordings note it as `Learner`, and observers tell no client their status.
+    Observer,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -111,6 +113,8 @@ struct StoredMember {
     lag: Option<u64>,
     #[serde(skip)]
     snapshot_bytes: Option<u64>,
+    #[serde(skip)]
+    zone: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -49,7 +49,7 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
 fn node(status: &Status, text: &mut Text) {
     let version = label("version", &env!("CARGO_PKG_VERSION"));
     text.gauge("build_version", "1, with the version of this node as a label.", [(version, 1)]);
-    let admitted = matches!(status.standing, Standing::Member | Standing::Learner);
+    let admitted = matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer);
     for (name, help, value) in [
         ("admitted", "1 if this node is an admitted member, which serves requests.", admitted),
         ("voter", "1 if this node is an admitted voter.", status.standing == Standing::Member),

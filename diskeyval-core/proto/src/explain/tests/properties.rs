@@ -39,6 +39,7 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
             version: None,
             lag: None,
             snapshot_bytes: None,
+            zone: None,
             matched,
             heard,
         },

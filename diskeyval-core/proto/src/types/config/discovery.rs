@@ -1,6 +1,6 @@
 //! Configuration of replicas that find each other, and manage their membership by themselves.
 
-use alloc::string::ToString;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -23,6 +23,40 @@ pub struct Discovery {
     /// How long a member may be silent before the leader replaces or removes it. At least `rpcTimeoutMs`. Default: 10 s.
     #[serde(rename = "replaceAfterMs", with = "millis", default = "default_replace_after")]
     pub replace_after: Duration,
+    /// The failure domain of this replica, such as an availability zone: 1 to 63 letters, digits, `.`, `_` or `-`. The leader
+    /// spreads the voters evenly over the zones. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+    /// The directory does not outlive the replica. A replica that ends then leaves the cluster, as a memory-only one does.
+    /// Default: false.
+    #[doc(alias = "ephemeral")]
+    #[serde(default, skip_serializing_if = "super::is_false")]
+    pub temporary: bool,
+    /// How long a replica that ends may wait for a successor. Give it 5 s more before it is killed. Default: 10 s.
+    #[serde(
+        rename = "handoverMs",
+        with = "millis",
+        default = "default_handover",
+        skip_serializing_if = "is_default_handover"
+    )]
+    pub handover: Duration,
+}
+
+/// The longest name of a zone, in bytes.
+const MAX_ZONE: usize = 63;
+
+/// Returns `true` if a text can be the name of a zone.
+pub(crate) fn is_zone(name: &str) -> bool {
+    (1..=MAX_ZONE).contains(&name.len())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
+}
+
+pub(crate) const fn default_handover() -> Duration {
+    Duration::from_secs(10)
+}
+
+fn is_default_handover(given: &Duration) -> bool {
+    *given == default_handover()
 }
 
 const fn default_voters() -> usize {
@@ -43,7 +77,14 @@ impl Discovery {
     /// [`ConfigError::BadAddress`] if one of them is invalid.
     pub fn at(names: &str) -> Result<Discovery, ConfigError> {
         let names = names.split(',').map(|name| name.trim().parse()).collect::<Result<_, _>>()?;
-        Ok(Discovery { names, voters: default_voters(), replace_after: default_replace_after() })
+        Ok(Discovery {
+            names,
+            voters: default_voters(),
+            replace_after: default_replace_after(),
+            zone: None,
+            temporary: false,
+            handover: default_handover(),
+        })
     }
 
     pub(super) fn check(&self, config: &Config) -> Result<(), ConfigError> {
@@ -66,6 +107,13 @@ impl Discovery {
         if !(config.rpc_timeout..=Duration::from_secs(3600)).contains(&self.replace_after) {
             let must = "from rpcTimeoutMs to 1 hour";
             return Err(ConfigError::BadTiming { option: "replaceAfterMs", given: self.replace_after, must });
+        }
+        if !(config.election_timeout..=Duration::from_secs(3600)).contains(&self.handover) {
+            let must = "from electionTimeoutMs to 1 hour";
+            return Err(ConfigError::BadTiming { option: "handoverMs", given: self.handover, must });
+        }
+        if !self.zone.as_deref().is_none_or(is_zone) {
+            return bad("its `zone` must have 1 to 63 letters, digits, `.`, `_` or `-`");
         }
         Ok(())
     }
