@@ -2,7 +2,7 @@
 //!
 //! A blank node founds when all this has held throughout the grace period:
 //!
-//! 1. Discovery has listed the same addresses, its own among them.
+//! 1. It has known the same addresses, its own among them: those that the name has listed lately, and those that peers report.
 //! 2. Each address has answered every probe as the same blank process. Refusal and silence are no answers.
 //! 3. These are at least as many ids as the cluster shall have voters.
 //! 4. Its id is the lowest of them, and of all that have probed it.
@@ -26,6 +26,8 @@ pub(crate) struct Founding<'f> {
     pub(crate) replicas: &'f Replicas,
     pub(crate) voters: usize,
     pub(crate) grace: Duration,
+    /// The name is one literal address, so no other replica can appear.
+    pub(crate) is_one_address: bool,
     pub(crate) now: Instant,
 }
 
@@ -58,7 +60,8 @@ impl Founding<'_> {
         let has_lasted = |replica: &Replica| {
             replica.probed_at >= since + self.grace && self.replicas.is_fresh(replica, self.now)
         };
-        if !replicas.into_iter().all(has_lasted) && !is(Mutant::FoundsWithoutGrace) {
+        let is_alone = self.is_one_address && self.replicas.targets.len() == 1;
+        if !is_alone && !replicas.into_iter().all(has_lasted) && !is(Mutant::FoundsWithoutGrace) {
             let grace = self.grace.as_secs();
             return Err(format!(
                 "this node founds the cluster once the replicas have stayed the same for {grace} s"
@@ -120,7 +123,7 @@ pub(crate) fn mismatch(address: &Address, replica: &Replica, own: &Probe) -> Opt
         {
             Some(format!(
                 "there are two clusters: {id} at {address} belongs to {theirs}, and this node to {ours}. Give each environment its \
-                own secret; or stop the replicas of the wrong cluster, and delete their directories"
+                own secret. Otherwise stop the replicas of the wrong cluster, and keep their directories for what only they have"
             ))
         }
         _ if said.storage != own.storage => Some(format!(
@@ -133,7 +136,7 @@ pub(crate) fn mismatch(address: &Address, replica: &Replica, own: &Probe) -> Opt
 /// Describes two processes with one id.
 pub(crate) fn duplicate(id: &NodeId, one: &Address, other: &Address) -> String {
     format!(
-        "two processes have the id {id}, at {one} and {other}: a directory was copied. Stop the copy, and start it with an empty \
-        directory"
+        "two processes have the id {id}, at {one} and {other}: a directory was copied. Stop the copy, and start it with a \
+        directory of its own"
     )
 }

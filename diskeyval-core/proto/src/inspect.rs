@@ -183,10 +183,17 @@ impl Word {
     /// Returns `true` for messages that are repeated all the time without new content.
     pub fn is_routine(&self) -> bool {
         match &self.frame {
-            Frame::Hello(_) | Frame::Welcome { .. } | Frame::Confirm | Frame::Ping | Frame::Probe(_) => true,
+            Frame::Hello(_)
+            | Frame::Welcome { .. }
+            | Frame::Confirm
+            | Frame::Ping
+            | Frame::Probe(_)
+            | Frame::ProbeDetails(_) => true,
             Frame::Raft(Received::Directive(Directive::Heartbeat(heartbeat), _)) => heartbeat.round == 0,
             Frame::Raft(Received::Pledge(Pledge::Confirmed { round, .. })) => *round == 0,
-            Frame::Service(Service::Program { .. } | Service::Lags { .. }, _) => true,
+            Frame::Service(Service::Program { .. } | Service::Lags { .. } | Service::Introduction(_), _) => {
+                true
+            }
             Frame::Goodbye { .. }
             | Frame::Removed { .. }
             | Frame::Raft(_)
@@ -259,6 +266,7 @@ impl Word {
                 | Service::NoSuccessor
                 | Service::Program { .. }
                 | Service::Lags { .. }
+                | Service::Introduction(_)
                 | Service::Replicated { .. }
                 | Service::NotReconfigured { .. } => Claim::Other,
             },
@@ -269,6 +277,7 @@ impl Word {
             | Frame::Removed { .. }
             | Frame::Client(_)
             | Frame::Probe(_)
+            | Frame::ProbeDetails(_)
             | Frame::Ping => Claim::Other,
         }
     }

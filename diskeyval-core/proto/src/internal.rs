@@ -87,6 +87,7 @@ extend!(EngineExt for Engine {
     fn prepare_apply(&self) { self.prepare_apply() }
     fn reader(&self) -> Option<Reader> { self.reader() }
     fn has_settled(&self) -> bool { self.has_settled() }
+    fn handover_limit(&self) -> core::time::Duration { self.handover_limit() }
     fn memory_bytes(&self) -> Option<usize> { self.memory_bytes() }
     fn local_state(&self) -> LocalState { self.local_state() }
 });

@@ -1,17 +1,25 @@
-//! Which membership change the leader makes next, so that the cluster has its voters and every replica is a member.
+//! Which membership change the leader makes next, so that the cluster has fit voters, spread over its zones.
 //!
-//! 1. Voters that are silent or ending are replaced, and missing ones are added, in one step.
+//! 1. Voters that are silent, unfit or ending are replaced, and missing ones are added, in one step. An unfit one stays a learner.
 //! 2. Learners that are silent or ending are removed. A learner that has never joined gives its place to a replica that waits.
-//! 3. A replica that is no member becomes a learner.
+//! 3. A replica that is no member becomes a learner. The last places are kept for zones that lack members.
+//! 4. In a calm cluster, one voter changes places with a learner if that spreads the voters more evenly.
 //!
-//! A healthy member is never displaced, and silence never lowers the number of voters.
+//! A healthy member is never removed, and silence never lowers the number of voters.
+
+#[cfg(test)]
+mod tests;
+mod zones;
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
+use core::time::Duration;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{Address, MAX_LEARNERS, Member, MemberChange, NodeId};
+pub(crate) use zones::open_places;
 
 /// How a node ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -31,27 +39,77 @@ pub(crate) enum Health {
     Near,
     /// It has not answered for a while.
     Away,
+    /// It answers, but for `replaceAfter` its disk was full, or has stored nothing.
+    Unfit,
     /// It has not answered for `replaceAfter`.
     Silent,
+}
+
+/// What a replica says about itself, for the choice of members and voters.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Profile {
+    pub(crate) zone: Option<String>,
+    pub(crate) uptime: Duration,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
     pub(crate) id: NodeId,
     pub(crate) is_voter: bool,
+    pub(crate) is_leader: bool,
     pub(crate) health: Health,
     pub(crate) departure: Option<Departure>,
+    /// It has only just begun to end, and the other replicas may be about to end, too.
+    pub(crate) keeps_vote: bool,
     /// It has never joined, and no probe finds it. A replica may end between its last probe and its admission.
     pub(crate) is_absent: bool,
+    pub(crate) priority: u8,
+    pub(crate) profile: Profile,
 }
 
 impl Observed {
     fn is_going(&self) -> bool {
-        self.departure.is_some() || self.health == Health::Silent
+        self.departure.is_some() && !self.keeps_vote || self.health >= Health::Unfit
     }
 
     fn why_it_goes(&self) -> String {
-        format!("{} ({})", self.id, if self.departure.is_some() { "it is ending" } else { "it is silent" })
+        let why = match self.health {
+            _ if self.departure.is_some() => "it is ending",
+            Health::Unfit => "its disk is full, or stores nothing",
+            _ => "it is silent",
+        };
+        format!("{} ({why})", self.id)
+    }
+}
+
+/// A replica that could be a member.
+#[derive(Clone, Debug)]
+pub(crate) struct Newcomer {
+    pub(crate) id: NodeId,
+    pub(crate) address: Address,
+    pub(crate) profile: Profile,
+    /// It has answered a probe lately.
+    pub(crate) is_fresh: bool,
+}
+
+/// A change that the leader has chosen.
+#[derive(Debug)]
+pub(crate) struct Choice {
+    pub(crate) change: MemberChange,
+    /// The voters that stay as learners.
+    pub(crate) demoted: Vec<NodeId>,
+    /// The decision in words.
+    pub(crate) decision: String,
+}
+
+impl Choice {
+    fn new(change: MemberChange, decision: String) -> Choice {
+        Choice { change, demoted: Vec::new(), decision }
+    }
+
+    fn of_voters(voters: &[&Observed], demoted: Vec<NodeId>, decision: String) -> Choice {
+        let members = voters.iter().map(|voter| Member { node: voter.id.clone(), address: None }).collect();
+        Choice { change: MemberChange::Reconfigure { members }, demoted, decision }
     }
 }
 
@@ -61,19 +119,27 @@ pub(crate) struct Roles {
     /// The wanted number of voters.
     pub(crate) voters: usize,
     pub(crate) members: Vec<Observed>,
-    /// Replicas that could be members.
-    pub(crate) newcomers: Vec<(NodeId, Address)>,
+    pub(crate) newcomers: Vec<Newcomer>,
     /// Whether learners may be promoted. Without discovery, that is left to people.
     pub(crate) promotes: bool,
+    /// A replica that has run for so long is proven: its release does not crash at once.
+    pub(crate) proven_after: Duration,
+    /// The members have not changed for `replaceAfter`.
+    pub(crate) is_calm: bool,
 }
 
 impl Roles {
-    /// Returns the first change that can begin at once, and the decision in words.
-    pub(crate) fn next_change(&self) -> Option<(MemberChange, String)> {
+    /// Returns the first change that can begin at once.
+    pub(crate) fn next_change(&self) -> Option<Choice> {
         self.change_voters()
             .or_else(|| self.remove_learner())
             .or_else(|| self.make_room())
             .or_else(|| self.admit())
+            .or_else(|| self.spread())
+    }
+
+    fn present_voters(&self) -> impl Iterator<Item = &Observed> + Clone {
+        self.members.iter().filter(|member| member.is_voter)
     }
 
     fn learners(&self) -> impl Iterator<Item = &Observed> {
@@ -85,31 +151,51 @@ impl Roles {
         self.learners().filter(move |learner| self.promotes && learner.health <= at_least && stays(learner))
     }
 
-    fn change_voters(&self) -> Option<(MemberChange, String)> {
-        let voters = || self.members.iter().filter(|member| member.is_voter);
-        let silent: Vec<&Observed> =
+    fn is_proven(&self, profile: &Profile) -> bool {
+        profile.uptime >= self.proven_after
+    }
+
+    /// Returns the learner that joins these voters best. This is the one ranking of successors.
+    fn best_successor(&self, voters: &[&Observed]) -> Option<&Observed> {
+        let free = self.successors(Health::Ready).filter(|learner| !is_among(voters, learner));
+        free.min_by_key(|learner| {
+            let Observed { id, priority, profile, .. } = learner;
+            let (is_new, uptime) = (!self.is_proven(profile), profile.uptime);
+            let age = (is_new, uptime);
+            mutate!(age, NewestGetsTheVote => (!is_new, Duration::MAX - uptime));
+            let crowd = zones::count(voters.iter().copied(), profile);
+            mutate!(crowd, SuccessorIgnoresZones => 0);
+            (age.0, crowd, Reverse(*priority), Reverse(age.1), id)
+        })
+    }
+
+    fn change_voters(&self) -> Option<Choice> {
+        let voters = || self.present_voters();
+        let mut failed: Vec<&Observed> =
             voters().filter(|voter| voter.is_going() && voter.departure.is_none()).collect();
+        failed.sort_by_key(|voter| Reverse(voter.health));
         let mut next: Vec<&Observed> = voters().filter(|voter| !voter.is_going()).collect();
-        let wanted = self.voters.saturating_sub(next.len()).max(silent.len());
-        let promoted: Vec<&Observed> = self.successors(Health::Ready).take(wanted).collect();
-        next.extend(&promoted);
-        next.extend(silent.into_iter().skip(promoted.len()).filter(|_| !is(Mutant::SilenceShrinks)));
-        let may_return = voters().filter(|voter| voter.departure == Some(Departure::End));
+        let mut promoted: Vec<&str> = Vec::new();
+        for _ in 0..self.voters.saturating_sub(next.len()).max(failed.len()) {
+            let Some(successor) = self.best_successor(&next) else { break };
+            promoted.push(successor.id.as_str());
+            next.push(successor);
+        }
+        next.extend(failed.into_iter().skip(promoted.len()).filter(|_| !is(Mutant::SilenceShrinks)));
+        let may_return = voters().filter(|voter| voter.is_going() && voter.departure == Some(Departure::End));
         let missing = if self.promotes { self.voters.saturating_sub(next.len()) } else { usize::MAX };
         next.extend(may_return.take(missing));
         // The last voter has to stay, and so do those without which the others are no majority.
         let has_majority = |next: &[&Observed]| {
             next.iter().filter(|voter| voter.health == Health::Ready).count() > next.len() / 2
         };
-        let is_among = |next: &[&Observed], one: &Observed| next.iter().any(|voter| voter.id == one.id);
         for ending in voters().filter(|voter| voter.departure.is_some()) {
             if !has_majority(&next) && !is_among(&next, ending) {
                 next.push(ending);
             }
         }
-        let removed: Vec<String> =
-            voters().filter(|voter| !is_among(&next, voter)).map(Observed::why_it_goes).collect();
-        let promoted: Vec<&str> = promoted.iter().map(|learner| learner.id.as_str()).collect();
+        let replaced = || voters().filter(|voter| !is_among(&next, voter));
+        let removed: Vec<String> = replaced().map(Observed::why_it_goes).collect();
         let decision = match (&removed.join(", ")[..], &promoted.join(", ")[..]) {
             ("", "") => return None,
             ("", promoted) => {
@@ -118,11 +204,12 @@ impl Roles {
             (removed, "") => format!("removes the voter {removed}"),
             (removed, promoted) => format!("replaces the voter {removed} by {promoted}"),
         };
-        let members = next.iter().map(|voter| Member { node: voter.id.clone(), address: None }).collect();
-        has_majority(&next).then_some((MemberChange::Reconfigure { members }, decision))
+        let unfit = replaced().filter(|voter| voter.health == Health::Unfit && voter.departure.is_none());
+        let demoted = unfit.map(|voter| voter.id.clone()).collect();
+        has_majority(&next).then(|| Choice::of_voters(&next, demoted, decision))
     }
 
-    fn remove_learner(&self) -> Option<(MemberChange, String)> {
+    fn remove_learner(&self) -> Option<Choice> {
         let goes = |learner: &&Observed| match learner.departure {
             Some(Departure::End) => self.promotes,
             Some(Departure::Leave) => true,
@@ -130,25 +217,40 @@ impl Roles {
         };
         let learner = self.learners().find(goes)?;
         let decision = format!("removes the learner {}", learner.why_it_goes());
-        Some((MemberChange::Remove { node: learner.id.clone() }, decision))
+        Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
     }
 
-    fn has_room(&self) -> bool {
-        self.learners().count() < MAX_LEARNERS
+    /// Returns `true` if any replica can become a learner, whatever its zone.
+    pub(crate) fn has_room(&self) -> bool {
+        let zones = self.members.iter().map(|member| member.profile.zone.as_deref());
+        self.learners().count() < open_places(self.voters, zones)
     }
 
-    fn make_room(&self) -> Option<(MemberChange, String)> {
-        let (newcomer, _) = self.newcomers.first().filter(|_| !self.has_room())?;
+    fn make_room(&self) -> Option<Choice> {
+        let newcomer = self.newcomers.iter().find(|newcomer| newcomer.is_fresh && !self.has_room())?;
         let learner = self.learners().find(|learner| learner.is_absent && !is(Mutant::AbsentLearnerStays))?;
         let decision =
-            format!("removes the learner {} (it has never joined) to admit {newcomer}", learner.id);
-        Some((MemberChange::Remove { node: learner.id.clone() }, decision))
+            format!("removes the learner {} (it has never joined) to admit {}", learner.id, newcomer.id);
+        Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
     }
 
-    fn admit(&self) -> Option<(MemberChange, String)> {
-        let (id, address) = self.newcomers.first().filter(|_| self.has_room())?;
+    /// Returns the replicas for which there is a place.
+    pub(crate) fn admissible(&self) -> impl Iterator<Item = &Newcomer> {
+        let (has_room, has_reserve) = (self.has_room(), self.learners().count() < MAX_LEARNERS);
+        self.newcomers.iter().filter(move |one| has_room || has_reserve && self.lacks_members(&one.profile))
+    }
+
+    fn admit(&self) -> Option<Choice> {
+        let Newcomer { id, address, .. } =
+            self.admissible().filter(|one| one.is_fresh).min_by_key(|one| {
+                let crowd = zones::count(self.members.iter(), &one.profile);
+                (!self.is_proven(&one.profile), crowd, Reverse(one.profile.uptime), &one.id)
+            })?;
         let member = Member { node: id.clone(), address: Some(address.clone()) };
-        Some((MemberChange::AddLearner { member }, format!("admits {id} at {address} as a learner")))
+        Some(Choice::new(
+            MemberChange::AddLearner { member },
+            format!("admits {id} at {address} as a learner"),
+        ))
     }
 
     /// Returns the members that are ending and need not wait, because nobody can succeed them. Call this if there is no change.
@@ -162,113 +264,18 @@ impl Roles {
 
     /// Returns what the leader cannot mend.
     pub(crate) fn obstacles(&self) -> Vec<String> {
-        let mut obstacles = Vec::new();
-        if !self.promotes {
-            return obstacles;
+        if !self.promotes || self.successors(Health::Near).next().is_some() || !self.newcomers.is_empty() {
+            return Vec::new();
         }
-        let voters = || self.members.iter().filter(|member| member.is_voter);
-        if self.successors(Health::Near).next().is_none() && self.newcomers.is_empty() {
-            let silent = voters().filter(|voter| voter.health == Health::Silent);
-            obstacles.extend(silent.map(|voter| {
-                format!("the voter {} is silent, and has no successor: start another replica", voter.id)
-            }));
-            if voters().count() < self.voters {
-                let count = voters().count();
-                obstacles
-                    .push(format!("the cluster has {count} of {} voters: start more replicas", self.voters));
-            }
-        }
-        if !self.has_room() && !self.newcomers.is_empty() {
-            obstacles.push(format!("replicas wait, since {FULL}"));
-        }
-        obstacles
+        let failed = self.present_voters().filter(|voter| voter.health >= Health::Unfit);
+        let describe = |voter: &Observed| {
+            let what = if voter.health == Health::Silent { "is silent" } else { "stores nothing" };
+            format!("the voter {} {what}, and has no successor: start another replica", voter.id)
+        };
+        failed.map(describe).collect()
     }
 }
 
-/// The obstacle of a replica that finds no room.
-pub(crate) const FULL: &str = "the cluster has 7 learners and takes no more members: run fewer replicas, or let the others be remote clients";
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Capitals are voters. After the id, `?` is silent, `~` is catching up, `-` is absent, `.` is ending and `!` is leaving.
-    fn roles(members: &str) -> Roles {
-        let observed = |word: &str| {
-            let (id, mark) = word.split_at(1);
-            let (health, departure) = match mark {
-                "?" => (Health::Silent, None),
-                "~" | "-" => (Health::Near, None),
-                "." => (Health::Ready, Some(Departure::End)),
-                "!" => (Health::Ready, Some(Departure::Leave)),
-                _ => (Health::Ready, None),
-            };
-            let is_voter = id.chars().all(char::is_uppercase);
-            Observed {
-                id: NodeId::new(id).expect("a letter"),
-                is_voter,
-                health,
-                departure,
-                is_absent: mark == "-",
-            }
-        };
-        Roles {
-            voters: 3,
-            members: members.split(' ').map(observed).collect(),
-            newcomers: Vec::new(),
-            promotes: true,
-        }
-    }
-
-    #[test]
-    fn the_first_possible_change_is_chosen() {
-        for (members, decision) in [
-            ("A B C d", ""),
-            ("A B C? d", "replaces the voter C (it is silent) by d"),
-            ("A B C?", ""),
-            ("A B C? d~", ""),
-            (
-                "A. B. C. d e f",
-                "replaces the voter A (it is ending), B (it is ending), C (it is ending) by d, e, f",
-            ),
-            ("A B. C? d", "replaces the voter C (it is silent) by d"),
-            ("A B C.", ""),
-            ("A B C. d.", "removes the learner d (it is ending)"),
-            ("A B C D.", "removes the voter D (it is ending)"),
-            ("A B C!", "removes the voter C (it is ending)"),
-            ("A B? C!", ""),
-            ("A! B! C!", "removes the voter B (it is ending), C (it is ending)"),
-            ("A!", ""),
-            ("A b c d", "promotes b, c, since the cluster has fewer than 3 voters"),
-            ("A B C d?", "removes the learner d (it is silent)"),
-        ] {
-            assert_eq!(
-                roles(members).next_change().map(|(_, words)| words).unwrap_or_default(),
-                decision,
-                "{members}"
-            );
-        }
-    }
-
-    #[test]
-    fn an_absent_learner_goes_only_if_a_replica_needs_its_place() {
-        let newcomer = (NodeId::new("x").expect("a letter"), "host:1".parse().expect("an address"));
-        let decision = |members: &str, newcomers: &[(NodeId, Address)]| {
-            let roles = Roles { newcomers: newcomers.to_vec(), ..roles(members) };
-            roles.next_change().map(|(_, words)| words).unwrap_or_default()
-        };
-        let waiting = [newcomer];
-        assert_eq!(
-            decision("A B C d e f g h i j-", &waiting),
-            "removes the learner j (it has never joined) to admit x"
-        );
-        assert_eq!(decision("A B C d e f g h i j-", &[]), "");
-        assert_eq!(decision("A B C d e f g h i j~", &waiting), "");
-        assert_eq!(decision("A B C j-", &waiting), "admits x at host:1 as a learner");
-    }
-
-    #[test]
-    fn a_voter_that_is_ending_waits_only_for_a_possible_successor() {
-        assert_eq!(["A B C.", "A B C. d~"].map(|members| roles(members).without_successor().count()), [1, 0]);
-    }
+fn is_among(members: &[&Observed], one: &Observed) -> bool {
+    members.iter().any(|member| member.id == one.id)
 }

@@ -55,7 +55,7 @@ pub(crate) use frame::FrameDecoder;
 pub(crate) use frame::LENGTH as FRAME_LENGTH;
 use link::{Link, Phase};
 use provisional_peers::KnownMembers;
-pub(crate) use replicas::{Probe, Replica, ReplicaState, Replicas, Target};
+pub(crate) use replicas::{Introduction, Pace, Probe, Replica, ReplicaState, Replicas, Target};
 pub(crate) use views::PeerView;
 use wire::VERSIONS;
 pub(crate) use wire::{Frame, Hello, Service, WriteRejection, write_client, write_goodbye, write_ping};
@@ -226,10 +226,7 @@ impl Transport {
             peers: settings.peers.iter().map(peer).collect(),
             links: BTreeMap::new(),
             clients: ClientLinks::new(&settings.clients),
-            replicas: settings
-                .discovery
-                .as_ref()
-                .map(|_| Replicas::new(settings.founding_grace, settings.rpc_timeout).into()),
+            replicas: probes::replicas_of(settings),
             delivered: VecDeque::new(),
             effects: VecDeque::new(),
             next_dial: 0,
@@ -499,10 +496,10 @@ impl Transport {
     fn forget(&mut self, conn: ConnId, why: CloseReason) {
         let Some(link) = self.links.remove(&conn) else { return };
         self.idle = None;
-        if let Phase::AwaitProbe(dial) = link.phase {
-            return self.probe_failed(dial, &why);
+        if let Phase::AwaitProbe { dial, said } = link.phase {
+            return self.probe_closed(dial, link.who, said, &why);
         }
-        let is_link = |other: &Link| !matches!(other.phase, Phase::AwaitProbe(_));
+        let is_link = |other: &Link| !matches!(other.phase, Phase::AwaitProbe { .. });
         let is_same =
             |other: &Link| other.who == link.who && is_link(other) && !is(Mutant::GuestGoesWithNamesake);
         let is_met_elsewhere = self.links.values().any(is_same);

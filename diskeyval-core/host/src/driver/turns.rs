@@ -211,6 +211,7 @@ impl<R: Requester> Turns<R> {
     ) -> Turns<R> {
         let engine = engine.into();
         let recorders = Recorders::none(node.clone());
+        let handover = engine.as_node().map_or(Duration::ZERO, EngineExt::handover_limit);
         Turns {
             memory: engine.as_node().and_then(|node| MemoryGauge::new(node.memory_bytes()?)),
             event_log: EventLog::new(node.clone()),
@@ -226,7 +227,7 @@ impl<R: Requester> Turns<R> {
             latencies: Latencies::default(),
             ended: Vec::new(),
             // The engine stops within an election timeout, which is at most twice the configured one, after its handover.
-            stop_timeout: diskeyval_proto::internal::HANDOVER_LIMIT
+            stop_timeout: handover.max(diskeyval_proto::internal::HANDOVER_LIMIT)
                 + election_timeout * 2
                 + Duration::from_secs(1),
             stop_by: None,

@@ -2,34 +2,36 @@
 //!
 //! The decisions are in `founding.rs` and `roles.rs`. How a node ends is in `handover.rs`.
 
+mod members;
+mod obstacles;
+
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::net::IpAddr;
 use core::time::Duration;
 
 use super::Engine;
 use super::handover::Handover;
 use super::lifecycle::Phase;
 use crate::bootstrap::SILENT_GRACE_FACTOR;
-use crate::founding::{Founding, duplicate, mismatch};
+use crate::founding::Founding;
 use crate::io::{Effect, Event};
 use crate::mutants::{Mutant, is};
-use crate::raft::Requester;
-use crate::roles::{Departure, FULL, Health, Observed, Roles};
-use crate::transport::{ReplicaState, Replicas};
-use crate::types::{
-    Address, Discovery, DiscoveryStatus, Instant, Membership, NodeId, Seat, Settings, Standing, Term,
-};
+use crate::roles::{Departure, Profile, open_places};
+use crate::transport::{Introduction, Pace, Service};
+use crate::types::{Address, Configuration, Discovery, Instant, NodeId, Seat, Settings, StorageKind};
+use members::{Observations, Outlook};
 
 /// The status has so many of the latest decisions.
 const DECISIONS: usize = 8;
 
-/// No request of the program has this number, so nobody gets the result of a change that the leader has chosen.
-const OWN_CHANGE: Requester = Requester::Own(u64::MAX);
+/// An empty memory-only replica forgets a cluster of which no address has shown a trace for so long. Names are cached for as long.
+const FORGET_AFTER: Duration = Duration::from_secs(30);
 
-/// A member that has answered within so many election timeouts may soon be a successor.
-const NEAR: u32 = 4;
+/// A replica leaves the founding to one with a lower id for so many intervals after its probe.
+const YIELDS_FOR: u32 = 3;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Autopilot {
@@ -38,15 +40,16 @@ pub(super) struct Autopilot {
     grace: Duration,
     /// When the next check is due. `None`: there is nothing to check, without discovery.
     pub(super) check_at: Option<Instant>,
-    /// The term that this node has last led in, and when it has last heard each member.
-    heard: (Term, BTreeMap<NodeId, Instant>),
-    /// The linked members that are ending.
-    pub(super) departures: BTreeMap<NodeId, Departure>,
+    /// The name is one literal address.
+    pub(super) is_one_address: bool,
+    observations: Observations,
+    /// What members have said about themselves, and when.
+    introductions: BTreeMap<NodeId, (Introduction, Instant)>,
+    /// The linked members that are ending, and since when.
+    pub(super) departures: BTreeMap<NodeId, (Departure, Instant)>,
     pub(super) handover: Option<Handover>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
     pub(super) has_settled: bool,
-    /// Since when this leader has had no successor for a member that is ending.
-    lacks_successor_since: Option<Instant>,
     decisions: VecDeque<String>,
     obstacles: Vec<String>,
 }
@@ -57,11 +60,14 @@ impl Autopilot {
             discovery: settings.discovery.clone(),
             grace: settings.founding_grace * SILENT_GRACE_FACTOR,
             check_at: settings.discovery.as_ref().map(|_| Instant::ZERO),
-            heard: (Term(0), BTreeMap::new()),
+            is_one_address: settings.discovery.as_ref().is_some_and(
+                |discovery| matches!(&discovery.names[..], [one] if one.host().parse::<IpAddr>().is_ok()),
+            ),
+            observations: Observations::default(),
+            introductions: BTreeMap::new(),
             departures: BTreeMap::new(),
             handover: None,
             has_settled: settings.discovery.is_none(),
-            lacks_successor_since: None,
             decisions: VecDeque::new(),
             obstacles: Vec::new(),
         }
@@ -88,9 +94,17 @@ impl Engine {
         if matches!(self.phase, Phase::Running) {
             self.check_founding();
             self.check_settled();
-            let of_roles = if self.raft.is_leader() { self.manage_members() } else { Some(Vec::new()) };
-            // During a change, the obstacles stay as they were.
-            of_roles.into_iter().for_each(|of_roles| self.report_obstacles(of_roles));
+            self.check_places();
+            let outlook = if self.raft.is_leader() {
+                self.manage_members()
+            } else {
+                Some(self.outlook_of_a_follower())
+            };
+            // During a change, probes and obstacles stay as they were.
+            if let Some(Outlook { obstacles, pace, focus }) = outlook {
+                self.transport.set_pace(pace, focus);
+                self.report_obstacles(obstacles);
+            }
         }
         let Autopilot { discovery, departures, handover, check_at, .. } = &mut self.autopilot;
         let is_needed = discovery.is_some() || !departures.is_empty() || handover.is_some();
@@ -104,15 +118,18 @@ impl Engine {
             replicas: self.transport.replicas()?,
             voters: self.autopilot.discovery.as_ref()?.voters,
             grace: self.autopilot.grace,
+            is_one_address: self.autopilot.is_one_address,
             now: self.now,
         })
     }
 
     /// Founds the cluster if this node may, and gives a founding up if there is a cluster already.
     fn check_founding(&mut self) {
-        let Some(replicas) = self.transport.replicas_mut().filter(|_| !self.raft.is_bootstrapped()) else {
+        if self.raft.is_bootstrapped() {
             return;
-        };
+        }
+        self.remember_or_forget_cluster();
+        let Some(replicas) = self.transport.replicas_mut() else { return };
         let own = self.raft.log().genesis().map(|genesis| genesis.cluster);
         replicas.may_found = own.is_none() && !self.seat.is_reset && !self.settings.joins;
         match (own, &replicas.met) {
@@ -133,6 +150,104 @@ impl Engine {
         }
     }
 
+    /// Returns `true` if this replica has only heard of a cluster, and would not know of it after a restart.
+    fn may_forget_cluster(&self) -> bool {
+        self.settings.storage == StorageKind::Memory && self.raft.log().genesis().is_none()
+    }
+
+    fn remember_or_forget_cluster(&mut self) {
+        let may_forget = self.may_forget_cluster();
+        let Some(replicas) = self.transport.replicas_mut().filter(|replicas| replicas.met.is_some()) else {
+            return;
+        };
+        if !may_forget {
+            if self.raft.log().genesis().is_none() && !is(Mutant::DirectoryForgetsCluster) {
+                self.raft.store_mut().forbid_bootstrap();
+            }
+            return;
+        }
+        let is_gone = replicas.trouble.is_none()
+            && replicas.without_fresh_answer(self.now).next().is_none()
+            && replicas.answered().all(|(_, replica)| replica.said.cluster().is_none());
+        let since = replicas.without_cluster_since.unwrap_or(self.now);
+        replicas.without_cluster_since = is_gone.then_some(since);
+        if is_gone && self.now.since(since) >= FORGET_AFTER && !is(Mutant::WaitsForVanishedCluster) {
+            replicas.met = None;
+            self.decide(
+                "forgets the cluster that it has met, since no replica belongs to it any more".into(),
+            );
+        }
+    }
+
+    /// Returns what a node that does not lead needs of its probes.
+    fn outlook_of_a_follower(&self) -> Outlook {
+        let with = |pace, focus| Outlook { obstacles: Vec::new(), pace, focus };
+        let Some(replicas) = self.transport.replicas() else { return with(Pace::Calm, Vec::new()) };
+        let mut members =
+            replicas.answered().filter(|(_, one)| one.said.cluster().is_some() && one.id != self.own.id);
+        let member: Option<&Address> = members.next().map(|(address, _)| address);
+        let has_yielded =
+            replicas.yielded_at.is_some_and(|at| self.now.since(at) < replicas.interval() * YIELDS_FOR);
+        let is_outside = !self.is_named() && (replicas.met.is_some() || self.raft.is_bootstrapped());
+        let pace = if self.raft.has_living_leader() {
+            Pace::Calm
+        } else if is_outside && (member.is_some() || !self.may_forget_cluster()) || has_yielded {
+            Pace::Searching
+        } else {
+            Pace::All
+        };
+        with(pace, member.filter(|_| pace == Pace::Searching).into_iter().cloned().collect())
+    }
+
+    /// Notes whether the remaining places are kept for other zones, so that probes can tell waiting replicas.
+    fn check_places(&mut self) {
+        let (Some(discovery), Configuration::Seats(_, members)) =
+            (&self.autopilot.discovery, self.raft.configuration())
+        else {
+            return;
+        };
+        self.autopilot
+            .introductions
+            .retain(|id, _| members.member(id).is_some() || self.transport.is_linked(id));
+        let zones = self.autopilot.introductions.values().map(|(said, _)| said.zone.as_deref());
+        let is_full =
+            members.learners.len() >= open_places(discovery.voters, zones.chain([discovery.zone.as_deref()]));
+        self.transport.replicas_mut().into_iter().for_each(|replicas| replicas.keeps_places = is_full);
+    }
+
+    /// Tells a newly linked member the zone and the uptime of this replica.
+    pub(super) fn introduce_self(&mut self, peer: &NodeId) {
+        if let Some(said) = self.transport.replicas().map(|replicas| replicas.introduction(self.now)) {
+            self.transport.send_service(peer, Service::Introduction(said), &[]);
+        }
+    }
+
+    pub(super) fn note_introduction(&mut self, peer: &NodeId, said: Introduction) {
+        if self.autopilot.discovery.is_some() {
+            let said = Introduction { zone: said.profile(Duration::ZERO).zone, ..said };
+            self.autopilot.introductions.insert(peer.clone(), (said, self.now));
+        }
+    }
+
+    /// Returns what this node knows about a member: from its link, or else from a probe.
+    fn profile_of(&self, id: &NodeId) -> Option<Profile> {
+        let replicas = self.transport.replicas()?;
+        if *id == self.own.id {
+            return Some(replicas.introduction(self.now).profile(Duration::ZERO));
+        }
+        let told = self.autopilot.introductions.get(id).map(|(said, at)| (said, *at));
+        let probed = || {
+            let (_, replica) =
+                replicas.answered().find(|(_, one)| one.id == *id && one.introduction.zone.is_some())?;
+            Some((&replica.introduction, replica.probed_at))
+        };
+        told.or_else(probed).map(|(said, at)| said.profile(self.now.since(at)))
+    }
+
+    pub(super) fn zone_of(&self, id: &NodeId) -> Option<String> {
+        self.profile_of(id)?.zone
+    }
+
     fn check_settled(&mut self) {
         let (Some(discovery), Some(members)) = (&self.autopilot.discovery, self.state.kv.members()) else {
             return;
@@ -142,112 +257,11 @@ impl Engine {
         }
         let is_linked =
             |seat: &Seat| seat.bound.is_some() && self.raft.linked_incarnation(&seat.id) == seat.bound;
+        let is_latest =
+            !members.is_joint() && self.raft.configuration().entry().index <= self.state.kv.applied();
         self.autopilot.has_settled = members.seat(&self.own.id).is_some()
-            || members.seats.len() >= discovery.voters && members.seats.iter().all(is_linked)
+            || is_latest && members.seats.len() >= discovery.voters && members.seats.iter().all(is_linked)
             || is(Mutant::ReadyBeforeRepair);
-    }
-
-    /// Begins the next membership change. Returns the obstacles, or `None` while a change is in progress.
-    fn manage_members(&mut self) -> Option<Vec<String>> {
-        let members = self.raft.members_to_change()?.clone();
-        for seat in members.members() {
-            if let Some(address) = self.transport.probed_address(&seat.id) {
-                self.raft.note_probed_address(&seat.id, address);
-            }
-        }
-        self.note_heard(&members);
-        let discovery = self.autopilot.discovery.as_ref();
-        let roles = Roles {
-            voters: discovery.map_or(0, |discovery| discovery.voters),
-            members: members.members().map(|seat| self.observe(&members, seat)).collect(),
-            newcomers: self.newcomers(&members),
-            promotes: discovery.is_some(),
-        };
-        if let Some((change, decision)) = roles.next_change() {
-            let give_up_at = self.now + self.settings.election_timeout;
-            if self.raft.change_members(OWN_CHANGE, change, give_up_at).is_ok() {
-                self.decide(decision);
-            }
-            return None;
-        }
-        if roles.without_successor().next().is_none() {
-            self.autopilot.lacks_successor_since = None;
-        } else if !self.may_find_successor(&members) {
-            roles.without_successor().for_each(|id| self.release(id));
-        }
-        Some(roles.obstacles())
-    }
-
-    /// Returns `true` until each listed address that is no member's has had its next probe. A new leader may have missed a replica
-    /// that has been waiting for room.
-    fn may_find_successor(&mut self, members: &Membership) -> bool {
-        let since = *self.autopilot.lacks_successor_since.get_or_insert(self.now);
-        let is_unknown =
-            |address: &Address| members.members().all(|seat| seat.address.as_ref() != Some(address));
-        self.transport.replicas().is_some_and(|replicas| {
-            self.now.since(since) < replicas.interval() + self.settings.election_timeout
-                && replicas.unanswered().any(is_unknown)
-                && !is(Mutant::ReleasesBeforeProbes)
-        })
-    }
-
-    /// Silence counts from the election of this leader, or from the admission of the member.
-    fn note_heard(&mut self, members: &Membership) {
-        let (term, heard) = &mut self.autopilot.heard;
-        let is_same_term = core::mem::replace(term, self.raft.term()) == self.raft.term();
-        self.autopilot.lacks_successor_since.take_if(|_| !is_same_term);
-        heard.retain(|id, _| is_same_term && members.member(id).is_some());
-        for seat in members.members() {
-            let contact = match seat.id == self.own.id {
-                true => Some(self.now),
-                false => self.raft.progress(&seat.id).and_then(|progress| progress.last_contact),
-            };
-            let at = heard.entry(seat.id.clone()).or_insert(self.now);
-            *at = contact.map_or(*at, |contact| contact.max(*at));
-        }
-    }
-
-    fn observe(&self, members: &Membership, seat: &Seat) -> Observed {
-        let Autopilot { heard: (_, heard), discovery, departures, handover, .. } = &self.autopilot;
-        let (id, is_voter) = (seat.id.clone(), members.seat(&seat.id).is_some());
-        let silence = heard.get(&id).map_or(Duration::ZERO, |at| self.now.since(*at));
-        let is_unfit = !is_voter && (self.is_duplicate(&id) || self.raft.is_disk_full(&id));
-        let health = if discovery.as_ref().is_some_and(|discovery| silence >= discovery.replace_after) {
-            Health::Silent
-        } else if is_unfit || silence >= self.settings.election_timeout * NEAR {
-            Health::Away
-        } else if silence < self.settings.election_timeout && self.raft.is_ready_to_vote(seat) {
-            Health::Ready
-        } else {
-            Health::Near
-        };
-        let departure = match id == self.own.id {
-            true => handover.as_ref().and_then(Handover::announced),
-            false => departures.get(&id).copied(),
-        };
-        let is_found = |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
-        let is_absent = seat.bound.is_none()
-            && self.raft.linked_incarnation(&id).is_none()
-            && !self.transport.replicas().is_some_and(is_found);
-        Observed { id, is_voter, health, departure, is_absent }
-    }
-
-    fn is_duplicate(&self, id: &NodeId) -> bool {
-        self.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some())
-            && !is(Mutant::PromotesCopy)
-    }
-
-    /// Returns the replicas that this node's own probes have found, and that it could admit.
-    fn newcomers(&self, members: &Membership) -> Vec<(NodeId, Address)> {
-        let Some(replicas) = self.transport.replicas() else { return Vec::new() };
-        let own = self.transport.own_probe();
-        let fit = replicas.answered().filter(|(address, replica)| {
-            members.member(&replica.id).is_none()
-                && replicas.is_fresh(replica, self.now)
-                && (mismatch(address, replica, &own).is_none() || is(Mutant::AdmitsOtherCluster))
-                && !self.is_duplicate(&replica.id)
-        });
-        fit.map(|(address, replica)| (replica.id.clone(), address.clone())).collect()
     }
 
     pub(super) fn decide(&mut self, what: String) {
@@ -257,83 +271,4 @@ impl Engine {
         self.autopilot.decisions.push_back(what.clone());
         self.effects.push_back(Effect::Event(Event::Decision { what }));
     }
-
-    fn report_obstacles(&mut self, mut obstacles: Vec<String>) {
-        let Some(replicas) = self.transport.replicas() else { return };
-        match self.standing_outside() {
-            Some(Standing::Founding(why) | Standing::Waiting(why)) if !self.raft.is_bootstrapped() => {
-                obstacles.push(why)
-            }
-            _ => obstacles.extend(self.obstacles_of_a_member(replicas)),
-        }
-        for why in obstacles.iter().filter(|why| !self.autopilot.obstacles.contains(why)) {
-            self.effects.push_back(Effect::Event(Event::Obstacle { why: why.clone() }));
-        }
-        self.autopilot.obstacles = obstacles;
-    }
-
-    fn obstacles_of_a_member(&self, replicas: &Replicas) -> Vec<String> {
-        let own = self.transport.own_probe();
-        let mut obstacles: Vec<String> = replicas.trouble.iter().cloned().collect();
-        for (address, replica) in replicas.answered() {
-            obstacles.extend(mismatch(address, replica, &own));
-            let twice = replicas.duplicate_of(&replica.id).filter(|(first, _)| *first == address);
-            obstacles.extend(twice.map(|(one, other)| duplicate(&replica.id, one, other)));
-        }
-        obstacles
-    }
-
-    /// Returns the standing of a node with discovery that is no member.
-    pub(super) fn standing_outside(&self) -> Option<Standing> {
-        let replicas = self.transport.replicas()?;
-        if self.is_member() {
-            return None;
-        }
-        let own = self.transport.own_probe();
-        let is_full = |state| matches!(state, ReplicaState::InCluster { is_full: true, .. });
-        let why = if let Some((one, other)) = replicas.duplicate_of(&self.own.id) {
-            duplicate(&self.own.id, one, other)
-        } else if self.raft.leader().is_some() && self.seat.removed_by.is_none() {
-            "the leader admits this node once it has caught up".into()
-        } else if replicas.met.is_some() || self.raft.is_bootstrapped() {
-            let mismatch =
-                replicas.answered().find_map(|(address, replica)| mismatch(address, replica, &own));
-            match mismatch {
-                Some(why) => why,
-                None if replicas.answered().any(|(_, replica)| is_full(replica.said.state)) => FULL.into(),
-                None => NOT_ADMITTED.into(),
-            }
-        } else if self.raft.log().genesis().is_some() {
-            return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
-        } else if self.settings.joins || self.seat.is_reset {
-            "this node founds no cluster, and has found none yet: start the members".into()
-        } else {
-            return Some(Standing::Founding(
-                self.founding()?.check().err().unwrap_or_else(|| "it founds now".into()),
-            ));
-        };
-        Some(Standing::Waiting(why))
-    }
-
-    pub(super) fn discovery_status(&self) -> Option<DiscoveryStatus> {
-        let replicas = self.transport.replicas()?;
-        let describe = |(address, target): (&Address, &crate::transport::Target)| match &target.answer {
-            Ok(replica) => format!("{address}: {}", replica.id),
-            Err(why) => format!("{address}: {why}"),
-        };
-        Some(DiscoveryStatus {
-            addresses: replicas.targets.iter().map(describe).collect(),
-            decisions: self.autopilot.decisions.iter().cloned().collect(),
-            obstacles: self.autopilot.obstacles.clone(),
-            voters: self.autopilot.discovery.as_ref()?.voters,
-            other_cluster: None,
-        })
-    }
 }
-
-const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: that takes a majority of the voters, and \
-    a name that lists this replica. If the voters are lost for good, recover a member (`recover`), or restart all replicas with \
-    empty directories";
-
-const NO_MAJORITY_OF_FOUNDERS: &str = "the cluster is being founded, which takes a majority of its first voters. If they are lost for \
-    good, restart all replicas with empty directories";

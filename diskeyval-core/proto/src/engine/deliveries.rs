@@ -33,6 +33,7 @@ impl Engine {
                     &mut self.transport,
                 );
                 self.state.clock.note_link();
+                self.introduce_self(&peer);
                 self.tell_handover(&peer);
             }
             Delivery::UpDamaged(peer) => {

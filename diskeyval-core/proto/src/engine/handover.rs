@@ -1,7 +1,8 @@
 //! How a node hands its role over before it stops.
 //!
 //! It ends its leases, tells the members, and takes part until it is removed, the leader has no successor for it, or the time is over.
-//! A learner does so too: the leader may have begun to promote it.
+//! A learner does so too: the leader may have begun to promote it. With discovery, a voter that the majority needs uses its whole
+//! time: a successor may be about to start, or the network about to return.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -12,10 +13,10 @@ use super::lifecycle::Phase;
 use crate::mutants::{Mutant, is};
 use crate::roles::Departure;
 use crate::transport::Service;
-use crate::types::{Asker, Instant, NodeId, StorageKind};
+use crate::types::{Asker, Instant, NodeId, StorageKind, default_handover};
 
-/// The longest time that a node waits for its removal.
-pub const HANDOVER_LIMIT: Duration = Duration::from_secs(10);
+/// The longest time that a node waits for its removal, unless its discovery sets another one.
+pub const HANDOVER_LIMIT: Duration = default_handover();
 
 /// After so many election timeouts without a leader, nobody is going to remove this node.
 const WITHOUT_LEADER: u32 = 6;
@@ -26,15 +27,15 @@ pub(super) struct Handover {
     tickets: Vec<Asker>,
     began: Instant,
     last_leader: Instant,
-    /// The members know of it. That comes after the end of the leases, which needs a membership.
-    is_announced: bool,
+    /// Since when the members know of it. That comes after the end of the leases, which needs a membership.
+    announced_at: Option<Instant>,
     /// The leader has no successor for this node.
     is_released: bool,
 }
 
 impl Handover {
-    pub(super) fn announced(&self) -> Option<Departure> {
-        self.is_announced.then_some(self.departure)
+    pub(super) fn announced(&self) -> Option<(Departure, Instant)> {
+        Some((self.departure, self.announced_at?))
     }
 }
 
@@ -52,41 +53,66 @@ impl Engine {
         }
         self.requests.end_leases(self.now + self.settings.election_timeout / 2);
         self.autopilot.check_at = Some(self.now);
+        // Without a directory that lasts, nothing can come back.
+        let is_temporary = self.autopilot.discovery.as_ref().is_some_and(|discovery| discovery.temporary);
+        let is_for_good =
+            self.settings.storage == StorageKind::Memory || is_temporary && !is(Mutant::TemporaryStaysMember);
         self.autopilot.handover = Some(Handover {
-            // Without a directory, nothing can come back.
-            departure: if self.settings.storage == StorageKind::Memory {
-                Departure::Leave
-            } else {
-                departure
-            },
+            departure: if is_for_good { Departure::Leave } else { departure },
             tickets: vec![asker],
             began: self.now,
             last_leader: self.now,
-            is_announced: false,
+            announced_at: None,
             is_released: false,
         });
     }
 
     /// Returns `true` if the cluster may count on this node.
-    fn is_named(&self) -> bool {
+    pub(super) fn is_named(&self) -> bool {
         let is_in_log =
             self.raft.configuration().has_name(&self.own.id) && self.raft.log().genesis().is_some();
         self.is_member() || is_in_log && self.seat.removed_by.is_none()
     }
 
+    /// Returns how long this node may wait for its removal.
+    pub(crate) fn handover_limit(&self) -> Duration {
+        self.autopilot.discovery.as_ref().map_or(HANDOVER_LIMIT, |discovery| discovery.handover)
+    }
+
+    /// Returns `true` if this node is a voter, the voters that stay are no majority, and another replica could still come.
+    fn is_needed(&self) -> bool {
+        let voters = self.raft.configuration();
+        let stays = |id: &NodeId| {
+            self.raft.linked_incarnation(id).is_some_and(|linked| voters.counts(id, linked))
+                && !self.autopilot.departures.contains_key(id)
+        };
+        self.transport
+            .replicas()
+            .is_some_and(|replicas| !self.autopilot.is_one_address || replicas.targets.len() > 1)
+            && self.raft.is_bootstrapped()
+            && voters.counts(&self.own.id, self.own.incarnation)
+            && !voters.is_majority(0, stays)
+            && !is(Mutant::NeededVoterGivesUp)
+    }
+
     pub(super) fn continue_handover(&mut self) {
-        let (is_named, timeout) = (self.is_named(), self.settings.election_timeout);
+        if self.autopilot.handover.is_none() {
+            return;
+        }
+        let (is_named, is_needed) = (self.is_named(), self.is_needed());
+        let (timeout, limit) = (self.settings.election_timeout, self.handover_limit());
         let Some(handover) = &mut self.autopilot.handover else { return };
-        if !handover.is_announced
+        if handover.announced_at.is_none()
             && (!self.requests.are_leases_ending() || self.now.since(handover.began) >= timeout)
         {
-            handover.is_announced = true;
+            handover.announced_at = Some(self.now);
             let leaves = handover.departure == Departure::Leave;
             self.transport.send_to_all(|| Service::Ending { leaves });
         }
-        if self.raft.has_living_leader() {
+        if self.raft.has_living_leader() || is_needed {
             handover.last_leader = self.now;
         }
+        handover.is_released &= !is_needed;
         let is_old = |leader: &NodeId| {
             self.transport.is_linked(leader)
                 && self.transport.version_of(leader) < Service::NoSuccessor.version()
@@ -95,11 +121,11 @@ impl Engine {
             "stops, since it is no member any more"
         } else if handover.is_released {
             "stops as a member, since it has no successor"
-        } else if handover.is_announced && self.raft.leader().is_some_and(is_old) {
+        } else if handover.announced_at.is_some() && self.raft.leader().is_some_and(is_old) {
             "stops as a member, since the leader runs an older version"
         } else if self.now.since(handover.last_leader) >= timeout * WITHOUT_LEADER {
             "stops as a member, since there is no leader"
-        } else if self.now.since(handover.began) >= HANDOVER_LIMIT {
+        } else if self.now.since(handover.began) >= limit {
             "stops as a member, since it was not replaced in time"
         } else {
             return;
@@ -115,15 +141,14 @@ impl Engine {
 
     /// Tells a newly linked member that this node is ending.
     pub(super) fn tell_handover(&mut self, peer: &NodeId) {
-        if let Some(departure) = self.autopilot.handover.as_ref().and_then(Handover::announced) {
+        if let Some((departure, _)) = self.autopilot.handover.as_ref().and_then(Handover::announced) {
             self.transport.send_service(peer, Service::Ending { leaves: departure == Departure::Leave }, &[]);
         }
     }
 
     pub(super) fn peer_is_ending(&mut self, peer: &NodeId, leaves: bool) {
-        self.autopilot
-            .departures
-            .insert(peer.clone(), if leaves { Departure::Leave } else { Departure::End });
+        let departure = if leaves { Departure::Leave } else { Departure::End };
+        self.autopilot.departures.entry(peer.clone()).or_insert((departure, self.now));
         self.autopilot.check_at = Some(self.now);
         self.transport.replicas_mut().into_iter().for_each(|replicas| replicas.forget(peer));
     }

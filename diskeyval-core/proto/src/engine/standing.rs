@@ -117,7 +117,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         version: Some(env!("CARGO_PKG_VERSION").into()),
         lag: lag(&engine.own.id, own_part),
         snapshot_bytes: engine.snapshots.received_bytes(),
-        zone: None,
+        zone: engine.zone_of(&engine.own.id),
     };
     let peers = engine.transport.peers().map(|peer| {
         let progress = engine.raft.progress(peer.id);
@@ -149,7 +149,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
             version: engine.peer_facts.version_of(peer.id, &engine.transport),
             lag: lag(peer.id, part(configuration, peer.id)),
             snapshot_bytes: engine.snapshots.bytes_sent_to(peer.id),
-            zone: None,
+            zone: engine.zone_of(peer.id),
         }
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();

@@ -95,6 +95,7 @@ fn encode_frame(frame: &Frame) -> Bytes {
         Frame::Confirm => wire::write_confirm(&mut out),
         Frame::Goodbye { reason } => wire::write_goodbye(&mut out, &reason),
         Frame::Probe(probe) => wire::write_probe(&mut out, probe),
+        Frame::ProbeDetails(details) => wire::write_probe_details(&mut out, details),
         Frame::Ping => wire::write_ping(&mut out),
         Frame::Client(message) => wire::write_client(&mut out, message),
         Frame::Removed { by } => wire::write_removed(&mut out, by),

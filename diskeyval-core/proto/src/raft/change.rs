@@ -36,6 +36,8 @@ pub(super) struct PendingChange {
     pub(super) requesters: Vec<Requester>,
     /// Members that were added as learners for this change.
     added_learners: Vec<NodeId>,
+    /// Voters that stay as learners. A later leader does not know them, and removes them.
+    demoted: Vec<NodeId>,
     /// The addresses of the change were stored once. Addresses that members report themselves take
     /// precedence from then on.
     addresses_stored: bool,
@@ -99,6 +101,15 @@ impl Raft {
         }
     }
 
+    /// Lets the change that has just begun keep these voters as learners, so that their sessions go on.
+    pub(crate) fn keep_as_learners(&mut self, demoted: Vec<NodeId>) {
+        if let Role::Leader(leader) = &mut self.role
+            && let Some(pending) = &mut leader.change
+        {
+            pending.demoted = demoted;
+        }
+    }
+
     /// Returns the requesters of membership changes with the entry that completed the change, or the reason
     /// why it failed.
     pub(crate) fn take_changed(
@@ -146,6 +157,7 @@ impl Leader {
                     change,
                     requesters: alloc::vec![requester],
                     added_learners: Vec::new(),
+                    demoted: Vec::new(),
                     addresses_stored: false,
                     last: None,
                     give_up_at,
@@ -169,7 +181,7 @@ impl Leader {
         let is_asked = || is_committed && self.change.is_some();
         mutate!(is_committed, JointLeftEarly => true, JointNeverLeft => is_asked());
         if is_committed {
-            let members = Membership { outgoing: Vec::new(), ..members.clone() };
+            let members = with_change(members, self.change.as_ref().map_or(&[], |pending| &pending.demoted));
             let last = self.append(common, Payload::Members(members));
             if let Some(change) = &mut self.change {
                 change.last = Some(last);
@@ -388,6 +400,16 @@ impl Leader {
         let word = Directive::TimeoutNow { term: common.term };
         common.send(to, Outgoing::Directive(word, 0));
     }
+}
+
+/// Returns the members after the change of voters.
+fn with_change(members: &Membership, demoted: &[NodeId]) -> Membership {
+    let mut next = Membership { outgoing: Vec::new(), ..members.clone() };
+    let stays = |seat: &&Seat| demoted.contains(&seat.id) && members.seat(&seat.id).is_none();
+    let room = MAX_LEARNERS.saturating_sub(next.learners.len());
+    next.learners.extend(members.outgoing.iter().filter(stays).take(room).cloned());
+    next.learners.sort_by(|left, right| left.id.cmp(&right.id));
+    next
 }
 
 /// Returns the members before the change of voters, without the learners that were added for it.

@@ -190,6 +190,11 @@ impl Store {
         }
     }
 
+    /// Notes in the superblock that this node has met a cluster, and must never bootstrap another one.
+    pub(crate) fn forbid_bootstrap(&mut self) {
+        self.wal.iter_mut().for_each(|wal| wal.forbid_bootstrap());
+    }
+
     /// Returns since when data has been on its way to the disk.
     pub(crate) fn busy_since(&self) -> Option<Instant> {
         self.wal.as_ref()?.busy_since()

@@ -67,8 +67,8 @@ pub(super) enum Mark {
     /// The storage is being reset. All other files have to be quarantined. Then the node starts with the
     /// incarnation in this superblock.
     Void,
-    /// The storage was created by a reset. The node may have belonged to a cluster before, so it must not
-    /// bootstrap one.
+    /// The node must not bootstrap a cluster: its storage was created by a reset, so it may have belonged to one before, or it has
+    /// met one by discovery.
     Anew,
 }
 

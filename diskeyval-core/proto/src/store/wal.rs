@@ -23,7 +23,7 @@ use bytes::Bytes;
 use super::format::{FlushNumber, HEADER, Head, Salt, Written, blocks, encode};
 use super::ops::{Ops, first_slot, naming, tell};
 use super::snapshot::Writer;
-use super::superblock::{Named, Names};
+use super::superblock::{Mark, Named, Names};
 use crate::io::{DiskDone, DiskError, DiskOp};
 use crate::mutants::{Mutant, is};
 use crate::types::FileName;
@@ -336,6 +336,10 @@ impl Wal {
     pub(super) fn set_cluster(&mut self, cluster: ClusterId) {
         // This is written with the next change of the superblock.
         self.superblock.target.cluster = Some(cluster);
+    }
+
+    pub(super) fn forbid_bootstrap(&mut self) {
+        self.superblock.target.mark = Mark::Anew;
     }
 
     /// Returns since when a flush has been in progress, or could not be started.

@@ -68,11 +68,16 @@ impl Transport {
             (Phase::Up(_), Frame::Ping) => {}
             (Phase::AwaitHello, Frame::Probe(probe)) if self.hello.versions.1 >= PROBES_SINCE => {
                 let from = link.who.clone();
-                self.answer_probe(conn, &from, &probe);
+                self.answer_probe(conn, &from, probe);
             }
-            (Phase::AwaitProbe(dial), Frame::Probe(probe)) => {
-                let (dial, from) = (*dial, link.who.clone());
-                self.probe_answered(conn, dial, from, probe);
+            (Phase::AwaitProbe { dial, said: None }, Frame::Probe(probe)) => {
+                link.phase = Phase::AwaitProbe { dial: *dial, said: Some(probe.into()) };
+                if !self.has_probe_details() {
+                    self.shut(conn, CloseReason::Replaced, false);
+                }
+            }
+            (Phase::AwaitProbe { said: Some(_), .. }, Frame::ProbeDetails(details)) => {
+                self.take_details(conn, details)
             }
             (Phase::AwaitHello, Frame::Hello(_)) if link.who == self.hello.node => {
                 return Err(CloseReason::OwnName);

@@ -49,6 +49,8 @@ impl Frame {
         "program",
         "replicated",
         "lags",
+        "probe-details",
+        "introduction",
     ];
 
     /// Returns the position of its kind in [`Frame::KINDS`].
@@ -62,6 +64,7 @@ impl Frame {
             Frame::Removed { .. } => 31,
             Frame::Client(_) => 34,
             Frame::Probe(_) => 38,
+            Frame::ProbeDetails(_) => 44,
             Frame::Raft(Received::Directive(directive, _)) => match directive {
                 Directive::Append(_) => 5,
                 Directive::Commit { .. } => 6,
@@ -103,6 +106,7 @@ impl Frame {
                 Service::Program { .. } => 41,
                 Service::Replicated { .. } => 42,
                 Service::Lags { .. } => 43,
+                Service::Introduction(_) => 45,
             },
         }
     }

@@ -1,11 +1,13 @@
 //! One connection: the state of its handshake, its queues and timers.
 
+use alloc::boxed::Box;
 use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::frame::{FrameDecoder, TooLarge};
+use crate::transport::replicas::Probe;
 use crate::transport::wire::{Frame, Hello};
 use crate::types::{
     Address, CloseReason, ClusterId, DialId, Incarnation, Index, Instant, NodeId, StorageKind,
@@ -57,8 +59,9 @@ pub(super) enum Phase {
     AwaitWelcome,
     /// This node has accepted the hello. The peer may still refuse the welcome.
     AwaitConfirm(Partner),
-    /// This node has dialled and sent a probe.
-    AwaitProbe(DialId),
+    /// This node has sent its part of a probe. `dial` is `None` if the peer has dialled. Once the peer has `said` who it is, its
+    /// details may follow.
+    AwaitProbe { dial: Option<DialId>, said: Option<Box<Probe>> },
     /// The handshake is complete.
     Up(Partner),
 }
@@ -103,7 +106,9 @@ impl Link {
     pub(super) fn partner(&self) -> Option<&Partner> {
         match &self.phase {
             Phase::Up(partner) => Some(partner),
-            Phase::AwaitHello | Phase::AwaitWelcome | Phase::AwaitConfirm(_) | Phase::AwaitProbe(_) => None,
+            Phase::AwaitHello | Phase::AwaitWelcome | Phase::AwaitConfirm(_) | Phase::AwaitProbe { .. } => {
+                None
+            }
         }
     }
 

@@ -2,16 +2,28 @@
 //!
 //! A probe never becomes a link, so it needs no membership, and a node can probe itself.
 
+use alloc::boxed::Box;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::link::{Link, Phase};
-use super::replicas::{Probe, Replica, ReplicaState, Replicas};
+use super::replicas::{Introduction, Pace, Probe, ProbeDetails, Replica, ReplicaState, Replicas};
 use super::{Dial, MIN_BACK_OFF, Transport, wire};
+use crate::bootstrap::SILENT_GRACE_FACTOR;
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
-use crate::types::{Address, CloseReason, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId};
+use crate::types::{
+    Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, Settings,
+};
+
+/// The first protocol version in which details follow a probe.
+const DETAILS_SINCE: u16 = 5;
+
+pub(super) fn replicas_of(settings: &Settings) -> Option<Box<Replicas>> {
+    let (zone, interval) = (settings.discovery.as_ref()?.zone.clone(), settings.founding_grace);
+    Some(Box::new(Replicas::new(zone, interval, interval * SILENT_GRACE_FACTOR, settings.rpc_timeout)))
+}
 
 impl Transport {
     /// Returns what probes have found, if this node uses discovery.
@@ -31,6 +43,37 @@ impl Transport {
         }
     }
 
+    /// Sets how often addresses are probed, and which ones in every interval.
+    pub(crate) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>) {
+        if self.replicas.as_mut().is_some_and(|replicas| replicas.set_pace(pace, focus)) {
+            self.idle = None;
+        }
+    }
+
+    /// Returns `true` if the name may mean this cluster ([`Replicas::is_meant`]).
+    pub(crate) fn is_meant(&self, cluster: ClusterId) -> bool {
+        // The last answers of this node and of its members may be from before their admission.
+        let is_own = |one: &Replica| {
+            self.hello.cluster == Some(cluster)
+                && (one.said.boot == self.hello.boot || self.boot_of(&one.id) == Some(one.said.boot))
+        };
+        let belongs = |one: &Replica| one.said.cluster() == Some(cluster) || is_own(one);
+        self.replicas().is_none_or(|replicas| replicas.is_meant(&self.hello.cluster_name, belongs))
+    }
+
+    pub(crate) fn is_own_cluster_meant(&self) -> bool {
+        self.hello.cluster.is_some_and(|cluster| self.is_meant(cluster))
+    }
+
+    /// Returns `true` if a member is linked, and its address is known.
+    pub(crate) fn is_located(&self, id: &NodeId) -> bool {
+        self.is_linked(id) && (self.address_of(id).is_some() || self.probed_address(id).is_some())
+    }
+
+    pub(crate) fn own_priority(&self) -> u8 {
+        self.hello.leader_priority
+    }
+
     /// Returns what this node says in a probe.
     pub(crate) fn own_probe(&self) -> Probe {
         // A blank node dials nobody, so a peer that links to it has a genesis.
@@ -41,8 +84,10 @@ impl Transport {
                 && self.peers.values().all(|peer| peer.link.is_none())
         };
         let learners = self.members.latest.as_ref().map_or(0, |(_, members)| members.learners.len());
+        let is_full =
+            learners >= MAX_LEARNERS || self.replicas().is_some_and(|replicas| replicas.keeps_places);
         let state = match self.hello.cluster {
-            Some(id) => ReplicaState::InCluster { id, is_full: learners >= MAX_LEARNERS },
+            Some(id) => ReplicaState::InCluster { id, is_full },
             None if self.replicas().is_some_and(is_blank) => ReplicaState::Blank,
             None => ReplicaState::Waiting,
         };
@@ -90,7 +135,7 @@ impl Transport {
             true => replica.said.boot == self.hello.boot && self.hello.cluster.is_some(),
             false => self.boot_of(&replica.id) == Some(replica.said.boot) && is_member(&replica.id),
         };
-        let dials = replicas.begin_probes(self.now, &mut next_dial, is_known);
+        let dials = replicas.begin_probes(self.now, (self.hello.boot, &mut next_dial), is_known);
         let within = self.timeouts.rpc;
         let dial = |(dial, address)| Effect::Dial { dial, peer: NodeId::nobody(), address, within };
         self.effects.extend(dials.into_iter().map(dial));
@@ -105,14 +150,26 @@ impl Transport {
         }
         match who {
             Identity::Node(id) if replicas.is_probe(dial) => {
-                let mut link = Link::new(id.clone(), true, self.now);
-                link.phase = Phase::AwaitProbe(dial);
-                wire::write_probe(&mut link.out, self.own_probe());
-                self.links.insert(conn, link);
+                self.links.insert(conn, Link::new(id.clone(), true, self.now));
+                self.send_probe(conn, Phase::AwaitProbe { dial: Some(dial), said: None });
             }
             _ => self.effects.push_back(Effect::Close { conn, why: CloseReason::Replaced }),
         }
         true
+    }
+
+    pub(super) fn has_probe_details(&self) -> bool {
+        self.hello.versions.1 >= DETAILS_SINCE
+    }
+
+    /// Sends this node's part of a probe.
+    fn send_probe(&mut self, conn: ConnId, next: Phase) {
+        let details = self.replicas().map(|replicas| replicas.details(self.now)).unwrap_or_default();
+        let (own, details) = (self.own_probe(), Some(details).filter(|_| self.has_probe_details()));
+        let Some(link) = self.links.get_mut(&conn) else { return };
+        link.phase = next;
+        wire::write_probe(&mut link.out, own);
+        details.into_iter().for_each(|details| wire::write_probe_details(&mut link.out, details));
     }
 
     pub(super) fn probe_failed(&mut self, dial: DialId, why: &impl ToString) {
@@ -123,12 +180,12 @@ impl Transport {
     }
 
     /// Answers the probe of another node.
-    pub(super) fn answer_probe(&mut self, conn: ConnId, from: &NodeId, said: &Probe) {
+    pub(super) fn answer_probe(&mut self, conn: ConnId, from: &NodeId, said: Probe) {
         if self.replicas().is_some_and(|replicas| replicas.is_hidden) {
             self.links.remove(&conn);
             return self.refuse_quietly(conn, CloseReason::Stopping);
         }
-        self.note_replica(from, said);
+        self.note_replica(from, &said);
         let is_rival = *from < self.hello.node || said.state != ReplicaState::Blank;
         if let Some(replicas) = &mut self.replicas
             && is_rival
@@ -136,26 +193,62 @@ impl Transport {
             && !is(Mutant::IgnoresRivalFounder)
         {
             replicas.disturbed_at = self.now;
+            if *from < self.hello.node && said.state == ReplicaState::Blank {
+                replicas.yielded_at = Some(self.now);
+            }
         }
-        let own = self.own_probe();
-        if let Some(link) = self.links.get_mut(&conn) {
-            wire::write_probe(&mut link.out, own);
+        self.send_probe(conn, Phase::AwaitProbe { dial: None, said: Some(said.into()) });
+        if !self.has_probe_details() {
+            self.shut(conn, CloseReason::Replaced, false);
         }
-        self.shut(conn, CloseReason::Replaced, false);
+    }
+
+    /// Returns `true` if a replica could be in one cluster with this node.
+    fn is_ours(&self, said: &Probe) -> bool {
+        said.cluster_name == self.hello.cluster_name && !said.is_of_another_cluster_than(&self.own_probe())
+    }
+
+    /// Takes the last frame of a probe, at either end.
+    pub(super) fn take_details(&mut self, conn: ConnId, details: ProbeDetails) {
+        self.send_queued(conn);
+        let Some(Link { who, phase: Phase::AwaitProbe { dial, said: Some(said) }, .. }) =
+            self.links.remove(&conn)
+        else {
+            return;
+        };
+        self.effects.push_back(Effect::Close { conn, why: CloseReason::Replaced });
+        let is_ours = self.is_ours(&said);
+        if let Some(replicas) = self.replicas.as_mut().filter(|_| is_ours) {
+            replicas.learn(details.addresses, self.now);
+        }
+        if let Some(dial) = dial {
+            self.probe_answered(dial, who, *said, details.introduction);
+        }
+    }
+
+    /// A probe has ended without details. Earlier versions send none.
+    pub(super) fn probe_closed(
+        &mut self,
+        dial: Option<DialId>,
+        id: NodeId,
+        said: Option<Box<Probe>>,
+        why: &CloseReason,
+    ) {
+        match (dial, said) {
+            (Some(dial), Some(said)) => self.probe_answered(dial, id, *said, Introduction::default()),
+            (Some(dial), None) => self.probe_failed(dial, why),
+            (None, _) => {}
+        }
     }
 
     /// Takes the answer to a probe of this node.
-    pub(super) fn probe_answered(&mut self, conn: ConnId, dial: DialId, id: NodeId, said: Probe) {
-        self.links.remove(&conn);
-        self.effects.push_back(Effect::Close { conn, why: CloseReason::Replaced });
+    fn probe_answered(&mut self, dial: DialId, id: NodeId, said: Probe, introduction: Introduction) {
         self.note_replica(&id, &said);
-        let is_ours = said.cluster_name == self.hello.cluster_name
-            && match (said.state, self.hello.cluster) {
-                (ReplicaState::InCluster { id, .. }, Some(own)) => id == own,
-                _ => true,
-            };
+        let is_ours = self.is_ours(&said);
         let Some(replicas) = &mut self.replicas else { return };
-        let Some(address) = replicas.end_probe(dial, Ok((id.clone(), said)), self.now) else { return };
+        let Some(address) = replicas.end_probe(dial, Ok((id.clone(), said, introduction)), self.now) else {
+            return;
+        };
         if !is_ours || id == self.hello.node || is(Mutant::ProbedAddressUnused) {
             return;
         }
@@ -177,7 +270,7 @@ impl Transport {
             (&mut self.replicas, said.state)
             && said.cluster_name == self.hello.cluster_name
         {
-            replicas.met = Some((id.clone(), cluster));
+            (replicas.met, replicas.without_cluster_since) = (Some((id.clone(), cluster)), None);
         }
     }
 }

@@ -133,8 +133,9 @@ impl Transport {
     /// a hello stay: they are refused during the handshake, so that the peer learns the reason.
     fn remove_peer(&mut self, id: &NodeId) {
         let why = if self.members.applied.is_some() { CloseReason::Removed } else { CloseReason::NotAMember };
-        let is_met =
-            |link: &Link| link.who == *id && !matches!(link.phase, Phase::AwaitHello | Phase::AwaitProbe(_));
+        let is_met = |link: &Link| {
+            link.who == *id && !matches!(link.phase, Phase::AwaitHello | Phase::AwaitProbe { .. })
+        };
         let conns: alloc::vec::Vec<ConnId> =
             self.links.iter().filter(|(_, link)| is_met(link)).map(|(conn, _)| *conn).collect();
         for conn in conns {
@@ -150,12 +151,13 @@ impl Transport {
         let place = |entry: EntryId| (entry.term, entry.index);
         let is_expected = self.members.is_applied(&hello.node);
         mutate!(is_expected, AppliedMembersAreStrangers => false, RemovedIsWelcome => true);
-        // A replica without a cluster knows no members, and any founder or leader may call.
+        // A replica without a cluster knows no members, and any founder or leader may call, unless the name means another cluster.
         if self.replicas.is_some()
             && self.hello.cluster.is_none()
             && hello.configuration != EntryId::default()
         {
-            Ok(())
+            let is_meant = hello.cluster.is_none_or(|cluster| self.is_meant(cluster));
+            if is_meant || is(Mutant::JoinsUnlistedCluster) { Ok(()) } else { Err(CloseReason::Starting) }
         } else if hello.cluster.is_none() {
             Err(CloseReason::NotAMember)
         } else if place(hello.configuration) > place(self.hello.configuration) || is_expected {

@@ -1,4 +1,11 @@
-//! What a node knows about the addresses that discovery lists: who has answered the last probe at each, and since when.
+//! What a node knows about the addresses of replicas: who has answered the last probe at each, and since when.
+//!
+//! A name may give only a part of its addresses in each answer. So an address counts while the name lists it, while the same process
+//! answers there, while a peer reports it, and for the grace period after that.
+
+mod pace;
+#[cfg(test)]
+mod tests;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -7,11 +14,17 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::bounded::bounded;
 use crate::mutants::{Mutant, is};
-use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, StorageKind};
+use crate::roles::Profile;
+use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, StorageKind, is_zone, millis};
+pub(crate) use pace::Pace;
 
 /// Further addresses are ignored, and forbid founding.
 pub(crate) const MAX_ADDRESSES: usize = 256;
+
+/// The most bytes of addresses in one probe. The frames of a handshake are small.
+const MAX_REPORTED: usize = 3500;
 
 /// What both ends of a probe say about themselves. The certificate has the id.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -33,24 +46,108 @@ pub(crate) enum ReplicaState {
     InCluster { id: ClusterId, is_full: bool },
 }
 
+impl Probe {
+    pub(crate) fn cluster(&self) -> Option<ClusterId> {
+        if let ReplicaState::InCluster { id, .. } = self.state { Some(id) } else { None }
+    }
+
+    pub(crate) fn is_of_another_cluster_than(&self, other: &Probe) -> bool {
+        self.cluster().zip(other.cluster()).is_some_and(|(one, other)| one != other)
+    }
+}
+
+/// The zone of a replica, and for how many milliseconds its process has run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Introduction {
+    pub(crate) zone: Option<String>,
+    pub(crate) uptime: u64,
+}
+
+impl Introduction {
+    /// Returns the profile of a replica that has said this so long ago.
+    pub(crate) fn profile(&self, age: Duration) -> Profile {
+        let uptime = Duration::from_millis(self.uptime).saturating_add(age);
+        Profile { zone: self.zone.clone().filter(|zone| is_zone(zone)), uptime }
+    }
+}
+
+/// What follows a [`Probe`], since protocol version 5. Earlier versions close the connection without reading it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct ProbeDetails {
+    pub(crate) introduction: Introduction,
+    /// The addresses that the sender knows, each with the milliseconds since there was a sign of it.
+    #[serde(deserialize_with = "bounded::<MAX_ADDRESSES, _, _>")]
+    pub(crate) addresses: Vec<(Address, u64)>,
+}
+
 /// The process that has answered the last probe of an address.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Replica {
     pub(crate) id: NodeId,
     pub(crate) said: Probe,
+    pub(crate) introduction: Introduction,
     /// Since then, this process has answered every probe, and in the same way.
     pub(crate) since: Instant,
     /// When the last probe that it has answered began.
     pub(crate) probed_at: Instant,
 }
 
+impl Replica {
+    /// Returns `true` if it says that its cluster takes no more learners.
+    pub(crate) fn is_full(&self) -> bool {
+        matches!(self.said.state, ReplicaState::InCluster { is_full: true, .. })
+    }
+}
+
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Target {
     /// The answer to the last probe, or why there was none.
     pub(crate) answer: Result<Replica, String>,
-    /// The probe in progress, and when it began.
-    pending: Option<(DialId, Instant)>,
-    next_at: Instant,
+    source: Source,
+    /// When there was the last sign that the address belongs to the replicas.
+    seen_at: Instant,
+    /// The process that has answered while the name listed the address, or first. Another one may belong to anything.
+    boot: Option<u128>,
+    /// The probe in progress.
+    pending: Option<DialId>,
+    /// When the last probe began.
+    probed_at: Option<Instant>,
+    /// No probe has ended yet.
+    is_untried: bool,
+    /// A link or this node stands for the process there.
+    is_known: bool,
+}
+
+/// Why an address counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Source {
+    /// The last answer of the name had it.
+    Listed,
+    /// An earlier one had it.
+    WasListed,
+    /// Only peers have reported it.
+    Reported,
+}
+
+impl Target {
+    fn new(source: Source, seen_at: Instant) -> Target {
+        let answer = Err("not reached yet".into());
+        Target {
+            answer,
+            source,
+            seen_at,
+            boot: None,
+            pending: None,
+            probed_at: None,
+            is_untried: true,
+            is_known: false,
+        }
+    }
+
+    /// Returns the time since the last sign of the address.
+    fn age(&self, now: Instant) -> Duration {
+        if self.source == Source::Listed { Duration::ZERO } else { now.since(self.seen_at) }
+    }
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -58,52 +155,140 @@ pub(crate) struct Replicas {
     pub(crate) targets: BTreeMap<Address, Target>,
     /// Why the list of addresses may be incomplete.
     pub(crate) trouble: Option<String>,
-    /// When the list has last changed, or a node has probed this one that may found a cluster or has begun to.
+    is_resolved: bool,
+    /// When the addresses have last changed, or a node has probed this one that may found a cluster or has begun to.
     pub(crate) disturbed_at: Instant,
-    /// A cluster that a probe has shown since the start, and the node that had it.
+    /// When such a node has last probed this one.
+    pub(crate) yielded_at: Option<Instant>,
+    /// A cluster that a probe has shown, and the node that had it.
     pub(crate) met: Option<(NodeId, ClusterId)>,
+    /// Since then, every address has answered, and no probe has shown a cluster.
+    pub(crate) without_cluster_since: Option<Instant>,
     /// This node has no genesis, and is neither reset nor set to join.
     pub(crate) may_found: bool,
     /// This node is ending, so nobody should admit it.
     pub(crate) is_hidden: bool,
+    /// The cluster of this node keeps its remaining places for other zones.
+    pub(crate) keeps_places: bool,
+    zone: Option<String>,
+    started_at: Option<Instant>,
+    schedule: pace::Schedule,
     interval: Duration,
+    grace: Duration,
     rpc_timeout: Duration,
 }
 
 impl Replicas {
-    pub(super) fn new(interval: Duration, rpc_timeout: Duration) -> Replicas {
+    pub(super) fn new(
+        zone: Option<String>,
+        interval: Duration,
+        grace: Duration,
+        rpc_timeout: Duration,
+    ) -> Replicas {
         Replicas {
             targets: BTreeMap::new(),
             trouble: Some("the name was not resolved yet".into()),
+            is_resolved: false,
             disturbed_at: Instant::ZERO,
+            yielded_at: None,
             met: None,
+            without_cluster_since: None,
             may_found: false,
             is_hidden: false,
+            keeps_places: false,
+            zone,
+            started_at: None,
+            schedule: pace::Schedule::default(),
             interval: interval.min(Duration::from_secs(1)),
+            grace,
             rpc_timeout,
         }
     }
 
     /// Takes the addresses that the names have. With `trouble`, some names have failed, so the former addresses stay.
     pub(super) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
-        let mut listed: BTreeSet<Address> = addresses.into_iter().collect();
-        if trouble.is_some() {
-            listed.extend(self.targets.keys().cloned());
-        }
-        while listed.len() > MAX_ADDRESSES {
-            listed.pop_last();
-            trouble = Some(alloc::format!("the name lists more than {MAX_ADDRESSES} addresses"));
-        }
-        if trouble != self.trouble || !listed.iter().eq(self.targets.keys()) {
-            self.disturbed_at = now;
+        self.started_at.get_or_insert(now);
+        self.is_resolved = true;
+        let listed: BTreeSet<Address> = addresses.into_iter().collect();
+        let is_omitted = |address: &Address, target: &Target| {
+            target.source == Source::Listed && trouble.is_none() && !listed.contains(address)
+        };
+        for (_, target) in self.targets.iter_mut().filter(|(address, target)| is_omitted(address, target)) {
+            (target.source, target.seen_at) = (Source::WasListed, now);
             self.met.take_if(|_| is(Mutant::ForgetsMetCluster));
         }
-        self.trouble = trouble;
-        self.targets.retain(|address, _| listed.contains(address));
+        self.targets
+            .retain(|_, target| target.source != Source::WasListed || !is(Mutant::ForgetsOmittedAddress));
         for address in listed {
-            let new = || Target { answer: Err("not reached yet".into()), pending: None, next_at: now };
-            self.targets.entry(address).or_insert_with(new);
+            if !self.targets.contains_key(&address) && !self.make_room(now) {
+                trouble = Some(alloc::format!("the name lists more than {MAX_ADDRESSES} addresses"));
+                continue;
+            }
+            self.targets.entry(address).or_insert_with(|| Target::new(Source::Listed, now)).source =
+                Source::Listed;
         }
+        if trouble != self.trouble {
+            self.disturbed_at = now;
+        }
+        self.trouble = trouble;
+        self.schedule.wake();
+    }
+
+    /// Makes room for another address. Returns `false` if the name lists all the others.
+    fn make_room(&mut self, now: Instant) -> bool {
+        self.disturbed_at = now;
+        if self.targets.len() >= MAX_ADDRESSES {
+            let unlisted = self.targets.iter().filter(|(_, target)| target.source != Source::Listed);
+            let oldest =
+                unlisted.min_by_key(|(_, target)| target.seen_at).map(|(address, _)| address.clone());
+            return oldest.is_some_and(|address| self.targets.remove(&address).is_some());
+        }
+        true
+    }
+
+    /// Takes the addresses that a peer knows.
+    pub(super) fn learn(&mut self, addresses: Vec<(Address, u64)>, now: Instant) {
+        for (address, age) in addresses {
+            let age = Duration::from_millis(age);
+            if age >= self.grace / 2 || address.check().is_err() || is(Mutant::IgnoresReportedAddresses) {
+                continue;
+            }
+            let seen_at = Instant::ZERO + now.since(Instant::ZERO + age);
+            if let Some(target) = self.targets.get_mut(&address) {
+                target.seen_at = target.seen_at.max(seen_at);
+            } else if self.targets.len() < MAX_ADDRESSES && address.can_be_dialled() {
+                self.targets.insert(address, Target::new(Source::Reported, seen_at));
+                self.disturbed_at = now;
+                self.schedule.wake();
+            }
+        }
+    }
+
+    /// Forgets the addresses of which there was no sign for the grace period.
+    fn expire(&mut self, now: Instant) {
+        // A probe of a replica that runs can take this long.
+        let kept_for = self.grace.max(self.interval + self.rpc_timeout);
+        for (_, target) in self.targets.extract_if(.., |_, target| target.age(now) > kept_for) {
+            self.disturbed_at = self.disturbed_at.max(target.seen_at);
+        }
+    }
+
+    pub(crate) fn introduction(&self, now: Instant) -> Introduction {
+        Introduction { zone: self.zone.clone(), uptime: millis(now.since(self.started_at.unwrap_or(now))) }
+    }
+
+    /// Returns what this node adds to a probe. If not all addresses fit, each probe has others.
+    pub(super) fn details(&self, now: Instant) -> ProbeDetails {
+        let first = usize::try_from(self.schedule.begun).unwrap_or(0) % self.targets.len().max(1);
+        let mut bytes = 0;
+        let all = self.targets.iter().cycle().skip(first).take(self.targets.len());
+        let fitting = all.take_while(|(address, _)| {
+            // The length, the port and the age take at most so much.
+            bytes += address.host().len() + 10;
+            bytes <= MAX_REPORTED
+        });
+        let addresses = fitting.map(|(address, target)| (address.clone(), millis(target.age(now)))).collect();
+        ProbeDetails { introduction: self.introduction(now), addresses }
     }
 
     /// Returns the replicas that have answered their last probes.
@@ -116,14 +301,27 @@ impl Replicas {
         now.since(replica.probed_at) <= self.interval + self.rpc_timeout
     }
 
-    /// Returns the addresses that have not answered their last probes.
-    pub(crate) fn unanswered(&self) -> impl Iterator<Item = &Address> {
-        self.targets.iter().filter(|(_, target)| target.answer.is_err()).map(|(address, _)| address)
+    /// Returns the addresses that have not answered their last probes, or not lately.
+    pub(crate) fn without_fresh_answer(&self, now: Instant) -> impl Iterator<Item = &Address> {
+        let is_fresh = move |target: &Target| target.answer.as_ref().is_ok_and(|one| self.is_fresh(one, now));
+        self.targets.iter().filter(move |(_, target)| !is_fresh(target)).map(|(address, _)| address)
     }
 
     /// Returns the time between two probes of an address.
     pub(crate) fn interval(&self) -> Duration {
         self.interval
+    }
+
+    /// Returns `true` unless the name means another cluster: some listed address answers as another one, and none as this one. A copy
+    /// that was restored elsewhere has the same secret, and must not take the replicas of production.
+    pub(crate) fn is_meant(&self, cluster_name: &str, belongs: impl Fn(&Replica) -> bool) -> bool {
+        let listed = self.targets.values().filter(|target| target.source != Source::Reported);
+        let answers = listed.clone().filter_map(|target| target.answer.as_ref().ok());
+        let mut answers = answers.filter(|replica| replica.said.cluster_name == cluster_name);
+        answers.clone().any(belongs)
+            || self.is_resolved
+                && !listed.into_iter().any(|target| target.is_untried)
+                && answers.all(|replica| replica.said.cluster().is_none())
     }
 
     /// Returns the addresses of two processes with this id that have been running at the same time.
@@ -141,75 +339,39 @@ impl Replicas {
     pub(crate) fn forget(&mut self, id: &NodeId) {
         for target in self.targets.values_mut() {
             if target.answer.as_ref().is_ok_and(|replica| replica.id == *id) {
-                target.answer = Err("it is ending".into());
+                (target.answer, target.is_known) = (Err("it is ending".into()), false);
             }
         }
-    }
-
-    /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that a link or this node stands for.
-    pub(super) fn begin_probes(
-        &mut self,
-        now: Instant,
-        next_dial: &mut u64,
-        is_known: impl Fn(&Replica) -> bool,
-    ) -> Vec<(DialId, Address)> {
-        let has_namesake = |one: &Replica| {
-            self.answered().any(|(_, other)| other.id == one.id && other.said.boot != one.said.boot)
-        };
-        let due = self.targets.iter().filter(|(_, target)| target.next_at <= now);
-        let due: Vec<(Address, bool)> = due
-            .map(|(address, target)| {
-                let is_known = target.answer.as_ref().is_ok_and(|one| is_known(one) && !has_namesake(one));
-                (address.clone(), is_known)
-            })
-            .collect();
-        let mut dials = Vec::new();
-        for (address, is_known) in due {
-            let Some(target) = self.targets.get_mut(&address) else { continue };
-            if target.pending.take().is_some() {
-                target.answer = Err("it does not answer".into());
-            }
-            if is_known {
-                target.next_at = now + self.interval;
-                continue;
-            }
-            let dial = DialId(*next_dial);
-            *next_dial += 1;
-            // Both the dial and the answer have their own time limit.
-            (target.pending, target.next_at) =
-                (Some((dial, now)), now + self.rpc_timeout * 2 + self.interval);
-            dials.push((dial, address));
-        }
-        dials
-    }
-
-    pub(super) fn next_probe(&self) -> Option<Instant> {
-        self.targets.values().map(|target| target.next_at).min()
     }
 
     pub(super) fn is_probe(&self, dial: DialId) -> bool {
-        self.targets.values().any(|target| target.pending.is_some_and(|(pending, _)| pending == dial))
+        self.targets.values().any(|target| target.pending == Some(dial))
     }
 
     /// Ends a probe, and returns its address.
     pub(super) fn end_probe(
         &mut self,
         dial: DialId,
-        answer: Result<(NodeId, Probe), String>,
+        answer: Result<(NodeId, Probe, Introduction), String>,
         now: Instant,
     ) -> Option<Address> {
         let longest_gap = self.interval * 2 + self.rpc_timeout;
-        let is_its = |target: &Target| target.pending.is_some_and(|(pending, _)| pending == dial);
-        let (address, target) = self.targets.iter_mut().find(|(_, target)| is_its(target))?;
-        let (_, probed_at) = target.pending.take()?;
-        target.next_at = now.max(probed_at + self.interval);
-        target.answer = answer.map(|(id, said)| {
+        let (address, target) = self.targets.iter_mut().find(|(_, target)| target.pending == Some(dial))?;
+        let probed_at = target.probed_at?;
+        (target.pending, target.is_untried) = (None, false);
+        self.schedule.wake();
+        target.answer = answer.map(|(id, said, introduction)| {
+            if target.source == Source::Listed || target.boot.is_none_or(|boot| boot == said.boot) {
+                (target.boot, target.seen_at) = (Some(said.boot), now);
+            } else {
+                target.source = Source::Reported;
+            }
             // After a pause of this process, nobody knows what has happened meanwhile.
             let goes_on = |former: &&Replica| {
                 former.id == id && former.said == said && now.since(former.probed_at) <= longest_gap
             };
             let since = target.answer.as_ref().ok().filter(goes_on).map_or(now, |former| former.since);
-            Replica { id, said, since, probed_at }
+            Replica { id, said, introduction, since, probed_at }
         });
         Some(address.clone())
     }

@@ -13,7 +13,7 @@ use crate::bounded::bounded;
 use crate::raft::{Directive, Outgoing, Pledge, Received, ReconfigureError, SnapshotChunk, TransferError};
 use crate::transport::client_wire::ClientMessage;
 use crate::transport::frame;
-use crate::transport::replicas::Probe;
+use crate::transport::replicas::{Introduction, Probe, ProbeDetails};
 use crate::types::entry::{read_batch, write_batch, write_head};
 use crate::types::{
     Address, ClusterId, EntryId, Incarnation, Index, MAX_KNOWN, Member, MemberChange, NodeId, StorageKind,
@@ -22,8 +22,8 @@ use crate::types::{
 /// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
 /// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`],
 /// [`Service::Ending`], [`Service::NoSuccessor`], [`Service::Program`], [`Service::Replicated`], [`Service::Lags`],
-/// probes, and the log entries of level 3.
-pub(crate) const VERSIONS: (u16, u16) = (1, 4);
+/// probes, and the log entries of level 3. Version 5 added [`Service::Introduction`], the details of probes, and observers.
+pub(crate) const VERSIONS: (u16, u16) = (1, 5);
 
 /// The longest reason in a goodbye, in bytes.
 const MAX_REASON: usize = 512;
@@ -51,6 +51,8 @@ enum Head {
     Client(ClientMessage),
     /// In place of a hello, and its answer.
     Probe(Probe),
+    /// Follows each probe.
+    ProbeDetails(ProbeDetails),
 }
 
 /// The first message of each end of a connection.
@@ -145,12 +147,15 @@ pub(crate) enum Service {
         #[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")]
         lags: Vec<(NodeId, Option<u64>)>,
     },
+    /// My zone and my uptime. Only with discovery. Requires version 5.
+    Introduction(Introduction),
 }
 
 impl Service {
     /// Returns the first protocol version that has this message.
     pub(crate) fn version(&self) -> u16 {
         match self {
+            Service::Introduction(_) => 5,
             Service::Limits { .. }
             | Service::OutOfMemory { .. }
             | Service::Ending { .. }
@@ -188,6 +193,7 @@ impl Service {
             | Service::Program { .. }
             | Service::Lags { .. }
             | Service::Replicated { .. }
+            | Service::Introduction(_)
             | Service::TooNew { .. } => false,
         }
     }
@@ -221,6 +227,7 @@ pub(crate) enum Frame {
     Removed { by: Index },
     Client(ClientMessage),
     Probe(Probe),
+    ProbeDetails(ProbeDetails),
 }
 
 /// The bytes are no valid frame.
@@ -278,6 +285,7 @@ impl From<Head> for Frame {
             Head::Goodbye { reason } => Frame::Goodbye { reason: reason.replace(char::is_control, " ") },
             Head::Ping => Frame::Ping,
             Head::Probe(probe) => Frame::Probe(probe),
+            Head::ProbeDetails(details) => Frame::ProbeDetails(details),
             Head::Removed { by } => Frame::Removed { by },
             Head::Client(message) => Frame::Client(message),
         }
@@ -324,6 +332,10 @@ pub(crate) fn write_confirm(out: &mut BytesMut) {
 
 pub(crate) fn write_probe(out: &mut BytesMut, probe: Probe) {
     write_frame(out, &Head::Probe(probe), &[]);
+}
+
+pub(crate) fn write_probe_details(out: &mut BytesMut, details: ProbeDetails) {
+    write_frame(out, &Head::ProbeDetails(details), &[]);
 }
 
 pub(crate) fn write_ping(out: &mut BytesMut) {

@@ -1,0 +1,220 @@
+//! What a leader observes of the members and of the replicas that wait, for the decisions of `roles.rs`.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::engine::Engine;
+use crate::engine::handover::Handover;
+use crate::founding::mismatch;
+use crate::mutants::{Mutant, is};
+use crate::raft::Requester;
+use crate::roles::{Choice, Departure, Health, Newcomer, Observed, Profile, Roles};
+use crate::transport::{Pace, Replica, Replicas};
+use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, Term};
+
+/// No request of the program has this number, so nobody gets the result of a change that the leader has chosen.
+const OWN_CHANGE: Requester = Requester::Own(u64::MAX);
+
+/// A member that has answered within so many election timeouts may soon be a successor.
+const NEAR: u32 = 4;
+
+/// A voter that may return keeps its vote for so long after it has begun to end. If all replicas stop within that time, the same
+/// voters are needed at the next start.
+const STOP_TOGETHER: Duration = Duration::from_millis(1500);
+
+/// What a leader has seen in its term.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Observations {
+    term: Term,
+    members: BTreeMap<NodeId, Signs>,
+    /// The entry of the members, and since when this leader has seen it.
+    calm: (EntryId, Instant),
+    /// Since when there has been no successor for a member that is ending.
+    lacks_successor_since: Option<Instant>,
+}
+
+/// The signs of life of a member. They count from the election of this leader, or from the admission of the member.
+#[derive(Clone, Copy, Debug, Hash)]
+struct Signs {
+    heard_at: Instant,
+    /// When it last had room, and had either stored something or nothing to store.
+    worked_at: Instant,
+    /// What it has stored of the log, and of a snapshot.
+    stored: (Index, Option<(EntryId, u64)>),
+}
+
+/// What a node cannot mend, and what it needs of its probes.
+pub(super) struct Outlook {
+    pub(super) obstacles: Vec<String>,
+    pub(super) pace: Pace,
+    /// The addresses that matter now.
+    pub(super) focus: Vec<Address>,
+}
+
+impl Engine {
+    /// Begins the next membership change. Returns `None` while a change is in progress.
+    pub(super) fn manage_members(&mut self) -> Option<Outlook> {
+        let members = self.raft.members_to_change()?.clone();
+        for seat in members.members() {
+            if let Some(address) = self.transport.probed_address(&seat.id) {
+                self.raft.note_probed_address(&seat.id, address);
+            }
+        }
+        self.note_signs(&members);
+        let roles = self.roles(&members);
+        if let Some(Choice { change, demoted, decision }) = roles.next_change() {
+            let give_up_at = self.now + self.settings.election_timeout;
+            if self.raft.change_members(OWN_CHANGE, change, give_up_at).is_ok() {
+                self.raft.keep_as_learners(demoted);
+                self.decide(decision);
+            }
+            return None;
+        }
+        if roles.without_successor().next().is_none() {
+            self.autopilot.observations.lacks_successor_since = None;
+        } else if !self.may_find_successor(&members) {
+            roles.without_successor().for_each(|id| self.release(id));
+        }
+        let is_found = |seat: &Seat| seat.id == self.own.id || self.transport.is_located(&seat.id);
+        Some(Outlook {
+            obstacles: roles.obstacles(),
+            pace: if roles.has_room() || !members.members().all(is_found) {
+                Pace::All
+            } else {
+                Pace::Leading
+            },
+            focus: roles.admissible().map(|newcomer| newcomer.address.clone()).collect(),
+        })
+    }
+
+    fn roles(&self, members: &Membership) -> Roles {
+        let discovery = self.autopilot.discovery.as_ref();
+        let replace_after = discovery.map_or(Duration::MAX, |discovery| discovery.replace_after);
+        Roles {
+            voters: discovery.map_or(0, |discovery| discovery.voters),
+            members: members.members().map(|seat| self.observe(members, seat, replace_after)).collect(),
+            newcomers: self.newcomers(members),
+            promotes: discovery.is_some(),
+            proven_after: replace_after,
+            is_calm: self.now.since(self.autopilot.observations.calm.1) >= replace_after,
+        }
+    }
+
+    /// Returns `true` until each listed address that is no member's has had its next probe. A new leader may have missed a replica
+    /// that has been waiting for room.
+    fn may_find_successor(&mut self, members: &Membership) -> bool {
+        let since = *self.autopilot.observations.lacks_successor_since.get_or_insert(self.now);
+        let is_unknown =
+            |address: &Address| members.members().all(|seat| seat.address.as_ref() != Some(address));
+        self.transport.replicas().is_some_and(|replicas| {
+            self.now.since(since) < replicas.interval() + self.settings.election_timeout
+                && replicas.without_fresh_answer(self.now).any(is_unknown)
+                && !is(Mutant::ReleasesBeforeProbes)
+        })
+    }
+
+    fn note_signs(&mut self, members: &Membership) {
+        let (seen, now) = (&mut self.autopilot.observations, self.now);
+        if seen.term != self.raft.term() {
+            *seen = Observations { term: self.raft.term(), ..Observations::default() };
+        }
+        let entry = self.raft.configuration().entry();
+        if seen.calm.0 != entry {
+            seen.calm = (entry, now);
+        }
+        seen.members.retain(|id, _| members.member(id).is_some());
+        let last = self.raft.log().last().index;
+        for seat in members.members() {
+            let progress = self.raft.progress(&seat.id);
+            // A leader whose disk stores nothing steps down by itself.
+            let (contact, stored) = match seat.id == self.own.id {
+                true => (Some(now), (last, None)),
+                false => {
+                    progress.map_or_else(Default::default, |it| (it.last_contact, (it.matched, it.received)))
+                }
+            };
+            let new = Signs { heard_at: now, worked_at: now, stored };
+            let signs = seen.members.entry(seat.id.clone()).or_insert(new);
+            signs.heard_at = contact.map_or(signs.heard_at, |contact| contact.max(signs.heard_at));
+            let has_moved = core::mem::replace(&mut signs.stored, stored) != stored || stored.0 >= last;
+            // The time of an absence is not the fault of a disk.
+            let is_away = now.since(signs.heard_at) >= self.settings.election_timeout * NEAR;
+            let has_room = || !self.raft.is_disk_full(&seat.id) || is(Mutant::FullVoterStays);
+            if is_away || has_room() && (has_moved || is(Mutant::HungVoterStays)) {
+                signs.worked_at = now;
+            }
+        }
+    }
+
+    fn observe(&self, members: &Membership, seat: &Seat, replace_after: Duration) -> Observed {
+        let (id, is_voter) = (seat.id.clone(), members.seat(&seat.id).is_some());
+        let signs = self.autopilot.observations.members.get(&id);
+        let (silence, idleness) = signs.map_or_else(Default::default, |signs| {
+            (self.now.since(signs.heard_at), self.now.since(signs.worked_at))
+        });
+        let is_barred = !is_voter && (self.is_duplicate(&id) || self.raft.is_disk_full(&id));
+        let health = if silence >= replace_after {
+            Health::Silent
+        } else if idleness >= replace_after {
+            Health::Unfit
+        } else if is_barred || silence >= self.settings.election_timeout * NEAR {
+            Health::Away
+        } else if silence < self.settings.election_timeout && self.raft.is_ready_to_vote(seat) {
+            Health::Ready
+        } else {
+            Health::Near
+        };
+        let is_leader = id == self.own.id;
+        let (ending, priority) = match is_leader {
+            true => (
+                self.autopilot.handover.as_ref().and_then(Handover::announced),
+                self.transport.own_priority(),
+            ),
+            false => {
+                (self.autopilot.departures.get(&id).copied(), self.transport.priority_of(&id).unwrap_or(0))
+            }
+        };
+        let keeps_vote = ending.is_some_and(|(departure, since)| {
+            is_voter
+                && departure == Departure::End
+                && self.now.since(since) < STOP_TOGETHER
+                && !is(Mutant::PassesVotesAtOnce)
+        });
+        let is_found = |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
+        let is_absent = seat.bound.is_none()
+            && self.raft.linked_incarnation(&id).is_none()
+            && !self.transport.replicas().is_some_and(is_found);
+        // A replica of an earlier release has run since before the rollout of this one.
+        let profile = self.profile_of(&id).unwrap_or(Profile { zone: None, uptime: replace_after });
+        let departure = ending.map(|(departure, _)| departure);
+        Observed { id, is_voter, is_leader, health, departure, keeps_vote, is_absent, priority, profile }
+    }
+
+    fn is_duplicate(&self, id: &NodeId) -> bool {
+        self.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some())
+            && !is(Mutant::PromotesCopy)
+    }
+
+    /// Returns the replicas that this node's own probes have found, and that it could admit.
+    fn newcomers(&self, members: &Membership) -> Vec<Newcomer> {
+        let Some(replicas) = self.transport.replicas() else { return Vec::new() };
+        if !self.transport.is_own_cluster_meant() && !is(Mutant::UnlistedLeaderAdmits) {
+            return Vec::new();
+        }
+        let own = self.transport.own_probe();
+        let fit = replicas.answered().filter(|(address, replica)| {
+            members.member(&replica.id).is_none()
+                && (mismatch(address, replica, &own).is_none() || is(Mutant::AdmitsOtherCluster))
+                && !self.is_duplicate(&replica.id)
+        });
+        let newcomer = |(address, replica): (&Address, &Replica)| Newcomer {
+            id: replica.id.clone(),
+            address: address.clone(),
+            profile: replica.introduction.profile(self.now.since(replica.probed_at)),
+            is_fresh: replicas.is_fresh(replica, self.now),
+        };
+        fit.map(newcomer).collect()
+    }
+}

@@ -1,0 +1,100 @@
+//! What keeps a replica from founding, joining or mending a cluster, in words for people.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::engine::Engine;
+use crate::founding::{duplicate, mismatch};
+use crate::io::{Effect, Event};
+use crate::transport::{Replicas, Target};
+use crate::types::{Address, DiscoveryStatus, Standing};
+
+impl Engine {
+    pub(super) fn report_obstacles(&mut self, mut obstacles: Vec<String>) {
+        let Some(replicas) = self.transport.replicas() else { return };
+        match self.standing_outside() {
+            Some(Standing::Founding(why) | Standing::Waiting(why)) if !self.raft.is_bootstrapped() => {
+                obstacles.push(why)
+            }
+            _ => obstacles.extend(self.obstacles_of_a_member(replicas)),
+        }
+        for why in obstacles.iter().filter(|why| !self.autopilot.obstacles.contains(why)) {
+            self.effects.push_back(Effect::Event(Event::Obstacle { why: why.clone() }));
+        }
+        self.autopilot.obstacles = obstacles;
+    }
+
+    fn obstacles_of_a_member(&self, replicas: &Replicas) -> Vec<String> {
+        let own = self.transport.own_probe();
+        let mut obstacles: Vec<String> = replicas.trouble.iter().cloned().collect();
+        for (address, replica) in replicas.answered() {
+            obstacles.extend(mismatch(address, replica, &own));
+            let twice = replicas.duplicate_of(&replica.id).filter(|(first, _)| *first == address);
+            obstacles.extend(twice.map(|(one, other)| duplicate(&replica.id, one, other)));
+        }
+        obstacles
+    }
+
+    /// Returns the standing of a node with discovery that is no member.
+    pub(in crate::engine) fn standing_outside(&self) -> Option<Standing> {
+        let replicas = self.transport.replicas()?;
+        if self.is_member() {
+            return None;
+        }
+        let own = self.transport.own_probe();
+        let why = if let Some((one, other)) = replicas.duplicate_of(&self.own.id) {
+            duplicate(&self.own.id, one, other)
+        } else if self.raft.leader().is_some() && self.seat.removed_by.is_none() {
+            "the leader admits this node once it has caught up".into()
+        } else if replicas.met.is_some() || self.raft.is_bootstrapped() {
+            let mismatch =
+                replicas.answered().find_map(|(address, replica)| mismatch(address, replica, &own));
+            match mismatch {
+                Some(why) => why,
+                None if replicas.answered().any(|(_, replica)| replica.is_full()) => FULL.into(),
+                None => NOT_ADMITTED.into(),
+            }
+        } else if self.raft.log().genesis().is_some() {
+            return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
+        } else if self.settings.joins {
+            "this node founds no cluster, and has found none yet: start the members".into()
+        } else if self.seat.is_reset {
+            KNEW_A_CLUSTER.into()
+        } else {
+            return Some(Standing::Founding(
+                self.founding()?.check().err().unwrap_or_else(|| "it founds now".into()),
+            ));
+        };
+        Some(Standing::Waiting(why))
+    }
+
+    pub(in crate::engine) fn discovery_status(&self) -> Option<DiscoveryStatus> {
+        let replicas = self.transport.replicas()?;
+        let describe = |(address, target): (&Address, &Target)| match &target.answer {
+            Ok(replica) => format!("{address}: {}", replica.id),
+            Err(why) => format!("{address}: {why}"),
+        };
+        let own = self.transport.own_probe();
+        let other = replicas.answered().find(|(_, replica)| replica.said.is_of_another_cluster_than(&own));
+        Some(DiscoveryStatus {
+            addresses: replicas.targets.iter().map(describe).collect(),
+            decisions: self.autopilot.decisions.iter().cloned().collect(),
+            obstacles: self.autopilot.obstacles.clone(),
+            voters: self.autopilot.discovery.as_ref()?.voters,
+            other_cluster: other.and_then(|(address, replica)| mismatch(address, replica, &own)),
+        })
+    }
+}
+
+const FULL: &str = "the cluster takes no more members, and none serves this replica yet: that takes a member with a leader and a \
+    version later than 0.1.3";
+
+const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: that takes a majority of the voters, and \
+    a name that lists this replica. Start as many replicas as before; `health` at a member names the missing voters";
+
+const KNEW_A_CLUSTER: &str = "this directory has known a cluster, so this node founds no other one: start the members. A new cluster \
+    takes new directories";
+
+const NO_MAJORITY_OF_FOUNDERS: &str =
+    "the cluster is being founded, which takes a majority of its first voters: keep them running";

@@ -1,0 +1,133 @@
+use super::*;
+
+const PROVEN: Duration = Duration::from_secs(10);
+
+fn profile(marks: &str) -> Profile {
+    let zone = marks.chars().find(char::is_ascii_digit).map(String::from);
+    Profile { zone, uptime: if marks.contains('*') { Duration::ZERO } else { PROVEN } }
+}
+
+/// Capitals are voters, and the first one leads. After the id, a digit is the zone, `*` is new, `^` has priority, `?` is silent, `#` is
+/// unfit, `~` is catching up, `-` is absent, `.` is ending, `,` has just begun to end, and `!` is leaving. Newcomers follow a `|`.
+fn roles(text: &str) -> Roles {
+    let (members, newcomers) = text.split_once('|').unwrap_or((text, ""));
+    let observed = |(place, word): (usize, &str)| {
+        let (id, marks) = word.split_at(1);
+        let healths = [('?', Health::Silent), ('#', Health::Unfit), ('~', Health::Near), ('-', Health::Near)];
+        let departures = [('.', Departure::End), (',', Departure::End), ('!', Departure::Leave)];
+        Observed {
+            id: NodeId::new(id).expect("a letter"),
+            is_voter: id.chars().all(char::is_uppercase),
+            is_leader: place == 0,
+            health: healths.iter().find(|(mark, _)| marks.contains(*mark)).map_or(Health::Ready, |it| it.1),
+            departure: departures.iter().find(|(mark, _)| marks.contains(*mark)).map(|it| it.1),
+            keeps_vote: marks.contains(','),
+            is_absent: marks.contains('-'),
+            priority: marks.contains('^').into(),
+            profile: profile(marks),
+        }
+    };
+    let newcomer = |word: &str| Newcomer {
+        id: NodeId::new(&word[..1]).expect("a letter"),
+        address: "host:1".parse().expect("an address"),
+        profile: profile(word),
+        is_fresh: true,
+    };
+    Roles {
+        voters: 3,
+        members: members.split_whitespace().enumerate().map(observed).collect(),
+        newcomers: newcomers.split_whitespace().map(newcomer).collect(),
+        promotes: true,
+        proven_after: PROVEN,
+        is_calm: true,
+    }
+}
+
+fn check(cases: &[(&str, &str)]) {
+    for (members, decision) in cases {
+        let chosen = roles(members).next_change().map(|choice| choice.decision);
+        assert_eq!(chosen.unwrap_or_default(), *decision, "{members}");
+    }
+}
+
+#[test]
+fn the_first_possible_change_is_chosen() {
+    check(&[
+        ("A B C d", ""),
+        ("A B C? d", "replaces the voter C (it is silent) by d"),
+        ("A B C?", ""),
+        ("A B C? d~", ""),
+        (
+            "A. B. C. d e f",
+            "replaces the voter A (it is ending), B (it is ending), C (it is ending) by d, e, f",
+        ),
+        ("A B. C? d", "replaces the voter C (it is silent) by d"),
+        ("A B C.", ""),
+        ("A B C, d", ""),
+        ("A B C. d.", "removes the learner d (it is ending)"),
+        ("A B C D.", "removes the voter D (it is ending)"),
+        ("A B C!", "removes the voter C (it is ending)"),
+        ("A B? C!", ""),
+        ("A! B! C!", "removes the voter B (it is ending), C (it is ending)"),
+        ("A!", ""),
+        ("A b c d", "promotes b, c, since the cluster has fewer than 3 voters"),
+        ("A B C d?", "removes the learner d (it is silent)"),
+    ]);
+}
+
+#[test]
+fn successors_are_ranked_by_proof_then_zone_then_priority() {
+    check(&[
+        ("A1 B2 C3? d3* e1", "replaces the voter C (it is silent) by e"),
+        ("A1 B2 C3? d1^ e3", "replaces the voter C (it is silent) by e"),
+        ("A B C? d e^", "replaces the voter C (it is silent) by e"),
+        ("A1 B2. C3. d2 e2 f3", "replaces the voter B (it is ending), C (it is ending) by d, f"),
+    ]);
+}
+
+#[test]
+fn an_unfit_voter_stays_as_a_learner_and_a_silent_one_goes_first() {
+    let choice = roles("A B C# d").next_change().expect("d is ready");
+    assert_eq!(choice.decision, "replaces the voter C (its disk is full, or stores nothing) by d");
+    assert_eq!(choice.demoted, [NodeId::new("C").expect("a letter")]);
+    check(&[("A B C#", ""), ("A B C d#", ""), ("A B# C? d", "replaces the voter C (it is silent) by d")]);
+}
+
+#[test]
+fn a_vote_moves_only_if_that_improves_the_spread() {
+    check(&[
+        ("A1 B1 C2 d3", "moves the vote of B to d in the zone 3"),
+        ("A1 B1 C1 d1 e2", "moves the vote of B to e in the zone 2"),
+        ("A1 B1 C2 d2", ""),
+        ("A1 B2 C3 d4", ""),
+        ("A1 B1 C2 d3*", ""),
+        ("A1 B1 C2~ d3", ""),
+        ("A B C d1", ""),
+    ]);
+    assert!(Roles { is_calm: false, ..roles("A1 B1 C2 d3") }.next_change().is_none());
+}
+
+#[test]
+fn the_last_places_are_kept_for_zones_without_members() {
+    check(&[
+        ("A1 B1 C2 d1 e1 f2 g2 h2 | x1", "admits x at host:1 as a learner"),
+        ("A1 B1 C2 d1 e1 f2 g2 h2 i1 | x1", ""),
+        ("A1 B1 C2 d1 e1 f2 g2 h2 i1 | x1 y3*", "admits y at host:1 as a learner"),
+        ("A1 B2 C3 d1 e1 f2 g2 h2 i1 | x1 y3", "admits y at host:1 as a learner"),
+    ]);
+}
+
+#[test]
+fn an_absent_learner_goes_only_if_a_replica_needs_its_place() {
+    check(&[
+        ("A B C d e f g h i j- | x", "removes the learner j (it has never joined) to admit x"),
+        ("A B C d e f g h i j-", ""),
+        ("A B C d e f g h i j~ | x", ""),
+        ("A B C j- | x", "admits x at host:1 as a learner"),
+    ]);
+}
+
+#[test]
+fn a_voter_that_is_ending_waits_only_for_a_possible_successor() {
+    assert_eq!(["A B C.", "A B C. d~"].map(|members| roles(members).without_successor().count()), [1, 0]);
+}

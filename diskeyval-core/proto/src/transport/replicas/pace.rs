@@ -1,0 +1,159 @@
+//! When each address is probed. Only a few replicas need to know all others at once, so the probes of a fleet grow linearly.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::{Replica, Replicas, Target};
+use crate::mutants::{Mutant, is};
+use crate::types::{Address, DialId, Instant};
+
+/// A node that starts looks for a cluster at so many addresses at once, and begins with further ones after a tenth of the interval.
+const FIRST_PROBES: usize = 4;
+
+/// How much a node needs to know about the replicas to which it has no link.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) enum Pace {
+    /// Each address in each interval: it may found a cluster, or admits replicas, or is a voter that looks for the others.
+    #[default]
+    All,
+    /// As [`Calm`](Pace::Calm), and each address without an answer in each interval: it leads a full cluster.
+    Leading,
+    /// Four addresses in each interval: it looks for a member.
+    Searching,
+    /// One address in two intervals, to notice another cluster.
+    Calm,
+}
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Schedule {
+    pace: Pace,
+    /// These addresses are probed in each interval, at any pace.
+    focus: Vec<Address>,
+    /// When an address was last probed because it was its turn.
+    turn_at: Option<Instant>,
+    /// Nothing is due before this time.
+    next_at: Instant,
+    /// The number of probes so far.
+    pub(super) begun: u64,
+}
+
+impl Schedule {
+    pub(super) fn wake(&mut self) {
+        self.next_at = Instant::ZERO;
+    }
+}
+
+impl Replicas {
+    /// Sets the pace. Returns `true` if that is news.
+    pub(in crate::transport) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>) -> bool {
+        let pace = if pace != Pace::All && is(Mutant::EverybodyProbesAll) { Pace::All } else { pace };
+        let is_news = (pace, &focus) != (self.schedule.pace, &self.schedule.focus);
+        if is_news {
+            (self.schedule.pace, self.schedule.focus) = (pace, focus);
+            self.schedule.wake();
+        }
+        is_news
+    }
+
+    pub(in crate::transport) fn next_probe(&self) -> Option<Instant> {
+        (!self.targets.is_empty()).then_some(self.schedule.next_at)
+    }
+
+    /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that a link or this node stands for.
+    pub(in crate::transport) fn begin_probes(
+        &mut self,
+        now: Instant,
+        (boot, next_dial): (u128, &mut u64),
+        is_known: impl Fn(&Replica) -> bool,
+    ) -> Vec<(DialId, Address)> {
+        if now < self.schedule.next_at {
+            return Vec::new();
+        }
+        let namesakes = self.review(now, is_known);
+        self.expire(now);
+        let Schedule { pace, focus, turn_at, .. } = &self.schedule;
+        let is_urgent = |address: &Address, target: &Target| {
+            *pace == Pace::All
+                || *pace == Pace::Leading && target.answer.is_err()
+                || focus.contains(address)
+                || namesakes.contains(address)
+        };
+        let is_looking = *pace != Pace::Calm && self.answered().all(|(_, one)| one.said.cluster().is_none());
+        let mut first_probes = if is_looking { FIRST_PROBES } else { 0 };
+        let ramp = self.interval / 10;
+        let is_recent =
+            |target: &&Target| target.is_untried && target.probed_at.is_some_and(|at| now < at + ramp);
+        first_probes = first_probes.saturating_sub(self.targets.values().filter(is_recent).count());
+        let gap = if *pace == Pace::Searching { self.interval / 4 } else { self.interval * 2 };
+        let mut turn_at = turn_at.map_or(now, |at| at + gap);
+
+        // The replicas of a fleet take the addresses in different orders.
+        let seed = u64::try_from(boot >> 64).unwrap_or(0);
+        let order = |address: &Address| {
+            xxh3_64_with_seed(address.host().as_bytes(), seed ^ u64::from(address.port()))
+        };
+        let mut free: Vec<(&Address, &Target)> =
+            self.targets.iter().filter(|(_, target)| !target.is_known && target.pending.is_none()).collect();
+        free.sort_by_cached_key(|(address, target)| (target.probed_at, order(address)));
+
+        // Links end, and probes time out, without a word to this schedule.
+        let (mut due, mut next_at, mut has_turned) = (Vec::new(), now + self.interval, false);
+        for (address, target) in free {
+            let earliest = target.probed_at.map_or(now, |at| at + self.interval);
+            let at = match target.probed_at {
+                None if is_looking && first_probes == 0 => now + ramp.max(Duration::from_millis(1)),
+                None if is_looking => {
+                    first_probes -= 1;
+                    now
+                }
+                _ if is_urgent(address, target) => earliest,
+                _ if earliest.max(turn_at) <= now => {
+                    (turn_at, has_turned) = (now + gap, true);
+                    now
+                }
+                _ => earliest.max(turn_at),
+            };
+            match at <= now {
+                true => due.push(address.clone()),
+                false => next_at = next_at.min(at),
+            }
+        }
+        self.schedule.next_at = next_at;
+        self.schedule.turn_at = if has_turned { Some(now) } else { self.schedule.turn_at };
+        self.schedule.begun += due.len() as u64;
+        let begin = |address: Address| {
+            let (target, dial) = (self.targets.get_mut(&address)?, DialId(*next_dial));
+            *next_dial += 1;
+            (target.pending, target.probed_at) = (Some(dial), Some(now));
+            Some((dial, address))
+        };
+        due.into_iter().filter_map(begin).collect()
+    }
+
+    /// Ends the probes that have timed out, and notes which addresses need none. Returns those at which one id has several processes.
+    fn review(&mut self, now: Instant, is_known: impl Fn(&Replica) -> bool) -> Vec<Address> {
+        let has_namesake = |one: &Replica| {
+            self.answered().any(|(_, other)| other.id == one.id && other.said.boot != one.said.boot)
+        };
+        let namesakes: Vec<Address> = self
+            .answered()
+            .filter(|(_, one)| has_namesake(one))
+            .map(|(address, _)| address.clone())
+            .collect();
+        // Both the dial and the answer have their own time limit.
+        let limit = self.rpc_timeout * 2 + self.interval;
+        for (address, target) in &mut self.targets {
+            let is_late = target.probed_at.is_some_and(|at| now.since(at) >= limit);
+            if target.pending.take_if(|_| is_late).is_some() {
+                (target.answer, target.is_untried) = (Err("it does not answer".into()), false);
+            }
+            target.is_known = target.answer.as_ref().is_ok_and(&is_known) && !namesakes.contains(address);
+            if target.is_known {
+                target.seen_at = now;
+            }
+        }
+        namesakes
+    }
+}

@@ -1,0 +1,93 @@
+use alloc::format;
+
+use super::*;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+fn address(nth: usize) -> Address {
+    Address::new(&format!("10.0.0.{nth}"), 1).expect("an address")
+}
+
+fn at(seconds: u32) -> Instant {
+    Instant::ZERO + SECOND * seconds
+}
+
+fn listing(count: usize) -> Replicas {
+    let mut replicas = Replicas::new(None, SECOND, SECOND * 10, SECOND * 3);
+    replicas.list((1..=count).map(address).collect(), None, at(0));
+    replicas
+}
+
+fn answer(address: &Address, cluster: u128) -> Result<(NodeId, Probe, Introduction), String> {
+    let said = Probe {
+        cluster_name: "c".into(),
+        incarnation: Incarnation(1),
+        boot: 1,
+        storage: StorageKind::Memory,
+        state: ReplicaState::InCluster { id: ClusterId(cluster), is_full: true },
+    };
+    Ok((NodeId::new(&address.host().replace('.', "-")).expect("a name"), said, Introduction::default()))
+}
+
+/// Probes for so many seconds, and returns the number of probes. The addresses up to `running` answer, as members of the cluster 1.
+fn run(replicas: &mut Replicas, seconds: core::ops::Range<u32>, running: usize) -> u64 {
+    let mut dials = 0;
+    for step in seconds.start * 20..seconds.end * 20 {
+        let now = Instant::ZERO + SECOND / 20 * step;
+        for (dial, to) in replicas.begin_probes(now, (7, &mut dials), |_| false) {
+            let runs = (1..=running).any(|nth| address(nth) == to);
+            replicas.end_probe(dial, if runs { answer(&to, 1) } else { Err("refused".into()) }, now);
+        }
+    }
+    dials
+}
+
+#[test]
+fn only_the_fastest_pace_grows_with_the_fleet() {
+    let probes = |pace, count| {
+        let mut replicas = listing(count);
+        replicas.set_pace(pace, Vec::new());
+        run(&mut replicas, 0..10, count);
+        run(&mut replicas, 10..30, count)
+    };
+    assert_eq!([Pace::Calm, Pace::Leading, Pace::Searching].map(|pace| probes(pace, 50)), [10, 10, 80]);
+    assert_eq!([probes(Pace::Calm, 5), probes(Pace::All, 5), probes(Pace::All, 50)], [10, 100, 1000]);
+}
+
+#[test]
+fn an_omitted_address_stays_while_it_answers() {
+    let mut replicas = listing(3);
+    run(&mut replicas, 0..2, 2);
+    replicas.list(alloc::vec![address(1)], None, at(2));
+    run(&mut replicas, 2..11, 2);
+    assert_eq!(replicas.targets.len(), 3);
+    run(&mut replicas, 11..60, 2);
+    assert!(replicas.targets.keys().eq(&[address(1), address(2)]));
+    assert_eq!(replicas.disturbed_at, at(2));
+}
+
+#[test]
+fn peers_do_not_keep_a_dead_address_alive_for_each_other() {
+    let (mut one, mut other) = (listing(2), listing(1));
+    one.list(alloc::vec![address(1)], None, at(0));
+    for second in 1..20 {
+        other.learn(one.details(at(second)).addresses, at(second));
+        one.learn(other.details(at(second)).addresses, at(second));
+        assert!(second > 1 || other.targets.len() == 2);
+        for replicas in [&mut one, &mut other] {
+            run(replicas, second..second + 1, 1);
+        }
+    }
+    assert_eq!((one.targets.len(), other.targets.len()), (1, 1));
+}
+
+#[test]
+fn the_name_means_the_cluster_of_its_addresses() {
+    let is_meant =
+        |replicas: &Replicas, id| replicas.is_meant("c", |one| one.said.cluster() == Some(ClusterId(id)));
+    let (mut running, mut stopped) = (listing(2), listing(2));
+    assert!(!is_meant(&running, 2), "no address was probed yet");
+    run(&mut running, 0..1, 1);
+    run(&mut stopped, 0..1, 0);
+    assert_eq!([is_meant(&running, 1), is_meant(&running, 2), is_meant(&stopped, 2)], [true, false, true]);
+}
