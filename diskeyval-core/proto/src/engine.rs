@@ -3,6 +3,7 @@
 
 mod announced;
 mod applying;
+mod asking;
 mod autopilot;
 mod clients;
 mod damaged;
@@ -18,6 +19,7 @@ mod limit_tests;
 mod local_reads;
 mod memory;
 mod messages;
+mod observer;
 mod opening;
 mod own;
 mod peer_facts;
@@ -34,21 +36,19 @@ mod ticks;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
-use core::time::Duration;
 
 use crate::bootstrap::Bootstrap;
-use crate::io::{Answer, Change, Effect, Event, Input, Needs, Read, Request};
-use crate::kv::{Applied, BackupStream};
+use crate::io::{Answer, Change, Effect, Event, Input};
+use crate::kv::Applied;
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
-use crate::requests::{AdminAction, AdminRequests, PendingRequests, PendingWatch, Wanted, check_part};
-use crate::roles::Departure;
-use crate::snapshot::{Snapshots, freeze};
+use crate::requests::{AdminRequests, PendingRequests};
+use crate::snapshot::Snapshots;
 use crate::transport::Transport;
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, CloseReason, Configuration, Deadline, Error, Instant, Membership, Metrics, NodeId, Payload,
-    Refusal, Standing, Status, Timer, Update, earlier,
+    Asker, CloseReason, Configuration, Deadline, Instant, Membership, Metrics, NodeId, Payload, Standing,
+    Status, Term, Timer, Update, earlier,
 };
 use announced::Announced;
 use applying::Applying;
@@ -115,6 +115,8 @@ pub struct Engine {
     requests: PendingRequests,
     bootstrap: Bootstrap,
     autopilot: Autopilot,
+    /// While the program sees a copy of the state of another node.
+    observer: Option<Box<observer::Observer>>,
     snapshots: Snapshots,
     admin: AdminRequests,
     clients: Clients,
@@ -171,6 +173,9 @@ impl Engine {
         self.admin.wake(self.now);
         self.snapshots.wake(self.now);
         self.state.clock.advance(self.now, self.settings.election_timeout, self.state.kv.expiries());
+        if self.observer.is_some() {
+            self.wake_observer();
+        }
         if let Some(opener) = &mut self.disk.opening {
             self.has_begun = true;
             opener.opening.wake(self.now);
@@ -217,6 +222,7 @@ impl Engine {
             .or(self.applying.deadline(self.now), Timer::Commit)
             .or(self.state.memory.deadline(), Timer::Snapshot);
         let own = own.or_other(self.transport.deadline()).or_other(self.recovery.deadline());
+        let own = if self.observer.is_some() { own.or_other(self.observer_deadline()) } else { own };
         Some(own.or_other(self.snapshots.deadline(&self.raft)))
     }
 
@@ -227,7 +233,15 @@ impl Engine {
 
     /// Returns the leader, if this node knows one.
     pub fn leader(&self) -> Option<&NodeId> {
-        self.raft.leader()
+        self.leader_and_term().0
+    }
+
+    #[inline]
+    fn leader_and_term(&self) -> (Option<&NodeId>, Term) {
+        match self.uplink() {
+            None => (self.raft.leader(), self.raft.term()),
+            Some(_) => self.observed_leader().unwrap_or((None, self.raft.term())),
+        }
     }
 
     /// Returns `true` if this node is the leader, as far as it knows. Another node may have replaced it
@@ -243,13 +257,19 @@ impl Engine {
     }
 
     /// Returns `true` if this node is admitted and no membership change is in progress. Then a rolling
-    /// restart can continue with the next node. With discovery, the node must also have been a voter, or linked to all voters.
+    /// restart can continue with the next node.
+    ///
+    /// With discovery, the replica must have been a voter or have seen all voters running, and may be an observer. Changes that mend the
+    /// cluster do not count.
     pub fn is_ready(&self) -> bool {
         let is_joint = self.state.kv.members().is_some_and(Membership::is_joint);
         let is_replaying = self.state.kv.applied() < self.raft.recalled().min(self.raft.commit());
+        if self.autopilot.discovery.is_some() {
+            return self.autopilot.has_settled
+                && (self.is_member() && !is_replaying || self.observer.is_some());
+        }
         self.is_member()
             && !is_replaying
-            && self.autopilot.has_settled
             && !is_joint
             && self.raft.configuration().entry().index <= self.state.kv.applied()
     }
@@ -293,6 +313,13 @@ impl Engine {
             }
             return;
         }
+        let input = match self.observer.is_some() {
+            true => match self.offer_to_observer(input) {
+                Some(input) => input,
+                None => return,
+            },
+            false => input,
+        };
         let is_damaged = self.is_damaged();
         match input {
             Input::Ask { ticket, request, budget } => self.ask(ticket.into(), request, budget),
@@ -320,115 +347,6 @@ impl Engine {
         }
     }
 
-    fn ask(&mut self, ticket: Asker, request: Request, budget: Duration) {
-        if let Err(why) = self.check_request(&request) {
-            return self.requests.refuse(ticket, &request, why);
-        }
-        let deadline = self.now + budget;
-        match request {
-            Request::Write(command) => self.requests.write(ticket, command, deadline),
-            Request::Batch(batch) => self.requests.batch(ticket, batch, deadline),
-            Request::Lease { handle, ttl } => self.requests.lease(ticket, handle, ttl, deadline),
-            Request::EndLease { handle } => self.requests.end_lease(ticket, handle, deadline),
-            Request::Get { key, read } => self.read(ticket, Wanted::Key(key), read, deadline),
-            Request::LookUp(keys, read) => self.read(ticket, Wanted::Keys(keys), read, deadline),
-            Request::View => self.requests.answer(ticket, Answer::View(self.state.view())),
-            Request::ViewWith { read } | Request::ViewOf { read, .. } => {
-                self.read(ticket, Wanted::View, read, deadline);
-            }
-            Request::Scan { scan, read } => {
-                // The pages that follow are in the view of the first one.
-                let read = if scan.view().is_some() { Read::Local } else { read };
-                self.read(ticket, Wanted::Page(scan), read, deadline);
-            }
-            Request::Backup { read } => self.read(ticket, Wanted::Backup, read, deadline),
-            Request::Restore { backup, above } => self.restore(ticket, *backup, above, deadline),
-            Request::Watch { range, after, .. } => {
-                let watch = PendingWatch { range, after, deadline };
-                self.state.watch(ticket, watch, self.settings.limits.max_reads, &mut self.requests);
-            }
-            Request::Journal(scope) => self.state.read_journal(ticket, scope, deadline, &mut self.requests),
-            Request::Status => self.requests.answer(ticket, Answer::Status(Box::new(self.status()))),
-            Request::Snapshot => {
-                if !self.snapshots.ask(ticket, budget, &self.raft, &self.state.kv) {
-                    self.requests.refuse(ticket, &request, refusal(self));
-                }
-            }
-            Request::TransferLeadership { to } => {
-                self.admin.ask(ticket, AdminAction::TransferLeadership(to), deadline, &mut self.requests);
-            }
-            Request::ChangeMembers { change } => {
-                self.admin.ask(ticket, AdminAction::ChangeMembers(change), deadline, &mut self.requests);
-            }
-            Request::Recover => self.recover(ticket, deadline),
-            Request::RenewLinks => {
-                self.transport.renew();
-                self.requests.answer(ticket, Answer::LinksRenewed);
-            }
-            Request::Discovered { addresses, trouble } => {
-                self.transport.discovered(addresses, trouble);
-                self.requests.answer(ticket, Answer::Discovered);
-            }
-            Request::Stop => self.end(ticket, Departure::End),
-            Request::Leave => self.end(ticket, Departure::Leave),
-        }
-    }
-
-    /// Returns an error if this node refuses a request in its present phase, or in any.
-    fn check_request(&self, request: &Request) -> Result<(), Error> {
-        match (&self.phase, request.needs()) {
-            (Phase::Running, Needs::Cluster) if self.autopilot.handover.is_some() => {
-                return Err(Refusal::Stopped.into());
-            }
-            (Phase::Running, _) | (_, Needs::Nothing) | (Phase::Stopping { .. }, Needs::Node) => {}
-            // It recovers by itself, and the other members link to it.
-            (Phase::Damaged(..), _) if matches!(request, Request::Recover | Request::RenewLinks) => {}
-            (Phase::Stopping { .. } | Phase::Stopped, _) => return Err(Refusal::Stopped.into()),
-            (Phase::Halted(fault), _) => return Err(Refusal::Halted(fault.clone()).into()),
-            (Phase::Damaged(damage, _), _) => return Err(Refusal::Damaged(damage.clone()).into()),
-        }
-        match request {
-            Request::Get { key, .. } => Ok(check_part("key", key.len(), self.settings.limits.max_key)?),
-            Request::Scan { scan, .. } => scan.check(),
-            _ => Ok(()),
-        }
-    }
-
-    fn read(&mut self, ticket: Asker, what: Wanted, read: Read, deadline: Instant) {
-        match read {
-            Read::Local => {
-                let answer = self.find(what);
-                self.requests.answer(ticket, answer);
-            }
-            Read::Linearizable | Read::Lease => {
-                self.requests.read(ticket, what, read == Read::Lease, deadline);
-            }
-        }
-    }
-
-    /// Returns the result of a read in the present state.
-    fn find(&self, what: Wanted) -> Answer {
-        match what {
-            Wanted::Key(key) => Answer::Read(Ok(self.state.kv.get(&key).cloned())),
-            Wanted::Keys(keys) => Answer::LookedUp(Ok(self.state.kv.look_up(&keys))),
-            Wanted::View => Answer::Viewed(Ok(self.state.view())),
-            Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(self.state.view().scan_some(&scan)))),
-            Wanted::Backup => {
-                let snapshot = freeze(&self.raft, &self.state.kv).ok_or_else(|| refusal(self).into());
-                Answer::Backup(
-                    snapshot.map(|state| BackupStream::new(state).frozen_at(self.state.clock.time())),
-                )
-            }
-        }
-    }
-
-    fn answer_reads(&mut self) {
-        for (ticket, what) in self.requests.take_granted(self.state.kv.applied()) {
-            let answer = self.find(what);
-            self.requests.answer(ticket, answer);
-        }
-    }
-
     /// Returns the requests of clients, and the parts of this node that serve them.
     fn clients(&mut self) -> (&mut Clients, Server<'_>) {
         let Engine { now, settings, transport, state, requests, clients, .. } = self;
@@ -443,14 +361,27 @@ impl Engine {
         let most_pinned = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
         self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
-            Phase::Running if self.autopilot.handover.is_some() => Some(CloseReason::Stopping),
-            Phase::Running if self.disk.opening.is_none() && self.is_member() && has_leader => None,
+            Phase::Running
+                if self.disk.opening.is_none()
+                    && self.is_member()
+                    && has_leader
+                    && self.observer.is_none() =>
+            {
+                None
+            }
             Phase::Running => Some(CloseReason::NotServing),
             Phase::Stopping { .. } | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
                 Some(CloseReason::Stopping)
             }
         };
-        self.transport.serve_clients(refusal);
+        if self.autopilot.discovery.is_some() {
+            self.transport.serve_observers(refusal.clone());
+        }
+        self.transport.serve_clients(if self.autopilot.handover.is_some() {
+            Some(CloseReason::Stopping)
+        } else {
+            refusal
+        });
     }
 
     /// Passes an answer on to the program, or to the client that has asked.
@@ -497,6 +428,13 @@ impl Engine {
                 }
             };
             debug_assert!(last == Pass::Idle || !self.finds_more(), "another pass finds something to do");
+            // Before the log releases entries.
+            if self.transport.clients.has_observers() {
+                self.feed_observers();
+            }
+            if self.observer.is_some() {
+                self.settle_observer();
+            }
             self.write_snapshots();
             self.state.memory.tick(self.now, &mut self.state.kv);
             self.announce();
@@ -506,8 +444,8 @@ impl Engine {
             self.state.answer_watches(self.now, &mut self.requests);
             self.answer_admin_requests();
             self.expire();
-            if let Some(event) = self.reported.change_of_leader(&self.raft) {
-                self.effects.push_back(Effect::Event(event));
+            if let Some(next) = self.reported.other_leader(self.leader_and_term()) {
+                self.effects.push_back(Effect::Event(self.reported.report_leader(next)));
             }
             self.report_not_admitted();
             self.finish_stop();
@@ -521,6 +459,9 @@ impl Engine {
             self.pass_on(asker, answer);
         }
         self.transport.flush(&mut self.effects);
+        if self.observer.is_some() {
+            self.flush_observer();
+        }
     }
 
     /// Runs requests, consensus and state once. Each of them can give the next one something to do.
@@ -608,7 +549,7 @@ impl Engine {
             // Entries of an earlier run were already reported as events. Entries before the admission of
             // this node are no changes for the program.
             let is_reported = index <= self.raft.recalled();
-            let is_silent = is_reported || !self.seat.admitted;
+            let is_silent = is_reported || !self.seat.admitted || self.observer.is_some();
             self.reported.resync_pending |= is_reported || (is_silent && payload.is_write());
             if let Payload::Write(write) = &mut payload
                 && !self.raft.is_leader()
@@ -623,6 +564,7 @@ impl Engine {
             match self.state.apply(index, payload, &self.raft) {
                 Applied::Nothing => {}
                 Applied::Members => self.members_applied(),
+                Applied::Session { .. } if self.uplink().is_some() => {}
                 Applied::Session { owner, id } => {
                     if owner.node == self.own.id && owner.boot == self.own.boot {
                         self.requests.session_opened(id);
@@ -675,7 +617,11 @@ impl Engine {
     /// everything that an earlier run has stored.
     fn report_resync(&mut self) {
         let applied = self.state.kv.applied();
-        if self.reported.resync_pending && self.seat.admitted && applied >= self.raft.recalled() {
+        if self.reported.resync_pending
+            && self.seat.admitted
+            && applied >= self.raft.recalled()
+            && self.observer.is_none()
+        {
             self.effects.extend(self.reported.resync(applied).map(Effect::Event));
         }
     }

@@ -341,6 +341,12 @@ mutants! {
     UnlistedLeaderAdmits, "unlisted-leader-admits", "A4", "A leader that the name does not list admits the replicas of another cluster.";
     JoinsUnlistedCluster, "joins-unlisted-cluster", "A4", "A replica links to a node that the name does not list, while the listed ones are another cluster.";
     EverybodyProbesAll, "everybody-probes-all", "A3", "Every replica probes every address once a second.";
+    AdmittedObserverRepeats, "admitted-observer-repeats", "A7", "An observer that is admitted sends its writes again, as if they had not been sent through a member.";
+    ObserverReadsLocally, "observer-reads-locally", "A7", "An observer answers a linearizable read from its copy, without asking its member.";
+    ObserverSkipsResync, "observer-skips-resync", "A7", "An observer that gets a snapshot reports no `Resync`.";
+    ObserverReadyBeforeRepair, "observer-ready-before-repair", "A7", "A new observer is ready although a voter is missing.";
+    ObserverDropsNewerCopy, "observer-drops-newer-copy", "A7", "An observer that is admitted serves its own state before that has caught up with the copy.";
+    NobodyObserves, "nobody-observes", "A7", "A replica for which there is no place serves nothing.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";
     ReleaseOvertakes, "release-overtakes", "58b", "The release of a lock passes the earlier writes of its holder.";
     DroppedWritesSwap, "dropped-writes-swap", "58b", "A dropped write can take effect after a later one that was dropped, too.";

@@ -9,6 +9,7 @@ mod clients;
 mod ending;
 mod kept_results;
 mod leases;
+mod observers;
 mod overload;
 mod reads;
 mod send_queue;
@@ -47,6 +48,9 @@ pub(crate) struct PendingRequests {
     limits: Limits,
     route: Option<Route>,
     session: Session,
+    former: Option<observers::FormerSession>,
+    /// The largest distance between the numbers of pending writes.
+    span: usize,
     /// Writes in the order of their numbers. The first one has the number `floor` and is pending.
     writes: VecDeque<Option<PendingWrite>>,
     floor: u64,
@@ -143,6 +147,8 @@ impl PendingRequests {
     /// Creates the requests of a node or client. What was rejected is sent again after a pause.
     pub(crate) fn with(limits: Limits, pause: Duration, id: NodeId) -> PendingRequests {
         PendingRequests {
+            span: window(&limits),
+            former: None,
             limits,
             route: None,
             session: Session::Closed,
@@ -214,7 +220,7 @@ impl PendingRequests {
         check_size(content, &self.limits)?;
         // The window of sequence numbers also includes completed writes after the first pending one.
         let full = self.pending_writes >= self.limits.max_writes && !is(Mutant::PendingUnbounded);
-        if full || self.writes.len() >= window(&self.limits) {
+        if full || self.writes.len() >= self.span {
             return Err(Refusal::Overloaded { limit: "maxWrites" });
         }
         if !self.kept_results.have_room_for(content, &self.limits) {
@@ -294,7 +300,12 @@ impl PendingRequests {
             if is_full && !write.is_urgent() {
                 return None;
             }
-            return Some((Write { session, seq, floor, content: write.content.clone() }, write.attempt + 1));
+            let (write, attempt) =
+                (Write { session, seq, floor, content: write.content.clone() }, write.attempt + 1);
+            return Some((
+                if self.former.is_some() { self.with_former_number(write) } else { write },
+                attempt,
+            ));
         }
     }
 
@@ -447,7 +458,7 @@ impl PendingRequests {
                         && let Some(result) = sessions.answer(id, seq)
                     {
                         let result = kv.for_sender(&write.content, result);
-                        self.end_write(seq, Ok(result));
+                        self.end_with_result(seq, result);
                     } else if sessions.is_stale(id, seq) {
                         self.end_if_skipped(seq);
                     }
@@ -470,10 +481,10 @@ impl PendingRequests {
             return;
         }
         match decision {
-            Decision::First(result) => self.end_write(seq, Ok(result)),
+            Decision::First(result) => self.end_with_result(seq, result),
             Decision::Repeated(result) => {
                 self.metrics.duplicates_skipped += 1;
-                self.end_write(seq, Ok(result));
+                self.end_with_result(seq, result);
             }
             Decision::Stale => {
                 self.metrics.duplicates_skipped += 1;
@@ -497,6 +508,13 @@ impl PendingRequests {
 
     fn pending(&mut self, seq: u64) -> Option<&mut PendingWrite> {
         find(&mut self.writes, self.floor, seq)
+    }
+
+    #[inline(always)]
+    fn end_with_result(&mut self, seq: u64, result: WriteResult) {
+        let result =
+            if self.former.is_some() { self.without_former_session(seq, result) } else { Ok(result) };
+        self.end_write(seq, result);
     }
 
     fn end_write(&mut self, seq: u64, result: Result<WriteResult, Error>) {

@@ -49,6 +49,7 @@ use crate::types::{
 pub(crate) use client_tag::ClientTag;
 pub(crate) use client_wire::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan};
 use clients::ClientLinks;
+pub(crate) use clients::Queued;
 use dials::Dials;
 pub(crate) use frame::FrameDecoder;
 #[cfg(any(test, feature = "record", feature = "inspect"))]
@@ -568,7 +569,9 @@ impl Transport {
         for conn in conns {
             self.shut(conn, CloseReason::Stopping, true);
         }
+        self.redirect_clients(None);
         self.serve_clients(Some(CloseReason::Stopping));
+        self.serve_observers(Some(CloseReason::Stopping));
         self.peers.clear();
         self.replicas = None;
         self.idle = None;

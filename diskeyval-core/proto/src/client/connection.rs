@@ -56,7 +56,7 @@ pub(super) struct Open {
 
 /// What a client waits for.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Waiting {
+pub(crate) enum Waiting {
     ForNothing,
     ForNews,
     /// Reads or writes are under way. The oldest write has this size.

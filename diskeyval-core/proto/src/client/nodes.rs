@@ -76,6 +76,23 @@ impl Nodes {
         Nodes { known, attempts: Vec::new(), dial_at: Instant::ZERO, dials: 0, failures: 0 }
     }
 
+    /// Lets the dials have numbers above this one.
+    pub(super) fn numbered_from(self, dials: u64) -> Nodes {
+        Nodes { dials, ..self }
+    }
+
+    /// Replaces the given addresses, if there are others.
+    pub(super) fn give(&mut self, mut addresses: Vec<Address>) {
+        addresses.truncate(MOST_NODES / 2);
+        if addresses.is_empty() {
+            return;
+        }
+        self.known.iter_mut().for_each(|known| known.is_given = addresses.contains(&known.address));
+        self.known.retain(|known| known.is_given || known.member.is_some());
+        addresses.retain(|address| self.known.iter().all(|known| known.address != *address));
+        self.known.extend(addresses.into_iter().map(|address| Known::new(address, true)));
+    }
+
     /// Remembers the members that a node has named, and forgets former ones.
     pub(super) fn learn(&mut self, members: Vec<Member>) {
         let members: Vec<(NodeId, Address)> =

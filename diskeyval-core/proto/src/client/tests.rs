@@ -407,7 +407,7 @@ fn a_client_moves_on_when_its_node_is_gone_or_cut_off() {
 #[test]
 fn a_write_is_in_doubt_if_its_session_ends_before_the_answer() {
     let mut cluster = web();
-    cluster.client.session_ttl = Duration::from_secs(3);
+    cluster.client.uplink.session_ttl = Duration::from_secs(3);
     assert!(cluster.batch(Op::add("n", 1)).is_ok());
     let ticket = cluster.ask(Request::Batch(Op::add("n", 1).into()));
     cluster.step();
@@ -430,7 +430,7 @@ fn a_write_is_in_doubt_if_its_session_ends_before_the_answer() {
 #[test]
 fn a_session_that_is_about_to_end_is_renewed_first() {
     let mut cluster = web();
-    cluster.client.session_ttl = Duration::from_secs(3);
+    cluster.client.uplink.session_ttl = Duration::from_secs(3);
     assert!(cluster.batch(Op::add("n", 1)).is_ok());
     for pause in (2_500..4_100).step_by(20) {
         cluster.run(Duration::from_millis(pause));

@@ -16,6 +16,7 @@ use super::Engine;
 use super::handover::Handover;
 use super::lifecycle::Phase;
 use crate::bootstrap::SILENT_GRACE_FACTOR;
+use crate::client::Uplink;
 use crate::founding::Founding;
 use crate::io::{Effect, Event};
 use crate::mutants::{Mutant, is};
@@ -93,6 +94,7 @@ impl Engine {
         self.continue_handover();
         if matches!(self.phase, Phase::Running) {
             self.check_founding();
+            self.check_observing();
             self.check_settled();
             self.check_places();
             let outlook = if self.raft.is_leader() {
@@ -152,7 +154,9 @@ impl Engine {
 
     /// Returns `true` if this replica has only heard of a cluster, and would not know of it after a restart.
     fn may_forget_cluster(&self) -> bool {
-        self.settings.storage == StorageKind::Memory && self.raft.log().genesis().is_none()
+        self.settings.storage == StorageKind::Memory
+            && self.raft.log().genesis().is_none()
+            && self.observer.is_none()
     }
 
     fn remember_or_forget_cluster(&mut self) {
@@ -180,8 +184,16 @@ impl Engine {
     }
 
     /// Returns what a node that does not lead needs of its probes.
-    fn outlook_of_a_follower(&self) -> Outlook {
+    fn outlook_of_a_follower(&mut self) -> Outlook {
         let with = |pace, focus| Outlook { obstacles: Vec::new(), pace, focus };
+        if self.uplink().is_some_and(Uplink::is_connected) {
+            let wanted = self.autopilot.discovery.as_ref().map_or(0, |discovery| discovery.voters);
+            let unseen =
+                self.unseen_voters(wanted).filter(|_| !self.autopilot.has_settled).unwrap_or_default();
+            let focus: Vec<Address> = unseen.into_iter().filter_map(|seat| seat.address.clone()).collect();
+            self.transport.learn_addresses(&focus);
+            return with(Pace::Calm, focus);
+        }
         let Some(replicas) = self.transport.replicas() else { return with(Pace::Calm, Vec::new()) };
         let mut members =
             replicas.answered().filter(|(_, one)| one.said.cluster().is_some() && one.id != self.own.id);
@@ -249,6 +261,10 @@ impl Engine {
     }
 
     fn check_settled(&mut self) {
+        if let Some(discovery) = self.autopilot.discovery.as_ref().filter(|_| !self.autopilot.has_settled) {
+            self.autopilot.has_settled =
+                self.unseen_voters(discovery.voters).is_some_and(|unseen| unseen.is_empty());
+        }
         let (Some(discovery), Some(members)) = (&self.autopilot.discovery, self.state.kv.members()) else {
             return;
         };

@@ -18,7 +18,10 @@ use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::{Mutant, is};
 use crate::requests::{PendingRequests, Watches, check_part};
-use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport};
+use crate::transport::client_wire::Rejection;
+use crate::transport::{
+    ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport, WriteRejection,
+};
 use crate::types::{
     Action, Asker, Batch, Begun, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry,
     Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Level, Limits, Lookups, MAX_FRAME,
@@ -236,6 +239,11 @@ impl Clients {
             | ClientMessage::ReadBack { .. }
             | ClientMessage::OutOfMemory { .. }
             | ClientMessage::Members(_)
+            | ClientMessage::Observe { .. }
+            | ClientMessage::Entries { .. }
+            | ClientMessage::State { .. }
+            | ClientMessage::Leader { .. }
+            | ClientMessage::Rejected { .. }
             | ClientMessage::Answer { .. } => server.transport.close_client(conn, CloseReason::OutOfPlace),
         }
         None
@@ -367,6 +375,17 @@ impl Clients {
             }
             (Asked::Write { seq, attempt, .. }, Answer::Batched(mut result)) => {
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
+                let why = result
+                    .as_ref()
+                    .err()
+                    .and_then(rejection)
+                    .filter(|_| server.transport.clients.is_observer(conn));
+                if let Some(why) = why {
+                    return server
+                        .transport
+                        .clients
+                        .answer(conn, ClientMessage::Rejected { seq, attempt, why });
+                }
                 let message = match (result, value) {
                     (Err(Error::Refused(Refusal::OutOfMemory { used, quota, member })), _)
                         if server.transport.clients.knows_quotas(conn) =>
@@ -493,13 +512,19 @@ impl Server<'_> {
 
     // What clients may do.
 
+    /// Returns the name of a client. An observer has none here: it may do what a member may.
+    fn restricted(&self, conn: ConnId) -> Option<&str> {
+        let (name, _) = self.transport.clients.client(conn)?;
+        (!self.transport.clients.is_observer(conn)).then_some(name)
+    }
+
     fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
         // A watch and a scan of several pages keep their range. The longest one that is useful ends right after the longest key.
         let longest = self.limits.max_key + 1;
         let mut bounds = [Some(range.start()), range.end()].into_iter().flatten();
         let check = |bound: &Bytes| check_part("bound of a range", bound.len(), longest);
         bounds.try_for_each(check).map_err(|refusal| refusal.to_string())?;
-        let Some((name, _)) = self.transport.clients.client(conn) else { return Ok(()) };
+        let Some(name) = self.restricted(conn) else { return Ok(()) };
         let may =
             |prefix: &str| range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())));
         match self.transport.clients.access_of(name).any(|access| may(&access.prefix)) {
@@ -510,7 +535,7 @@ impl Server<'_> {
 
     /// Returns the prefixes of the keys that a client may change.
     fn prefixes_to_write(&self, conn: ConnId) -> Result<Vec<&str>, String> {
-        let Some((name, _)) = self.transport.clients.client(conn) else { return Ok(Vec::new()) };
+        let Some(name) = self.restricted(conn) else { return Ok(Vec::new()) };
         let may_write = self.transport.clients.access_of(name).filter(|access| !access.read_only);
         let prefixes: Vec<&str> = may_write.map(|access| &access.prefix[..]).collect();
         match prefixes.is_empty() {
@@ -520,7 +545,7 @@ impl Server<'_> {
     }
 
     fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
-        let name = self.transport.clients.client(conn).map_or("", |(name, _)| name);
+        let Some(name) = self.restricted(conn) else { return Ok(()) };
         if operations.level > Level::Two {
             return Err("only nodes write operations of level 3".into());
         }
@@ -556,6 +581,17 @@ fn without_lease(operations: Operations, session: LeaseId) -> Operations {
 
 fn unread_answers() -> Failure {
     Failure::Unable("the client has not read earlier answers".into())
+}
+
+/// Returns the refusals that programs tell apart, for an observer.
+fn rejection(error: &Error) -> Option<Rejection> {
+    let Error::Refused(refusal) = error else { return None };
+    Some(match refusal {
+        Refusal::NotYet { why } => Rejection::NotYet(why.clone()),
+        Refusal::DiskFull | Refusal::NoRoom { .. } => Rejection::AsLeader(WriteRejection::DiskFull),
+        Refusal::LogFull { .. } => Rejection::AsLeader(WriteRejection::LogFull),
+        _ => return None,
+    })
 }
 
 /// Converts an error for a client.

@@ -50,7 +50,9 @@ impl Engine {
                 self.admin.link_down(&peer);
                 self.autopilot.departures.remove(&peer);
                 self.disk.times.link_down(&peer);
-                if matches!(self.requests.route(), Some(Route::There(leader, _)) if *leader == peer) {
+                if self.uplink().is_none()
+                    && matches!(self.requests.route(), Some(Route::There(leader, _)) if *leader == peer)
+                {
                     // The leader may or may not have received what was sent over this link, even if the
                     // link comes up again.
                     self.requests.set_route(None);

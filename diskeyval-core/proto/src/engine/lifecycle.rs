@@ -82,6 +82,7 @@ impl Engine {
             requests: PendingRequests::new(settings),
             bootstrap: Bootstrap::new(settings.founding_grace),
             autopilot: Autopilot::new(settings),
+            observer: None,
             snapshots: Snapshots::new(settings),
             admin: AdminRequests::default(),
             clients: Clients::default(),
@@ -258,7 +259,9 @@ impl Engine {
     /// Ends all requests, except for those to stop.
     fn close_requests(&mut self, refusal: &Refusal, fault: Option<&Fault>) {
         self.requests.close(fault);
-        self.state.close_watches(refusal, &mut self.requests);
+        self.close_uplink(&CloseReason::Stopping);
+        let (state, requests) = self.served_mut();
+        state.close_watches(refusal, requests);
         self.snapshots.close(refusal, &mut self.requests);
         self.admin.close(refusal, &mut self.requests);
         let doubt = fault.map_or(Doubt::Stopped, |fault| Doubt::Halted(fault.clone()));
@@ -303,14 +306,18 @@ impl Engine {
             // A later entry may add the node again. If none does, the other members will report the
             // removal.
             self.seat.admitted = false;
-            if members.member(&self.own.id).is_none() {
+            if members.member(&self.own.id).is_none() && self.uplink().is_none() {
                 self.requests.session_ended();
             }
         }
         if named {
-            self.requests.want_session();
             if self.seat.admit(self.state.kv.applied()) {
                 self.effects.push_back(Effect::Event(Event::Admitted));
+            }
+            match self.uplink() {
+                None => self.requests.want_session(),
+                Some(_) if self.is_member() => self.observer_is_admitted(),
+                Some(_) => {}
             }
         }
         for peer in self.raft.damaged() {
@@ -370,7 +377,7 @@ impl Engine {
     fn state_replaced(&mut self) {
         self.note_cluster();
         self.state.clock.follow(&self.raft, &self.state.kv);
-        if !is(Mutant::AbsorbedWritesForgotten) {
+        if self.uplink().is_none() && !is(Mutant::AbsorbedWritesForgotten) {
             let own =
                 Owner { node: self.own.id.clone(), incarnation: self.own.incarnation, boot: self.own.boot };
             self.requests.absorbed(&self.state.kv, &own);

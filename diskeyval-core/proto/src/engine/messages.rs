@@ -101,7 +101,8 @@ impl Engine {
             | Service::OutOfMemory { .. }
             | Service::ReadAt { .. }
             | Service::ReadRefused { .. }
-                if !matches!(self.requests.route(), Some(Route::There(leader, _)) if leader == from) => {}
+                if self.uplink().is_some()
+                    || !matches!(self.requests.route(), Some(Route::There(leader, _)) if leader == from) => {}
             Service::Refused { seq: 0, why, .. } => self.requests.session_rejected(why),
             Service::Refused { seq, attempt, why: WriteRejection::LogFull } => {
                 let limit = self.state.quota.log_bytes_of(from).unwrap_or(self.settings.limits.log_bytes);
@@ -250,6 +251,9 @@ impl Engine {
 
     /// Sends the pending requests to the leader, or appends them to the log if this node leads.
     pub(super) fn send_requests(&mut self) {
+        if self.uplink().is_some() {
+            return self.send_through_member();
+        }
         let term = self.raft.term();
         match self.raft.leader() {
             Some(leader) if *leader == self.own.id => {
@@ -360,7 +364,8 @@ impl Engine {
         if self.announced.room(is_full, &mut self.transport) {
             self.disk_is_full(self.own.id.clone(), is_full);
         }
-        let has_watches = self.reported.listening || self.state.is_watched();
+        let has_watches =
+            self.reported.listening || self.state.is_watched() || self.transport.clients.has_observers();
         self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
         self.peer_facts.report_lags(self.now, &self.raft, &mut self.transport);
         let applied = self.state.kv.applied();

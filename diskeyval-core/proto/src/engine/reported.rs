@@ -2,7 +2,6 @@
 
 use crate::io::Event;
 use crate::mutants::{Mutant, is};
-use crate::raft::Raft;
 use crate::types::{Index, NodeId, Term};
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -21,17 +20,20 @@ impl Reported {
         *self = Reported { listening: self.listening, ..Reported::default() };
     }
 
-    /// Returns an event if there is another leader than the last one reported, on followers as well.
-    pub(super) fn change_of_leader(&mut self, raft: &Raft) -> Option<Event> {
+    /// Returns the leader and its term if they are not the last ones reported.
+    #[inline]
+    pub(super) fn other_leader(
+        &self,
+        (leader, term): (Option<&NodeId>, Term),
+    ) -> Option<(Option<NodeId>, Term)> {
         let (reported, reported_term) = &self.leader;
-        let leader = raft.leader();
-        let is_same_term = *reported_term == raft.term() || leader.is_none();
-        if reported.as_ref() == leader && is_same_term {
-            return None;
-        }
-        self.leader = (leader.cloned(), raft.term());
-        let (leader, term) = self.leader.clone();
-        Some(Event::Leader { leader, term })
+        let is_same_term = *reported_term == term || leader.is_none();
+        (reported.as_ref() != leader || !is_same_term).then(|| (leader.cloned(), term))
+    }
+
+    pub(super) fn report_leader(&mut self, (leader, term): (Option<NodeId>, Term)) -> Event {
+        self.leader = (leader.clone(), term);
+        Event::Leader { leader, term }
     }
 
     /// Returns one `Resync` in place of all changes before. The state is complete.

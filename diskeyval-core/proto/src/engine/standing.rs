@@ -6,10 +6,12 @@ use alloc::vec::Vec;
 use super::Engine;
 use super::lifecycle::Phase;
 use crate::bootstrap::BootstrapStatus;
+use crate::client::Uplink;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
 use crate::types::{
-    Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, SlowDisks, Standing, Status, StorageKind,
+    Configuration, EntryId, Latencies, MemberStatus, Membership, NodeId, Part, Refusal, RoleName, Seat,
+    SlowDisks, Standing, Status, StorageKind,
 };
 
 /// Returns the role of a node in the configuration in force.
@@ -33,7 +35,7 @@ pub(super) fn status(engine: &Engine) -> Status {
     let last = engine.raft.log().last();
     let members = status_of_members(engine);
     let slow = slow_disks(engine);
-    Status {
+    let own = Status {
         node_id: engine.own.id.clone(),
         incarnation: engine.own.incarnation,
         cluster_id: engine
@@ -71,6 +73,52 @@ pub(super) fn status(engine: &Engine) -> Status {
         discovery: engine.discovery_status(),
         latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
         revision_ages: engine.revision_ages.as_of(engine.now),
+    };
+    match engine.observed_members() {
+        Some(members) => of_an_observer(engine, members, own),
+        None => own,
+    }
+}
+
+/// Returns the status with the state and the members of the copy.
+fn of_an_observer(engine: &Engine, members: &Membership, own: Status) -> Status {
+    let (kv, (leader, term)) = (&engine.served().kv, engine.leader_and_term());
+    let itself = own.members.iter().find(|member| member.node_id == own.node_id);
+    let describe = |seat: &Seat| MemberStatus {
+        node_id: seat.id.clone(),
+        part: part(Configuration::Seats(EntryId::default(), members), &seat.id),
+        address: seat.address.as_ref().map_or_else(String::new, ToString::to_string),
+        seat: seat.bound,
+        linked: engine.uplink().and_then(Uplink::node) == Some(&seat.id),
+        trouble: None,
+        disk_full: false,
+        quota_bytes: None,
+        matched: None,
+        heard: None,
+        version: None,
+        lag: None,
+        snapshot_bytes: None,
+        zone: engine.zone_of(&seat.id),
+    };
+    let others = members.members().filter(|seat| seat.id != own.node_id).map(describe);
+    let mut members: Vec<MemberStatus> =
+        others.chain(itself.map(|itself| MemberStatus { part: Part::Stranger, ..itself.clone() })).collect();
+    members.sort_by(|left, right| left.node_id.cmp(&right.node_id));
+    Status {
+        cluster_id: kv.cluster(),
+        role: RoleName::Follower,
+        term,
+        leader: leader.cloned(),
+        last_index: kv.applied(),
+        last_term: term,
+        commit_index: kv.applied(),
+        last_applied: kv.applied(),
+        keys: kv.keys(),
+        state_bytes: kv.bytes(),
+        level: kv.level().number(),
+        state_hash: kv.hash(),
+        members,
+        ..own
     }
 }
 
@@ -221,11 +269,14 @@ pub(super) fn refusal(engine: &Engine) -> Refusal {
         Standing::Opening if engine.disk.lacks_room() => Refusal::NotAdmitted { why: NO_ROOM.into() },
         Standing::Opening => Refusal::NotAdmitted { why: "it still reads what it has kept".into() },
         Standing::Founding(why) => Refusal::NoQuorum { why },
+        Standing::Waiting(why) if engine.observed_members().is_some() => Refusal::NoQuorum { why },
+        Standing::Observer => {
+            Refusal::NoQuorum { why: engine.uplink().map(Uplink::obstacles).unwrap_or_default() }
+        }
         Standing::Waiting(why) | Standing::Removed(why) => Refusal::NotAdmitted { why },
         Standing::Damaged(_)
         | Standing::Member
         | Standing::Learner
-        | Standing::Observer
         | Standing::Stopping
         | Standing::Halted(_) => {
             let (troubles, members) = troubles(engine);

@@ -75,8 +75,12 @@ impl ExpiryClock {
         let is_news = !raft.is_of_own_term(kv.applied());
         mutate!(is_news, CountsFromStampToStamp => true, NewLeaderBeginsAtZero => false);
         if is_news {
-            self.reading = Duration::from_millis(kv.expiries().time());
+            self.set_to(kv);
         }
+    }
+
+    pub(super) fn set_to(&mut self, kv: &Machine) {
+        self.reading = Duration::from_millis(kv.expiries().time());
     }
 
     /// Returns the present time.

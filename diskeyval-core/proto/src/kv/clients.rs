@@ -53,6 +53,11 @@ impl Clients {
         self.sessions.get(&session).map_or(0, Answers::bytes)
     }
 
+    /// Returns the low-water mark of a session.
+    pub(super) fn floor_of(&self, session: LeaseId) -> u64 {
+        self.sessions.get(&session).map_or(0, Answers::floor)
+    }
+
     /// Returns the memory of all results.
     pub(super) fn bytes(&self) -> usize {
         self.sessions.values().map(Answers::bytes).sum()

@@ -340,7 +340,12 @@ impl Machine {
         self.clients.bytes_of(session)
     }
 
-    /// Returns the same for all clients. The time grows with the number of sessions.
+    /// Returns `true` if no write of a client's session with a lower number than this can take effect.
+    pub(crate) fn refuses_numbers_below(&self, session: LeaseId, seq: u64) -> bool {
+        self.expiries.owner(session).is_none() || self.clients.floor_of(session) >= seq
+    }
+
+    /// Returns the bytes of the results that are kept for all clients. The time grows with the number of sessions.
     pub(crate) fn results_of_clients(&self) -> usize {
         self.clients.bytes()
     }

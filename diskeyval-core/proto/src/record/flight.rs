@@ -424,7 +424,7 @@ impl Rings {
                 _ => Verdict::Ok,
             },
             (Direction::Out, Some(ClientTag::ReadBack)) => Verdict::Ok,
-            (Direction::Out, Some(ClientTag::OutOfMemory)) => Verdict::Refused,
+            (Direction::Out, Some(ClientTag::OutOfMemory | ClientTag::Rejected)) => Verdict::Refused,
             _ => return,
         };
         if let Some(start) = writes.pop_front() {

@@ -20,6 +20,11 @@ pub(crate) enum ClientTag {
     Members,
     ReadBack,
     OutOfMemory,
+    Observe,
+    Entries,
+    State,
+    Leader,
+    Rejected,
 }
 
 impl ClientTag {

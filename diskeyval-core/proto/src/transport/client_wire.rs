@@ -9,11 +9,12 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::WriteRejection;
 use crate::bounded::bounded;
 use crate::io::Read;
 use crate::types::{
-    BatchResult, Cause, ClientKey, ClusterId, KeyRange, LeaseId, Lookup, MAX_KNOWN, Member, MemberStatus,
-    NodeId, Position, RevisionAges, Status, StoredStatus, Update, Versioned,
+    BatchResult, Cause, ClientKey, ClusterId, Index, KeyRange, LeaseId, Lookup, MAX_KNOWN, Member,
+    MemberStatus, NodeId, Position, RevisionAges, Status, StoredStatus, Term, Update, Versioned,
 };
 
 /// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, and 0.1.3 version 4.
@@ -33,6 +34,9 @@ pub(crate) const QUOTAS: u16 = 4;
 
 /// From this version on, a node answers the question for its status.
 pub(crate) const STATUS: u16 = 4;
+
+/// From this version on, a node serves observers, and an observer names the members to a client.
+pub(crate) const OBSERVERS: u16 = 5;
 
 /// From this version on, a node answers the question for several keys.
 pub(crate) const LOOKUPS: u16 = 5;
@@ -74,6 +78,25 @@ pub(crate) enum ClientMessage {
     ReadBack { seq: u64, attempt: u32, result: BatchResult, value: Bytes },
     /// As `Written`, for a write that was refused because of the quota of this member.
     OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
+
+    /// The first message of an observer, which has the certificate of a node. It has applied the entries of this cluster up to
+    /// `after`. `Welcome` or a goodbye is the answer. Its key is zero, so its leases are those of a node.
+    Observe { versions: (u16, u16), cluster: ClusterId, after: Index },
+    /// For an observer: the next committed entries, as in an append. Each comes before any answer that depends on it.
+    Entries { first: Index, entries: Bytes },
+    /// For an observer: the next bytes of a snapshot, in place of entries.
+    State { bytes: Bytes, done: bool },
+    /// For an observer: the leader that the node knows, after the entries that the node has applied.
+    Leader { leader: Option<NodeId>, term: Term },
+    /// For an observer: as `Written`, for a write that was refused as that of a member can be.
+    Rejected { seq: u64, attempt: u32, why: Rejection },
+}
+
+/// Why the write of an observer was refused.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum Rejection {
+    AsLeader(WriteRejection),
+    NotYet(String),
 }
 
 impl ClientMessage {

@@ -3,6 +3,8 @@
 //! A client speaks only for itself: none of its messages reaches consensus. It says hello first, and asks then; each request
 //! gets one answer.
 
+mod observers;
+
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -10,7 +12,9 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
-use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MEMBERS, MOST_LOOKED_UP_BYTES, QUOTAS, READ_BACK};
+use super::client_wire::{
+    CLIENT_VERSIONS, ClientMessage, MEMBERS, MOST_LOOKED_UP_BYTES, OBSERVERS, QUOTAS, READ_BACK,
+};
 use super::frame::{FrameDecoder, TooLarge};
 use super::link::take_bytes;
 use super::wire::{self, Frame};
@@ -19,6 +23,8 @@ use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
 use crate::types::{ClientAccess, ClientKey, CloseReason, ConnId, Index, Instant, Member, Membership};
+pub(crate) use observers::Queued;
+use observers::{Feed, Observers};
 
 /// A client that sends nothing for this long is gone.
 const SILENCE: Duration = Duration::from_secs(60);
@@ -42,6 +48,9 @@ pub(crate) struct ClientLinks {
     access: Vec<ClientAccess>,
     /// Why this node serves no clients now.
     refusal: Option<CloseReason>,
+    /// The members that this node names to clients, while it is an observer.
+    redirect: Option<Vec<Member>>,
+    observers: Observers,
     /// No client has to be disconnected before this time.
     until: Option<Instant>,
 }
@@ -56,7 +65,9 @@ struct ClientLink {
     members: Index,
     decoder: FrameDecoder,
     /// Answers that wait until it has read earlier ones.
-    answers: VecDeque<ClientMessage>,
+    answers: VecDeque<Queued>,
+    /// What an observer has got.
+    feed: Option<Feed>,
     /// The bytes of the keys and values in these answers.
     waiting: usize,
     out: BytesMut,
@@ -67,6 +78,23 @@ struct ClientLink {
 }
 
 impl ClientLink {
+    fn new(name: &str, now: Instant) -> ClientLink {
+        ClientLink {
+            name: name.to_string(),
+            key: None,
+            version: 0,
+            members: Index(0),
+            decoder: FrameDecoder::new(MAX_HELLO),
+            answers: VecDeque::new(),
+            feed: None,
+            waiting: 0,
+            out: BytesMut::new(),
+            unsent: 0,
+            last_received: now,
+            last_read: now,
+        }
+    }
+
     fn ends_at(&self) -> Instant {
         let silent = self.last_received + SILENCE;
         if self.unsent > 0 { silent.min(self.last_read + PATIENCE) } else { silent }
@@ -77,16 +105,18 @@ impl ClientLink {
         let has_changed = self.key.is_some() && self.version >= MEMBERS && self.members != at;
         if has_changed && self.answers.is_empty() && !is(Mutant::MembersAreSentOnce) {
             self.members = at;
-            self.answers.push_back(ClientMessage::Members(with_address(members)));
+            self.answers.push_back(Queued::Message(ClientMessage::Members(with_address(members))));
         }
     }
 
     /// Encodes the next answers, as many as may be on their way.
     fn encode(&mut self) {
         while self.unsent + self.out.len() < MOST_UNSENT
-            && let Some(message) = self.answers.pop_front()
+            && let Some(queued) = self.answers.pop_front()
         {
-            self.waiting -= message.bytes();
+            self.waiting -= queued.bytes();
+            let (message, rest) = queued.next_message();
+            rest.into_iter().for_each(|rest| self.answers.push_front(rest));
             wire::write_client(&mut self.out, message);
         }
     }
@@ -95,7 +125,14 @@ impl ClientLink {
 impl ClientLinks {
     pub(super) fn new(access: &[ClientAccess]) -> ClientLinks {
         let (access, refusal) = (access.to_vec(), Some(CloseReason::Starting));
-        ClientLinks { links: BTreeMap::new(), access, refusal, until: None }
+        ClientLinks {
+            links: BTreeMap::new(),
+            access,
+            refusal,
+            redirect: None,
+            observers: Observers::default(),
+            until: None,
+        }
     }
 
     /// Returns the name and the key of a client.
@@ -111,7 +148,7 @@ impl ClientLinks {
 
     /// Returns `true` if the client has so much to read that it should ask for nothing more.
     pub(crate) fn is_behind(&self, conn: ConnId) -> bool {
-        self.links.get(&conn).is_some_and(|link| !link.answers.is_empty())
+        self.links.get(&conn).is_some_and(|link| !link.answers.is_empty() && link.feed.is_none())
     }
 
     /// Returns `true` if the client understands a value that is read back, and has room for it.
@@ -128,19 +165,20 @@ impl ClientLinks {
 
     /// Returns the bytes of the answers that clients have not read. The time grows with the number of clients.
     pub(crate) fn unread_bytes(&self) -> usize {
-        self.links.values().map(|link| link.waiting + link.unsent).sum()
+        self.links.values().filter(|link| link.feed.is_none()).map(|link| link.waiting + link.unsent).sum()
     }
 
     /// Returns `true` if another answer may wait for a client: it has little to read, or all clients have less than `limit`.
     pub(crate) fn has_room(&self, conn: ConnId, limit: usize) -> bool {
-        self.links.get(&conn).is_none_or(|link| link.waiting < MOST_UNSENT) || self.unread_bytes() < limit
+        self.links.get(&conn).is_none_or(|link| link.waiting < MOST_UNSENT || link.feed.is_some())
+            || self.unread_bytes() < limit
     }
 
     /// Queues an answer for a client.
     pub(crate) fn answer(&mut self, conn: ConnId, message: ClientMessage) {
         if let Some(link) = self.links.get_mut(&conn) {
             link.waiting += message.bytes();
-            link.answers.push_back(message);
+            link.answers.push_back(Queued::Message(message));
         }
     }
 
@@ -151,6 +189,7 @@ impl ClientLinks {
         }
         self.refusal
             .clone()
+            .filter(|_| self.redirect.is_none())
             .or_else(|| (self.links.len() >= limit).then_some(CloseReason::ManyClients { limit }))
     }
 
@@ -214,20 +253,7 @@ impl Transport {
             self.metrics.links_refused += 1;
             return self.refuse(conn, Identity::Client(name.to_string()), why);
         }
-        let link = ClientLink {
-            name: name.to_string(),
-            key: None,
-            version: 0,
-            members: Index(0),
-            decoder: FrameDecoder::new(MAX_HELLO),
-            answers: VecDeque::new(),
-            waiting: 0,
-            out: BytesMut::new(),
-            unsent: 0,
-            last_received: self.now,
-            last_read: self.now,
-        };
-        self.clients.links.insert(conn, link);
+        self.clients.links.insert(conn, ClientLink::new(name, self.now));
     }
 
     pub(super) fn client_received(&mut self, conn: ConnId, bytes: Bytes) {
@@ -264,18 +290,14 @@ impl Transport {
             Frame::Goodbye { .. } => self.client_closed(conn),
             Frame::Client(ClientMessage::Hello { versions, key }) if link.key.is_none() => {
                 let version = CLIENT_VERSIONS.1.min(versions.1);
-                let Some(cluster) = self.hello.cluster else { return Err(CloseReason::Starting) };
-                if version < CLIENT_VERSIONS.0.max(versions.0) {
-                    return Err(CloseReason::Version { theirs: versions });
+                if let Some(why) = self.clients.refusal.clone() {
+                    let members = self.clients.redirect.clone().filter(|_| version >= OBSERVERS);
+                    members.into_iter().for_each(|members| {
+                        wire::write_client(&mut link.out, ClientMessage::Members(members))
+                    });
+                    return Err(why);
                 }
-                link.key = Some(key);
-                link.version = version;
-                link.decoder.set_max_frame(self.limits.largest_write().max(MOST_LOOKED_UP_BYTES + MAX_HELLO));
-                let mut members = Vec::new();
-                if let Some((at, present)) = &self.members.applied {
-                    (link.members, members) = (*at, with_address(present));
-                }
-                wire::write_client(&mut link.out, ClientMessage::Welcome { version, cluster, members });
+                self.welcome(conn, versions, key)?;
             }
             Frame::Client(message) if link.key.is_some() => {
                 self.delivered.push_back(Delivery::Client(conn, message));
@@ -283,6 +305,29 @@ impl Transport {
             _ => return Err(CloseReason::OutOfPlace),
         }
         Ok(())
+    }
+
+    fn welcome(&mut self, conn: ConnId, versions: (u16, u16), key: ClientKey) -> Result<(), CloseReason> {
+        let Some(link) = self.clients.links.get_mut(&conn) else { return Ok(()) };
+        let version = CLIENT_VERSIONS.1.min(versions.1);
+        let Some(cluster) = self.hello.cluster else { return Err(CloseReason::Starting) };
+        if version < CLIENT_VERSIONS.0.max(versions.0) {
+            return Err(CloseReason::Version { theirs: versions });
+        }
+        link.key = Some(key);
+        link.version = version;
+        link.decoder.set_max_frame(self.limits.largest_write().max(MOST_LOOKED_UP_BYTES + MAX_HELLO));
+        let mut members = Vec::new();
+        if let Some((at, present)) = &self.members.applied {
+            (link.members, members) = (*at, with_address(present));
+        }
+        wire::write_client(&mut link.out, ClientMessage::Welcome { version, cluster, members });
+        Ok(())
+    }
+
+    /// Sets the members that clients are sent to, while this node serves none.
+    pub(crate) fn redirect_clients(&mut self, members: Option<&Membership>) {
+        self.clients.redirect = members.map(with_address);
     }
 
     /// A client has left.
@@ -312,7 +357,12 @@ impl Transport {
     #[cold]
     fn set_refusal(&mut self, refusal: Option<CloseReason>) {
         if let Some(why) = &refusal {
-            let conns: Vec<ConnId> = self.clients.links.keys().copied().collect();
+            // A client that is going to be sent to the members has to say its version first.
+            let is_kept = |link: &ClientLink| {
+                link.feed.is_some() || link.key.is_none() && self.clients.redirect.is_some()
+            };
+            let conns: Vec<ConnId> =
+                self.clients.links.iter().filter(|(_, link)| !is_kept(link)).map(|(conn, _)| *conn).collect();
             conns.into_iter().for_each(|conn| self.close_client(conn, why.clone()));
         }
         self.clients.refusal = refusal;

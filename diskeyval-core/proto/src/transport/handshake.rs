@@ -6,7 +6,7 @@ use core::cmp::Ordering;
 use super::damaged::DAMAGED;
 use super::link::{Partner, Phase, check_hello};
 use super::wire::{self, Frame, Hello};
-use super::{Delivery, Dial, MAX_BACK_OFF, PeerState, Transport};
+use super::{ClientMessage, Delivery, Dial, MAX_BACK_OFF, PeerState, Transport};
 use crate::identity::Identity;
 use crate::io::{Event, Origin};
 use crate::mutants::{Mutant, is, mutate};
@@ -78,6 +78,9 @@ impl Transport {
             }
             (Phase::AwaitProbe { said: Some(_), .. }, Frame::ProbeDetails(details)) => {
                 self.take_details(conn, details)
+            }
+            (Phase::AwaitHello, Frame::Client(ClientMessage::Observe { versions, cluster, after })) => {
+                self.observer_opened(conn, versions, cluster, after)?;
             }
             (Phase::AwaitHello, Frame::Hello(_)) if link.who == self.hello.node => {
                 return Err(CloseReason::OwnName);

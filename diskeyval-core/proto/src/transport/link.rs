@@ -31,7 +31,7 @@ pub(super) struct Link {
     pub(super) phase: Phase,
     /// The last entry that admitted this node when it sent its hello.
     pub(super) seated_then: Option<Index>,
-    cutter: FrameDecoder,
+    pub(super) cutter: FrameDecoder,
     pub(super) out: BytesMut,
     /// The bytes that were passed to the driver and are not sent yet.
     pub(super) unsent: usize,

@@ -13,6 +13,7 @@ use crate::bootstrap::SILENT_GRACE_FACTOR;
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
+use crate::prng::Prng;
 use crate::types::{
     Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, Settings,
 };
@@ -68,6 +69,25 @@ impl Transport {
     /// Returns `true` if a member is linked, and its address is known.
     pub(crate) fn is_located(&self, id: &NodeId) -> bool {
         self.is_linked(id) && (self.address_of(id).is_some() || self.probed_address(id).is_some())
+    }
+
+    /// Returns a number above those of all dials that an earlier uplink of this node can have made.
+    pub(crate) fn reserve_dials(&mut self) -> u64 {
+        self.next_dial += 1;
+        (self.next_dial << 32) & (u64::MAX >> 1)
+    }
+
+    pub(crate) fn fork_prng(&mut self) -> Prng {
+        self.prng.fork()
+    }
+
+    /// Adds addresses that the log has.
+    pub(crate) fn learn_addresses(&mut self, addresses: &[Address]) {
+        let Some(replicas) = &mut self.replicas else { return };
+        if addresses.iter().any(|address| !replicas.targets.contains_key(address)) {
+            replicas.learn(addresses.iter().map(|address| (address.clone(), 0)).collect(), self.now);
+            self.idle = None;
+        }
     }
 
     pub(crate) fn own_priority(&self) -> u8 {
@@ -210,6 +230,7 @@ impl Transport {
 
     /// Takes the last frame of a probe, at either end.
     pub(super) fn take_details(&mut self, conn: ConnId, details: ProbeDetails) {
+        self.idle = None;
         self.send_queued(conn);
         let Some(Link { who, phase: Phase::AwaitProbe { dial, said: Some(said) }, .. }) =
             self.links.remove(&conn)

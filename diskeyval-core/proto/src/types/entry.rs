@@ -82,6 +82,14 @@ impl From<Command> for Content {
 }
 
 impl Content {
+    /// Returns the write as a batch, which can name a client.
+    pub(crate) fn into_operations(self) -> Option<Operations> {
+        match self {
+            Content::Batch(operations) => Some(operations),
+            Content::Command(command) => super::Batch::from(command.operation()).into_operations().ok(),
+        }
+    }
+
     /// Returns the size of all keys and values in bytes, as it counts for [`Limits`](crate::Limits).
     pub(crate) fn payload(&self) -> usize {
         match self {

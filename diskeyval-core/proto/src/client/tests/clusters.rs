@@ -41,7 +41,7 @@ fn a_lease_ends_with_its_cluster() {
 fn a_node_takes_no_session_for_a_lease_and_no_lease_for_a_session() {
     let mut cluster = web();
     assert!(cluster.batch(Op::set("k", "1")).is_ok());
-    let session = cluster.client.session.open.expect("it has written").id;
+    let session = cluster.client.uplink.session.open.expect("it has written").id;
     let ops = [Op::set("a", "1").expires(session), Op::lease(LeaseAction::Renew(session)), Op::set("b", "1")];
     let none = OpResult::NoSuchLease;
     assert_eq!(cluster.batch(Batch::from(ops).independent()).ok(), Some([none, none, OpResult::Set].into()));
@@ -50,11 +50,11 @@ fn a_node_takes_no_session_for_a_lease_and_no_lease_for_a_session() {
     let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else { panic!() };
     assert!(cluster.batch(Op::set("lock", "mine").expires(lease)).is_ok());
     let now = cluster.world.now;
-    let open = cluster.client.session.open.as_mut().expect("it has written");
+    let open = cluster.client.uplink.session.open.as_mut().expect("it has written");
     (open.id, open.renew_at) = (lease, now);
     cluster.run(Duration::from_millis(100));
     assert!(
-        cluster.client.session.open.is_none_or(|open| open.id != lease),
+        cluster.client.uplink.session.open.is_none_or(|open| open.id != lease),
         "it was told that this has ended"
     );
 }

@@ -88,7 +88,7 @@ fn an_instance_uses_no_node_of_an_earlier_release() {
             |effect: &Effect| matches!(effect, Effect::Dial { address, .. } if address.host() == "n2");
         assert_eq!(effects.iter().any(is_other), !is_served, "another member may run a later release");
         assert_eq!(client.is_connected(), is_served);
-        let why = client.nodes.obstacles(client.now, None);
+        let why = client.uplink.obstacles();
         assert_eq!(why.contains("earlier release"), !is_served, "{why}");
     }
 }

@@ -48,7 +48,7 @@ fn a_client_without_a_node_stops_soon() {
 fn a_late_copy_of_an_ended_write_does_not_end_the_session() {
     let mut cluster = web();
     assert!(cluster.batch(Op::set("k", "1")).is_ok());
-    let session = |cluster: &Cluster| cluster.client.session.open.map(|open| open.id);
+    let session = |cluster: &Cluster| cluster.client.uplink.session.open.map(|open| open.id);
     let before = session(&cluster);
     let ticket = cluster.ask(Request::Batch(Op::set("k", "2").into()));
     cluster.step();

@@ -42,6 +42,9 @@ impl Engine {
         if self.is_member() {
             return None;
         }
+        if self.uplink().is_some() {
+            return Some(self.observer_trouble().map_or(Standing::Observer, Standing::Waiting));
+        }
         let own = self.transport.own_probe();
         let why = if let Some((one, other)) = replicas.duplicate_of(&self.own.id) {
             duplicate(&self.own.id, one, other)
@@ -50,11 +53,7 @@ impl Engine {
         } else if replicas.met.is_some() || self.raft.is_bootstrapped() {
             let mismatch =
                 replicas.answered().find_map(|(address, replica)| mismatch(address, replica, &own));
-            match mismatch {
-                Some(why) => why,
-                None if replicas.answered().any(|(_, replica)| replica.is_full()) => FULL.into(),
-                None => NOT_ADMITTED.into(),
-            }
+            mismatch.unwrap_or_else(|| NOT_ADMITTED.into())
         } else if self.raft.log().genesis().is_some() {
             return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
         } else if self.settings.joins {
@@ -86,9 +85,6 @@ impl Engine {
         })
     }
 }
-
-const FULL: &str = "the cluster takes no more members, and none serves this replica yet: that takes a member with a leader and a \
-    version later than 0.1.3";
 
 const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: that takes a majority of the voters, and \
     a name that lists this replica. Start as many replicas as before; `health` at a member names the missing voters";

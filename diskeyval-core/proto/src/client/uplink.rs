@@ -1,0 +1,448 @@
+//! The way of a client or an observer into the cluster: a connection to one member at a time, and the session of its writes.
+//!
+//! 1. Writes are numbered, and sent again under the same number to the next node. The cluster applies each once.
+//! 2. The numbers belong to a session, which is a lease. A write that was sent never moves to another session: if its session
+//!    ends before there is an answer, its outcome is unknown.
+
+use alloc::collections::VecDeque;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::mem;
+use core::time::Duration;
+
+use super::PAUSE;
+use super::connection::{Connection, Open, Waiting};
+use super::nodes::Nodes;
+use crate::identity::Identity;
+use crate::io::{Effect, Event, Input, Origin};
+use crate::kv::Decision;
+use crate::mutants::{Mutant, is};
+use crate::prng::Prng;
+use crate::requests::{PendingRequests, Route};
+use crate::transport::client_wire::Rejection;
+use crate::transport::{ClientMessage, Failure, WriteRejection};
+use crate::types::{
+    Address, BatchResult, CloseReason, ConnId, Content, Deadline, Entry, Instant, LeaseId, Member, NodeId,
+    Payload, Refusal, Term, Timer, Write, WriteResult, millis,
+};
+
+#[derive(Clone, Debug, Hash)]
+pub(crate) struct Uplink {
+    pub(super) now: Instant,
+    pub(super) prng: Prng,
+    pub(super) nodes: Nodes,
+    connection: Connection,
+    /// The number of the next connection.
+    connections: u64,
+    pub(super) session_ttl: Duration,
+    pub(super) session: Session,
+    /// The latest revision that it has seen.
+    pub(super) seen: u64,
+    pub(crate) effects: VecDeque<Effect>,
+}
+
+/// The session in which writes are numbered.
+#[derive(Clone, Copy, Debug, Default, Hash)]
+pub(super) struct Session {
+    pub(super) open: Option<OpenSession>,
+    /// When it was last requested or renewed, if there is no answer yet.
+    asked: Option<Instant>,
+    /// Whether there were writes since. Otherwise it may end.
+    is_used: bool,
+}
+
+#[derive(Clone, Copy, Debug, Hash)]
+pub(super) struct OpenSession {
+    pub(super) id: LeaseId,
+    renew_at: Instant,
+    /// The cluster has it until then at least, even if clocks differ. After that, nothing is sent in it before it is renewed.
+    valid_until: Instant,
+}
+
+impl Uplink {
+    /// Creates an uplink whose dials have numbers above `dials`.
+    pub(crate) fn new(addresses: Vec<Address>, dials: u64, session_ttl: Duration, prng: Prng) -> Uplink {
+        Uplink {
+            now: Instant::ZERO,
+            prng,
+            nodes: Nodes::new(addresses).numbered_from(dials),
+            connection: Connection::None,
+            connections: 0,
+            session_ttl,
+            session: Session::default(),
+            seen: 0,
+            effects: VecDeque::new(),
+        }
+    }
+
+    pub(crate) fn wake(&mut self, now: Instant) {
+        self.now = self.now.max(now);
+    }
+
+    /// Replaces the addresses that are tried besides those of the known members.
+    pub(crate) fn set_addresses(&mut self, addresses: Vec<Address>) {
+        self.nodes.give(addresses);
+    }
+
+    /// Returns when something is due for the session, and for the connection.
+    pub(crate) fn deadline(&self, waiting: Waiting, requests: &PendingRequests) -> Option<Deadline> {
+        let session = self.session.open.filter(|_| self.is_renewable(requests)).map(|open| open.renew_at);
+        let link = match &self.connection {
+            Connection::Open(open) => Some(open.deadline(waiting)),
+            Connection::None => self.nodes.deadline(),
+        };
+        let deadlines = [(session, Timer::Request), (link, Timer::Link)];
+        deadlines.into_iter().filter_map(|(at, why)| Some(Deadline { at: at?, why })).min()
+    }
+
+    /// Returns the node that has said welcome.
+    pub(crate) fn node(&self) -> Option<&NodeId> {
+        if let Connection::Open(open) = &self.connection { Some(&open.node) } else { None }
+    }
+
+    pub(crate) fn is_connected(&self) -> bool {
+        self.node().is_some()
+    }
+
+    /// Returns `true` for the connection to the node that has said welcome.
+    pub(crate) fn is_up(&mut self, conn: ConnId) -> bool {
+        self.connection.open(conn).is_some()
+    }
+
+    /// Returns `true` for that connection, and for those of attempts.
+    pub(crate) fn owns(&mut self, conn: ConnId) -> bool {
+        self.open_connection(conn).is_some()
+    }
+
+    pub(crate) fn has_credit(&self) -> bool {
+        self.connection.has_credit()
+    }
+
+    pub(crate) fn session(&self) -> Option<LeaseId> {
+        self.session.open.map(|open| open.id)
+    }
+
+    /// Says why there is no progress.
+    pub(crate) fn obstacles(&self) -> String {
+        let present = match &self.connection {
+            Connection::Open(open) => open.trouble.as_deref().map(|why| (&open.address, why)),
+            Connection::None => None,
+        };
+        self.nodes.obstacles(self.now, present)
+    }
+
+    pub(crate) fn was_served(&mut self) {
+        if let Connection::Open(open) = &mut self.connection {
+            open.has_served(self.now);
+        }
+    }
+
+    /// Notes what the node cannot do.
+    fn note(&mut self, why: String) {
+        if let Connection::Open(open) = &mut self.connection {
+            open.trouble = Some(why);
+        }
+    }
+
+    fn is_renewable(&self, requests: &PendingRequests) -> bool {
+        let is_needed = self.session.is_used || requests.has_writes();
+        is_needed && self.session.asked.is_none() && self.is_connected()
+    }
+
+    /// Closes all connections. Others follow, unless the uplink is dropped.
+    pub(crate) fn close(&mut self, why: &CloseReason) {
+        if let Connection::Open(open) = &mut mem::replace(&mut self.connection, Connection::None) {
+            self.effects.extend(open.close(why.clone()));
+        }
+        self.effects.extend(self.nodes.end_attempts(why));
+    }
+
+    /// Ends the session, without waiting for that.
+    pub(crate) fn end_session(&mut self) {
+        if let Some(open) = self.session.open.take() {
+            self.send(ClientMessage::EndSession { session: open.id });
+        }
+    }
+
+    /// Lets the session end with its time to live.
+    pub(crate) fn abandon_session(&mut self) {
+        self.session = Session::default();
+    }
+
+    /// Connects again, with other certificates.
+    pub(crate) fn renew(&mut self, requests: &mut PendingRequests) {
+        if let Connection::Open(open) = &self.connection {
+            self.disconnect(open.conn, CloseReason::Renewed, requests);
+        }
+        self.effects.extend(self.nodes.end_attempts(&CloseReason::Renewed));
+    }
+
+    // Messages of the node.
+
+    /// Handles a message about members, the session or a write.
+    pub(crate) fn receive(
+        &mut self,
+        conn: ConnId,
+        message: ClientMessage,
+        requests: &mut PendingRequests,
+    ) -> Result<(), CloseReason> {
+        match message {
+            // A replica that is no member names the members in place of a welcome.
+            ClientMessage::Members(members) => self.nodes.learn(members),
+            _ if !self.is_up(conn) => return Err(CloseReason::OutOfPlace),
+            ClientMessage::Session(result) => self.session_answered(result, requests),
+            ClientMessage::Written { seq, attempt, result } => self.written(seq, attempt, result, requests),
+            ClientMessage::ReadBack { seq, attempt, result, value } => {
+                self.written(seq, attempt, Ok(BatchResult { value: Some(value), ..result }), requests);
+            }
+            ClientMessage::OutOfMemory { seq, attempt, used, quota, member } => {
+                requests.refused_with(seq, attempt, Some(Refusal::OutOfMemory { used, quota, member }));
+            }
+            ClientMessage::Rejected { seq, attempt, why: Rejection::AsLeader(why) } => {
+                requests.refused(seq, attempt, why)
+            }
+            ClientMessage::Rejected { seq, attempt, why: Rejection::NotYet(why) } => {
+                requests.refused_with(seq, attempt, Some(Refusal::NotYet { why }));
+            }
+            _ => return Err(CloseReason::OutOfPlace),
+        }
+        Ok(())
+    }
+
+    /// Notes what the answer to a question says about the node.
+    pub(crate) fn note_answer<T>(&mut self, applied: u64, answer: &Result<T, Failure>) {
+        match answer {
+            Ok(_) => self.was_served(),
+            Err(Failure::Unable(why)) => self.note(why.clone()),
+            Err(Failure::Unknown | Failure::Refused(..)) => {}
+        }
+        self.seen = self.seen.max(applied);
+    }
+
+    /// A node serves the client. The other attempts to connect end.
+    pub(crate) fn connected(&mut self, conn: ConnId, members: Vec<Member>, requests: &mut PendingRequests) {
+        let Some(open) = self.nodes.succeeded(conn) else { return };
+        self.effects.extend(self.nodes.end_attempts(&CloseReason::Replaced));
+        self.nodes.learn(members);
+        // Each connection counts as another leader: what was sent before is in doubt.
+        self.connections += 1;
+        let node = open.node.clone();
+        self.connection = Connection::Open(open);
+        requests.set_route(Some(Route::There(node.clone(), Term(self.connections))));
+        self.session.asked = None;
+        self.effects.push_back(Effect::Event(Event::LinkUp { peer: node }));
+    }
+
+    fn written(
+        &mut self,
+        seq: u64,
+        attempt: u32,
+        result: Result<BatchResult, Failure>,
+        requests: &mut PendingRequests,
+    ) {
+        match result {
+            Ok(result) if result.results.is_empty() => {
+                // This attempt had no effect, but others may have had one before the session ended. If the client itself has
+                // ended the write, that is the reason, and the session goes on.
+                requests.end_if_skipped(seq);
+                let is_pending = requests.refused_with(seq, attempt, None);
+                if is_pending || is(Mutant::EndedNumberEndsSession) {
+                    self.lose_session(requests);
+                }
+            }
+            Ok(result) => {
+                self.was_served();
+                self.seen = self.seen.max(result.revision);
+                let session = self.session.open.map_or(0, |open| open.id.0);
+                let result = WriteResult::from(result);
+                requests.decided(session, seq, Decision::First(result));
+            }
+            Err(Failure::Unknown) => requests.doubted(seq, attempt),
+            Err(Failure::Unable(why)) => {
+                self.note(why);
+                requests.refused_with(seq, attempt, None);
+            }
+            Err(Failure::Refused(why, is_temporary)) => {
+                requests.refused_with(seq, attempt, Some(Refusal::ByNode { why, is_temporary }));
+            }
+        }
+    }
+
+    // The session.
+
+    fn session_answered(&mut self, result: Result<Option<LeaseId>, Failure>, requests: &mut PendingRequests) {
+        let Some(asked) = self.session.asked.take() else { return };
+        match result {
+            Ok(Some(id)) => {
+                let ttl = self.session_ttl;
+                let open =
+                    OpenSession { id, renew_at: asked + ttl / 3, valid_until: asked + (ttl - ttl / 10) };
+                self.session.open = Some(open);
+                requests.session_opened(Some(id.0));
+            }
+            Ok(None) => self.lose_session(requests),
+            Err(_) if self.session.open.is_some() => {
+                self.session.open.iter_mut().for_each(|open| open.renew_at = self.now + PAUSE);
+            }
+            Err(Failure::Unknown) => requests.session_rejected(WriteRejection::NotLeader),
+            Err(Failure::Unable(why)) => {
+                self.note(why);
+                requests.session_rejected(WriteRejection::NotLeader);
+            }
+            Err(Failure::Refused(why, is_temporary)) => {
+                requests.session_refused(&Refusal::ByNode { why, is_temporary });
+            }
+        }
+    }
+
+    pub(crate) fn lose_session(&mut self, requests: &mut PendingRequests) {
+        self.session = Session::default();
+        requests.session_lost();
+    }
+
+    /// Requests a session if there is something to write, and renews it as long as there is.
+    fn keep_session(&mut self, requests: &mut PendingRequests) {
+        if !self.is_connected() {
+            return;
+        }
+        let ttl = millis(self.session_ttl);
+        match self.session.open {
+            None if requests.has_writes() => {
+                requests.want_session();
+                if requests.take_session_request() {
+                    self.session.asked = Some(self.now);
+                    self.send(ClientMessage::OpenSession { session: None, ttl });
+                }
+            }
+            Some(open) if open.renew_at <= self.now && self.is_renewable(requests) => {
+                self.session.asked = Some(self.now);
+                self.session.is_used = requests.has_writes();
+                self.send(ClientMessage::OpenSession { session: Some(open.id), ttl });
+            }
+            _ => {}
+        }
+    }
+
+    // What the node gets.
+
+    pub(crate) fn send_writes(&mut self, requests: &mut PendingRequests) {
+        self.keep_session(requests);
+        let is_valid = self.session.open.is_some_and(|open| self.now < open.valid_until);
+        while is_valid
+            && self.connection.has_credit()
+            && let Some((write, attempt)) = requests.next_to_send()
+        {
+            let deadline = requests.deadline_of(write.seq).unwrap_or(self.now);
+            let Write { session, seq, floor, content } = write;
+            requests.was_sent();
+            let Some(operations) = content.into_operations() else { continue };
+            let content = Content::Batch(operations);
+            let entry = Entry::new(Term(0), Payload::Write(Write { session, seq, floor, content })).bytes;
+            self.session.is_used = true;
+            let within = millis(deadline.since(self.now));
+            self.send(ClientMessage::Write { attempt, within, entry });
+        }
+    }
+
+    pub(crate) fn send(&mut self, message: ClientMessage) {
+        if let Connection::Open(open) = &mut self.connection {
+            open.send(message, self.now);
+        }
+    }
+
+    // The connection.
+
+    /// Takes news of a connection. Returns the connection if messages may have arrived on it.
+    pub(crate) fn take_input(
+        &mut self,
+        input: Input,
+        hello: impl FnOnce() -> ClientMessage,
+        requests: &mut PendingRequests,
+    ) -> Option<ConnId> {
+        let now = self.now;
+        match input {
+            Input::Opened { conn, who, origin } => self.opened(conn, who, origin, hello()),
+            Input::DialFailed { dial, why } => {
+                self.nodes.dial_failed(dial, why.to_string(), now, &mut self.prng)
+            }
+            Input::Received { conn, bytes } => {
+                self.open_connection(conn)?.received(bytes, now);
+                return Some(conn);
+            }
+            Input::Drained { conn, bytes } => self.open_connection(conn)?.drained(bytes),
+            Input::Closed { conn, why } => self.find_another(conn, why.to_string(), requests),
+            _ => {}
+        }
+        None
+    }
+
+    /// Returns the next message on a connection. The message before may have ended the connection.
+    pub(crate) fn next_message(&mut self, conn: ConnId) -> Option<Result<ClientMessage, CloseReason>> {
+        self.open_connection(conn)?.next_message().transpose()
+    }
+
+    /// Returns the connection with this id: the one that serves the client, or an attempt.
+    fn open_connection(&mut self, conn: ConnId) -> Option<&mut Open> {
+        self.connection.open(conn).or_else(|| self.nodes.open(conn))
+    }
+
+    fn opened(&mut self, conn: ConnId, who: Identity, origin: Origin, hello: ClientMessage) {
+        let open = match (who, origin) {
+            (Identity::Node(node), Origin::Dialled(dial)) => self.nodes.opened(dial, conn, node, self.now),
+            _ => None,
+        };
+        match open {
+            Some(open) => open.send(hello, self.now),
+            None => self.effects.push_back(Effect::Close { conn, why: CloseReason::Replaced }),
+        }
+    }
+
+    /// Closes a connection, and looks for another node.
+    pub(crate) fn disconnect(&mut self, conn: ConnId, why: CloseReason, requests: &mut PendingRequests) {
+        let Some(open) = self.open_connection(conn) else { return };
+        let text = match &why {
+            CloseReason::Goodbye(why) => why.clone(),
+            why => why.to_string(),
+        };
+        let closing = open.close(why);
+        self.effects.extend(closing);
+        self.find_another(conn, text, requests);
+    }
+
+    /// A connection has ended. What was sent over it is in doubt, and is sent to the next node.
+    fn find_another(&mut self, conn: ConnId, why: String, requests: &mut PendingRequests) {
+        if self.connection.open(conn).is_none() {
+            return self.nodes.attempt_failed(conn, why, self.now, &mut self.prng);
+        }
+        if let Connection::Open(open) = mem::replace(&mut self.connection, Connection::None) {
+            requests.set_route(None);
+            self.nodes.dial_last(&open.node, &open.address);
+            self.nodes.failed(&open.address, why.clone(), self.now, &mut self.prng);
+            let (peer, why) = (Identity::Node(open.node), CloseReason::Broken(why));
+            self.effects.push_back(Effect::Event(Event::LinkDown { peer, why }));
+        }
+    }
+
+    pub(crate) fn keep_connected(&mut self, waiting: Waiting, requests: &mut PendingRequests) {
+        if let Connection::Open(open) = &mut self.connection
+            && let Err(why) = open.tick(waiting, self.now)
+        {
+            let conn = open.conn;
+            self.disconnect(conn, why, requests);
+        }
+        if !self.is_connected() {
+            while let Some(conn) = self.nodes.overdue(self.now) {
+                self.disconnect(conn, CloseReason::Silent, requests);
+            }
+            self.effects.extend(self.nodes.dial(self.now, &mut self.prng));
+        }
+    }
+
+    /// Moves the bytes to send into the effects.
+    pub(crate) fn flush(&mut self) {
+        if let Connection::Open(open) = &mut self.connection {
+            self.effects.extend(open.flush());
+        }
+        self.effects.extend(self.nodes.flush());
+    }
+}

@@ -1,0 +1,150 @@
+//! Takes the requests of the program and of clients, and answers reads.
+
+use alloc::boxed::Box;
+use core::time::Duration;
+
+use super::Engine;
+use super::lifecycle::Phase;
+use super::standing::refusal;
+use super::state::State;
+use crate::io::{Answer, Needs, Read, Request};
+use crate::kv::BackupStream;
+use crate::requests::{AdminAction, PendingRequests, PendingWatch, Wanted, check_part};
+use crate::roles::Departure;
+use crate::snapshot::freeze;
+use crate::types::{Asker, Error, Instant, Refusal};
+
+const FOR_MEMBERS: &str = "this replica is an observer, and only members can do this: `status` names them";
+
+impl Engine {
+    pub(super) fn ask(&mut self, ticket: Asker, request: Request, budget: Duration) {
+        if let Err(why) = self.check_request(&request, matches!(ticket, Asker::Client(_))) {
+            return self.requests.refuse(ticket, &request, why);
+        }
+        let deadline = self.now + budget;
+        match request {
+            Request::Write(command) => self.requests.write(ticket, command, deadline),
+            Request::Batch(batch) => self.requests.batch(ticket, batch, deadline),
+            Request::Lease { handle, ttl } => self.requests.lease(ticket, handle, ttl, deadline),
+            Request::EndLease { handle } => self.requests.end_lease(ticket, handle, deadline),
+            Request::Get { key, read } => self.read(ticket, Wanted::Key(key), read, deadline),
+            Request::LookUp(keys, read) => self.read(ticket, Wanted::Keys(keys), read, deadline),
+            Request::View => self.requests.answer(ticket, Answer::View(self.served().view())),
+            Request::ViewWith { read } | Request::ViewOf { read, .. } => {
+                self.read(ticket, Wanted::View, read, deadline);
+            }
+            Request::Scan { scan, read } => {
+                // The pages that follow are in the view of the first one.
+                let read = if scan.view().is_some() { Read::Local } else { read };
+                self.read(ticket, Wanted::Page(scan), read, deadline);
+            }
+            Request::Backup { read } => self.read(ticket, Wanted::Backup, read, deadline),
+            Request::Restore { backup, above } => self.restore(ticket, *backup, above, deadline),
+            Request::Watch { range, after, .. } => {
+                let watch = PendingWatch { range, after, deadline };
+                let limit = self.settings.limits.max_reads;
+                let (state, requests) = self.served_mut();
+                state.watch(ticket, watch, limit, requests);
+            }
+            Request::Journal(scope) => {
+                let (state, requests) = self.served_mut();
+                state.read_journal(ticket, scope, deadline, requests);
+            }
+            Request::Status => self.requests.answer(ticket, Answer::Status(Box::new(self.status()))),
+            Request::Snapshot => {
+                if !self.snapshots.ask(ticket, budget, &self.raft, &self.state.kv) {
+                    self.requests.refuse(ticket, &request, refusal(self));
+                }
+            }
+            Request::TransferLeadership { to } => {
+                self.admin.ask(ticket, AdminAction::TransferLeadership(to), deadline, &mut self.requests);
+            }
+            Request::ChangeMembers { change } => {
+                self.admin.ask(ticket, AdminAction::ChangeMembers(change), deadline, &mut self.requests);
+            }
+            Request::Recover => self.recover(ticket, deadline),
+            Request::RenewLinks => {
+                self.transport.renew();
+                self.renew_uplink();
+                self.requests.answer(ticket, Answer::LinksRenewed);
+            }
+            Request::Discovered { addresses, trouble } => {
+                self.transport.discovered(addresses, trouble);
+                self.requests.answer(ticket, Answer::Discovered);
+            }
+            Request::Stop => self.end(ticket, Departure::End),
+            Request::Leave => self.end(ticket, Departure::Leave),
+        }
+    }
+
+    /// Returns an error if this node refuses a request in its present phase, or in any.
+    pub(super) fn check_request(&self, request: &Request, is_of_client: bool) -> Result<(), Error> {
+        match (&self.phase, request.needs()) {
+            // The observers of a member stay until it stops: all other members may be ending, too.
+            (Phase::Running, Needs::Cluster) if self.autopilot.handover.is_some() && !is_of_client => {
+                return Err(Refusal::Stopped.into());
+            }
+            (Phase::Running, _) | (_, Needs::Nothing) | (Phase::Stopping { .. }, Needs::Node) => {}
+            // It recovers by itself, and the other members link to it.
+            (Phase::Damaged(..), _) if matches!(request, Request::Recover | Request::RenewLinks) => {}
+            (Phase::Stopping { .. } | Phase::Stopped, _) => return Err(Refusal::Stopped.into()),
+            (Phase::Halted(fault), _) => return Err(Refusal::Halted(fault.clone()).into()),
+            (Phase::Damaged(damage, _), _) => return Err(Refusal::Damaged(damage.clone()).into()),
+        }
+        match request {
+            Request::Get { key, .. } => Ok(check_part("key", key.len(), self.settings.limits.max_key)?),
+            Request::Scan { scan, .. } => scan.check(),
+            Request::Snapshot | Request::TransferLeadership { .. } | Request::ChangeMembers { .. }
+                if self.uplink().is_some() =>
+            {
+                Err(Refusal::NotAdmitted { why: FOR_MEMBERS.into() }.into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn read(&mut self, ticket: Asker, what: Wanted, read: Read, deadline: Instant) {
+        match read {
+            Read::Local => {
+                let answer = self.find(what);
+                self.requests.answer(ticket, answer);
+            }
+            Read::Linearizable | Read::Lease => {
+                self.requests.read(ticket, what, read == Read::Lease, deadline);
+            }
+        }
+    }
+
+    /// Returns the result of a read in the present state.
+    fn find(&self, what: Wanted) -> Answer {
+        let state = self.served();
+        match what {
+            Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).cloned())),
+            Wanted::Keys(keys) => Answer::LookedUp(Ok(state.kv.look_up(&keys))),
+            Wanted::View => Answer::Viewed(Ok(state.view())),
+            Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_some(&scan)))),
+            Wanted::Backup => {
+                let own = || freeze(&self.raft, &self.state.kv);
+                let snapshot = self
+                    .observer
+                    .as_ref()
+                    .map_or_else(own, |observer| observer.copy.freeze())
+                    .ok_or_else(|| refusal(self).into());
+                Answer::Backup(snapshot.map(|frozen| BackupStream::new(frozen).frozen_at(state.clock.time())))
+            }
+        }
+    }
+
+    pub(super) fn answer_reads(&mut self) {
+        for (ticket, what) in self.requests.take_granted(self.served().kv.applied()) {
+            let answer = self.find(what);
+            self.requests.answer(ticket, answer);
+        }
+    }
+
+    /// Returns the state that the program sees, and the requests that it answers.
+    pub(super) fn served_mut(&mut self) -> (&mut State, &mut PendingRequests) {
+        let state = self.observer.as_mut().map_or(&mut self.state, |observer| &mut observer.copy.state);
+        (state, &mut self.requests)
+    }
+}

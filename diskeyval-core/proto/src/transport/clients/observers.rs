@@ -1,0 +1,188 @@
+//! The connections of observers, at a member. An observer is a client that also gets every committed entry.
+//!
+//! Entries and answers share one queue, so an observer has applied an entry before it reads an answer that depends on the entry.
+
+use alloc::boxed::Box;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use bytes::{Bytes, BytesMut};
+
+use super::{ClientLink, ClientLinks};
+use crate::kv::Encoder;
+use crate::transport::Transport;
+use crate::transport::client_wire::{ClientMessage, OBSERVERS};
+use crate::transport::replicas::MAX_ADDRESSES;
+use crate::types::entry::write_batch;
+use crate::types::{ClientKey, CloseReason, ClusterId, ConnId, Index, NodeId, Term};
+
+/// The bytes of a snapshot in one message.
+const CHUNK: usize = 256 << 10;
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Observers {
+    /// Why this node serves no observers now.
+    refusal: Option<CloseReason>,
+    /// One may be connected.
+    are_any: bool,
+}
+
+impl Default for Observers {
+    fn default() -> Observers {
+        Observers { refusal: Some(CloseReason::Starting), are_any: false }
+    }
+}
+
+/// What was queued for an observer so far.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Feed {
+    after: Index,
+    leader: Option<(Option<NodeId>, Term)>,
+}
+
+/// What waits to be sent to a client. Entries and states share their memory with the node until then.
+#[derive(Clone, Debug, Hash)]
+pub(crate) enum Queued {
+    Message(ClientMessage),
+    /// Entries from this index on.
+    Entries(Index, Vec<Bytes>),
+    State(Box<Encoder>),
+}
+
+impl Queued {
+    pub(super) fn bytes(&self) -> usize {
+        match self {
+            Queued::Message(message) => message.bytes(),
+            Queued::Entries(_, entries) => {
+                size_of::<Queued>()
+                    + entries.iter().map(|entry| entry.len() + size_of::<Bytes>()).sum::<usize>()
+            }
+            Queued::State(_) => 0,
+        }
+    }
+
+    /// Returns the last entry that an observer has with this.
+    pub(crate) fn last(&self) -> Option<Index> {
+        match self {
+            Queued::Message(_) => None,
+            Queued::Entries(first, entries) => Some(Index(first.0 + entries.len() as u64 - 1)),
+            Queued::State(encoder) => Some(encoder.last().index),
+        }
+    }
+
+    /// Returns the next message, and what is left after it.
+    pub(super) fn next_message(self) -> (ClientMessage, Option<Queued>) {
+        match self {
+            Queued::Message(message) => (message, None),
+            Queued::Entries(first, entries) => {
+                let mut bytes = BytesMut::new();
+                write_batch(&mut bytes, entries.iter());
+                (ClientMessage::Entries { first, entries: bytes.freeze() }, None)
+            }
+            Queued::State(mut encoder) => {
+                // If the memory of the state is corrupted, the observer finds the snapshot incomplete, and asks another member.
+                let bytes = encoder.next(CHUNK);
+                let done = bytes.is_err() || encoder.is_done();
+                (
+                    ClientMessage::State { bytes: bytes.unwrap_or_default(), done },
+                    (!done).then_some(Queued::State(encoder)),
+                )
+            }
+        }
+    }
+}
+
+impl ClientLinks {
+    pub(crate) fn is_observer(&self, conn: ConnId) -> bool {
+        self.links.get(&conn).is_some_and(|link| link.feed.is_some())
+    }
+
+    #[inline]
+    pub(crate) fn has_observers(&self) -> bool {
+        self.observers.are_any
+    }
+
+    fn observers(&self) -> impl Iterator<Item = ConnId> {
+        self.links.iter().filter(|(_, link)| link.feed.is_some()).map(|(conn, _)| *conn)
+    }
+}
+
+impl Transport {
+    /// Turns the connection of a replica into that of an observer. With discovery, the certificate of a node is enough to become a
+    /// member, so it is enough for this.
+    pub(in crate::transport) fn observer_opened(
+        &mut self,
+        conn: ConnId,
+        versions: (u16, u16),
+        cluster: ClusterId,
+        after: Index,
+    ) -> Result<(), CloseReason> {
+        if self.replicas.is_none() || !self.has_probe_details() || versions.1 < OBSERVERS {
+            return Err(CloseReason::NotAMember);
+        }
+        self.clients.observers.refusal.clone().map_or(Ok(()), Err)?;
+        if let Some(ours) = self.hello.cluster.filter(|ours| *ours != cluster) {
+            return Err(CloseReason::OtherCluster { theirs: cluster, ours });
+        }
+        if self.clients.observers().count() >= MAX_ADDRESSES {
+            return Err(CloseReason::ManyClients { limit: MAX_ADDRESSES });
+        }
+        let Some(link) = self.links.remove(&conn) else { return Ok(()) };
+        let feed = Some(Feed { after, leader: None });
+        let link =
+            ClientLink { decoder: link.cutter, feed, ..ClientLink::new(&link.who.to_string(), self.now) };
+        self.clients.links.insert(conn, link);
+        self.clients.observers.are_any = true;
+        if let Err(why) = self.welcome(conn, versions, ClientKey(0)) {
+            self.close_client(conn, why);
+        }
+        Ok(())
+    }
+
+    /// Disconnects all observers, and serves none until this is called without a reason.
+    #[inline(always)]
+    pub(crate) fn serve_observers(&mut self, refusal: Option<CloseReason>) {
+        if refusal.is_some() || self.clients.observers.refusal.is_some() {
+            self.refuse_observers(refusal);
+        }
+    }
+
+    #[cold]
+    fn refuse_observers(&mut self, refusal: Option<CloseReason>) {
+        if let Some(why) = &refusal {
+            let conns: Vec<ConnId> = self.clients.observers().collect();
+            conns.into_iter().for_each(|conn| self.close_client(conn, why.clone()));
+        }
+        self.clients.observers.refusal = refusal;
+    }
+
+    /// Queues for each observer what `next` returns after its last entry, and then the leader. An observer for which more than
+    /// `limit` bytes wait is disconnected.
+    pub(crate) fn feed_observers(
+        &mut self,
+        next: impl Fn(Index) -> Option<Queued>,
+        (leader, term): (Option<&NodeId>, Term),
+        limit: usize,
+    ) {
+        let mut slow = Vec::new();
+        self.clients.observers.are_any = false;
+        for (conn, link) in &mut self.clients.links {
+            let Some(feed) = &mut link.feed else { continue };
+            self.clients.observers.are_any = true;
+            while let Some((queued, last)) =
+                next(feed.after).and_then(|queued| queued.last().map(|last| (queued, last)))
+            {
+                feed.after = last;
+                link.waiting += queued.bytes();
+                link.answers.push_back(queued);
+            }
+            if feed.leader.as_ref().is_none_or(|(told, of)| (told.as_ref(), *of) != (leader, term)) {
+                feed.leader = Some((leader.cloned(), term));
+                link.answers
+                    .push_back(Queued::Message(ClientMessage::Leader { leader: leader.cloned(), term }));
+            }
+            slow.extend((link.waiting > limit).then_some(*conn));
+        }
+        slow.into_iter().for_each(|conn| self.close_client(conn, CloseReason::NotReading));
+    }
+}
