@@ -117,6 +117,7 @@ pub struct Engine {
     autopilot: Autopilot,
     /// While the program sees a copy of the state of another node.
     observer: Option<Box<observer::Observer>>,
+    feeds: observer::Feeds,
     snapshots: Snapshots,
     admin: AdminRequests,
     clients: Clients,

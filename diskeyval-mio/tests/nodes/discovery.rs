@@ -1,9 +1,11 @@
 //! Secrets and discovery with real nodes. `demo --discover` tries a name whose answers change.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 use std::time::Duration;
 
-use diskeyval_mio::{Client, ClientConfig, Config, Node, Part, Standing, StartError};
+use diskeyval_mio::{Client, ClientConfig, Config, Node, Part, Read, Redis, Standing, StartError};
 
 use crate::common::{PATIENCE, Scratch, ports, run, text, until};
 
@@ -73,6 +75,72 @@ fn replicas_of_both_adapters_found_a_cluster_hand_over_and_keep_their_ids() {
     let config = ClientConfig::new("app").and_then(|config| config.node("127.0.0.1", configs[place].port));
     let client = Client::connect(config.expect("valid").secret(&secret)).expect("it starts");
     until("the client reads", || client.get("k").is_ok_and(|value| value.as_deref() == Some(b"v")));
+}
+
+/// Sends a Redis command whose reply has one line.
+fn redis(node: &Node, command: &str) -> String {
+    let mut stream = TcpStream::connect(node.redis_addr().expect("it has the port")).expect("it listens");
+    stream.write_all(format!("{command}\r\n").as_bytes()).expect("it reads");
+    BufReader::new(stream).lines().next().expect("a reply").expect("text")
+}
+
+#[test]
+fn a_replica_beyond_the_members_serves_all_calls_and_inherits_a_place() {
+    let secret = secret();
+    // One voter and seven learners.
+    let configs = replicas::<9>(&secret).map(|mut config| {
+        config.discovery.iter_mut().for_each(|discovery| discovery.voters = 1);
+        config.redis = Redis::listen("127.0.0.1", 0).ok();
+        config.proposal_timeout = PATIENCE;
+        config
+    });
+    let nodes = configs.each_ref().map(start);
+    nodes.iter().for_each(|node| node.wait_serving(PATIENCE).expect("it serves"));
+    let find = |standing| nodes.iter().find(|node| node.status().expect("it runs").standing == standing);
+    let (observer, learner) = (find(Standing::Observer).expect("one"), find(Standing::Learner).expect("one"));
+
+    let (mut events, mirror) = (observer.events().expect("room"), observer.mirror("k").expect("a mirror"));
+    let lock = observer.lock("job", PATIENCE).expect("it is free");
+    assert!(learner.try_lock("job", PATIENCE).expect("an answer").is_none());
+    assert_eq!((redis(observer, "INCR k"), redis(learner, "INCR k")), (":1".into(), ":2".into()));
+    assert_eq!(observer.add("k", 1).expect("it is written").value(), Some(3));
+    until("the mirror follows", || mirror.get("k").is_ok_and(|value| value.as_deref() == Some(b"3")));
+    assert!(observer.backup(Read::Linearizable).is_ok() && observer.snapshot().is_err());
+    let config =
+        ClientConfig::new("app").and_then(|config| config.node("127.0.0.1", observer.local_addr().port()));
+    let client = Client::connect(config.expect("valid").secret(&secret)).expect("it starts");
+    until("the client is sent to a member", || client.counter("k") == Ok(3));
+
+    learner.end();
+    until("it has the place", || observer.status().expect("it runs").standing == Standing::Learner);
+    assert_eq!(redis(observer, "INCR k"), ":4");
+    lock.unlock().expect("it was held all the time");
+    let values = events
+        .by_ref()
+        .filter_map(|notice| notice.change().filter(|change| change.key == "k")?.value.clone());
+    assert!(values.take(4).eq(["1", "2", "3", "4"]));
+}
+
+#[test]
+fn a_replica_with_a_directory_never_forgets_a_cluster() {
+    let (dir, secret) = (Scratch::new(), secret());
+    let [mut first, mut second] =
+        replicas::<2>(&secret).map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
+    // The name lists only the first one, so the second is never admitted.
+    for config in [&mut first, &mut second] {
+        let discovery = config.discovery.as_mut().expect("it has one");
+        (discovery.voters, discovery.names) = (1, discovery.names[..1].to_vec());
+    }
+    let founder = start(&first);
+    founder.wait_serving(PATIENCE).expect("it is alone");
+    let other = start(&second);
+    until("it has met the cluster", || has_obstacle(&other, "there is a cluster"));
+    other.end();
+    founder.end();
+    second.discovery = Config::discover(&format!("127.0.0.1:{}", second.port)).expect("an address").discovery;
+    second.discovery.iter_mut().for_each(|discovery| discovery.voters = 1);
+    let other = start(&second);
+    until("it remembers", || has_obstacle(&other, "has known a cluster"));
 }
 
 #[test]

@@ -22,7 +22,9 @@ use crate::io::{Effect, Event};
 use crate::mutants::{Mutant, is};
 use crate::roles::{Departure, Profile, open_places};
 use crate::transport::{Introduction, Pace, Service};
-use crate::types::{Address, Configuration, Discovery, Instant, NodeId, Seat, Settings, StorageKind};
+use crate::types::{
+    Address, Configuration, Discovery, Instant, NodeId, Seat, Settings, StorageKind, is_zone,
+};
 use members::{Observations, Outlook};
 
 /// The status has so many of the latest decisions.
@@ -73,6 +75,12 @@ impl Autopilot {
             obstacles: Vec::new(),
         }
     }
+}
+
+/// Returns the profile of a replica that has introduced itself so long ago.
+fn profile(said: &Introduction, age: Duration) -> Profile {
+    let uptime = Duration::from_millis(said.uptime).saturating_add(age);
+    Profile { zone: said.zone.clone().filter(|zone| is_zone(zone)), uptime }
 }
 
 impl Engine {
@@ -236,7 +244,7 @@ impl Engine {
 
     pub(super) fn note_introduction(&mut self, peer: &NodeId, said: Introduction) {
         if self.autopilot.discovery.is_some() {
-            let said = Introduction { zone: said.profile(Duration::ZERO).zone, ..said };
+            let said = Introduction { zone: profile(&said, Duration::ZERO).zone, ..said };
             self.autopilot.introductions.insert(peer.clone(), (said, self.now));
         }
     }
@@ -245,7 +253,7 @@ impl Engine {
     fn profile_of(&self, id: &NodeId) -> Option<Profile> {
         let replicas = self.transport.replicas()?;
         if *id == self.own.id {
-            return Some(replicas.introduction(self.now).profile(Duration::ZERO));
+            return Some(profile(&replicas.introduction(self.now), Duration::ZERO));
         }
         let told = self.autopilot.introductions.get(id).map(|(said, at)| (said, *at));
         let probed = || {
@@ -253,7 +261,7 @@ impl Engine {
                 replicas.answered().find(|(_, one)| one.id == *id && one.introduction.zone.is_some())?;
             Some((&replica.introduction, replica.probed_at))
         };
-        told.or_else(probed).map(|(said, at)| said.profile(self.now.since(at)))
+        told.or_else(probed).map(|(said, at)| profile(said, self.now.since(at)))
     }
 
     pub(super) fn zone_of(&self, id: &NodeId) -> Option<String> {

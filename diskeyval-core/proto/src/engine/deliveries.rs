@@ -93,7 +93,10 @@ impl Engine {
                     self.ask(asker, request, budget);
                 }
             }
-            Delivery::ClientGone(conn) => self.clients.left(conn, &mut self.state.watches),
+            Delivery::ClientGone(conn) => {
+                self.feeds.forget(conn);
+                self.clients.left(conn, &mut self.state.watches);
+            }
         }
     }
 }

@@ -79,7 +79,8 @@ impl Engine {
         self.autopilot.discovery.as_ref().map_or(HANDOVER_LIMIT, |discovery| discovery.handover)
     }
 
-    /// Returns `true` if this node is a voter, the voters that stay are no majority, and another replica could still come.
+    /// Returns `true` if this node is a voter, another replica could still come, and the voters that stay are no majority. Without a
+    /// leader, nobody knows which of them stay.
     fn is_needed(&self) -> bool {
         let voters = self.raft.configuration();
         let stays = |id: &NodeId| {
@@ -91,7 +92,7 @@ impl Engine {
             .is_some_and(|replicas| !self.autopilot.is_one_address || replicas.targets.len() > 1)
             && self.raft.is_bootstrapped()
             && voters.counts(&self.own.id, self.own.incarnation)
-            && !voters.is_majority(0, stays)
+            && !(self.raft.has_living_leader() && voters.is_majority(0, stays))
             && !is(Mutant::NeededVoterGivesUp)
     }
 

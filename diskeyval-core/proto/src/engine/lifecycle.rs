@@ -83,6 +83,7 @@ impl Engine {
             bootstrap: Bootstrap::new(settings.founding_grace),
             autopilot: Autopilot::new(settings),
             observer: None,
+            feeds: Default::default(),
             snapshots: Snapshots::new(settings),
             admin: AdminRequests::default(),
             clients: Clients::default(),

@@ -9,6 +9,9 @@
 //!    the copy. When both states are the same, the watches move over, and the copy is dropped. So the program notices nothing.
 
 mod copy;
+mod feeds;
+#[cfg(test)]
+mod tests;
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -30,7 +33,8 @@ use crate::types::entry::read_batch;
 use crate::types::{
     Address, CloseReason, ClusterId, ConnId, Deadline, Index, Membership, NodeId, Seat, Term, Timer,
 };
-use copy::{Copy, next_after};
+use copy::Copy;
+pub(super) use feeds::Feeds;
 
 /// The dials of an observer have numbers above this one, and those of the transport below.
 const FIRST_DIAL: u64 = 1 << 63;
@@ -75,18 +79,6 @@ impl Engine {
     /// Returns the members as an observer knows them.
     pub(super) fn observed_members(&self) -> Option<&Membership> {
         self.uplink().and(self.served().kv.members())
-    }
-
-    /// Sends each observer of this member what was applied since the last turn.
-    #[cold]
-    pub(super) fn feed_observers(&mut self) {
-        let Engine { raft, state, transport, settings, .. } = self;
-        let limit = settings.limits.log_bytes.max(settings.limits.buffer_bytes);
-        transport.feed_observers(
-            |after| next_after(after, raft, &state.kv),
-            (raft.leader(), raft.term()),
-            limit,
-        );
     }
 
     /// Begins to observe if the cluster has no place for this replica, and ends that if there is only another cluster.

@@ -112,12 +112,10 @@ impl ClientLink {
     /// Encodes the next answers, as many as may be on their way.
     fn encode(&mut self) {
         while self.unsent + self.out.len() < MOST_UNSENT
-            && let Some(queued) = self.answers.pop_front()
+            && let Some(queued) = self.answers.pop_front_if(|next| !matches!(next, Queued::State(_)))
         {
             self.waiting -= queued.bytes();
-            let (message, rest) = queued.next_message();
-            rest.into_iter().for_each(|rest| self.answers.push_front(rest));
-            wire::write_client(&mut self.out, message);
+            queued.into_message().into_iter().for_each(|message| wire::write_client(&mut self.out, message));
         }
     }
 }
@@ -133,6 +131,11 @@ impl ClientLinks {
             observers: Observers::default(),
             until: None,
         }
+    }
+
+    /// Returns `true` while this node is an observer that knows the members.
+    pub(super) fn are_redirected(&self) -> bool {
+        self.redirect.is_some()
     }
 
     /// Returns the name and the key of a client.
@@ -327,6 +330,9 @@ impl Transport {
 
     /// Sets the members that clients are sent to, while this node serves none.
     pub(crate) fn redirect_clients(&mut self, members: Option<&Membership>) {
+        if members.is_some() != self.clients.are_redirected() {
+            self.idle = None;
+        }
         self.clients.redirect = members.map(with_address);
     }
 

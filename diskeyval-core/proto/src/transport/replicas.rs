@@ -16,8 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::bounded::bounded;
 use crate::mutants::{Mutant, is};
-use crate::roles::Profile;
-use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, StorageKind, is_zone, millis};
+use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, StorageKind, millis};
 pub(crate) use pace::Pace;
 
 /// Further addresses are ignored, and forbid founding.
@@ -61,14 +60,6 @@ impl Probe {
 pub(crate) struct Introduction {
     pub(crate) zone: Option<String>,
     pub(crate) uptime: u64,
-}
-
-impl Introduction {
-    /// Returns the profile of a replica that has said this so long ago.
-    pub(crate) fn profile(&self, age: Duration) -> Profile {
-        let uptime = Duration::from_millis(self.uptime).saturating_add(age);
-        Profile { zone: self.zone.clone().filter(|zone| is_zone(zone)), uptime }
-    }
 }
 
 /// What follows a [`Probe`], since protocol version 5. Earlier versions close the connection without reading it.

@@ -29,7 +29,8 @@ impl Transport {
     // Most turns are idle, and need not set up its large frame.
     #[inline(never)]
     fn tick_peers(&mut self) {
-        for (id, peer) in &mut self.peers {
+        // An observer may have been a member once. The members dial it if it becomes one again.
+        for (id, peer) in self.peers.iter_mut().filter(|_| !self.clients.are_redirected()) {
             if let (Dial::At(at), true, Some(address)) =
                 (peer.dial, peer.wants_link(&self.links), peer.dials.next())
                 && at <= self.now
@@ -101,7 +102,8 @@ impl Transport {
     }
 
     fn next_dial(&self) -> Option<Instant> {
-        let wanted = self.peers.values().filter(|peer| peer.wants_link(&self.links));
+        let wanted =
+            self.peers.values().filter(|peer| !self.clients.are_redirected() && peer.wants_link(&self.links));
         let dials = wanted.filter_map(|peer| match (peer.dial, peer.dials.next()) {
             (Dial::At(at), Some(_)) => Some(at),
             _ => None,

@@ -13,11 +13,15 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time limit for the read of `/ready`.
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The same for a replica that has been ready. It does not turn unready because the leader, or the member that serves it, has died.
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// The methods of [`Observe`] as futures, so that the simulator can wait for them, too.
 pub(super) trait Monitored {
     async fn wait_serving(&self, timeout: Duration) -> Result<(), Error>;
     async fn status_within(&self, timeout: Duration) -> Option<Result<Status, Error>>;
     fn metrics(&self) -> Metrics;
+    fn ready(&self) -> bool;
 }
 
 /// A node whose futures block the thread of their connection.
@@ -35,6 +39,10 @@ impl<N: Observe> Monitored for Blocking<N> {
     fn metrics(&self) -> Metrics {
         self.0.metrics()
     }
+
+    fn ready(&self) -> bool {
+        self.0.ready()
+    }
 }
 
 #[cfg(feature = "inspect")]
@@ -49,6 +57,10 @@ impl Monitored for crate::Handle {
 
     fn metrics(&self) -> Metrics {
         self.metrics()
+    }
+
+    fn ready(&self) -> bool {
+        self.ready()
     }
 }
 
@@ -74,10 +86,14 @@ pub(super) async fn respond(target: Target, node: Option<&impl Monitored>) -> An
         (Target::Metrics(format), Ok((node, status))) => {
             Answer::metrics(format, openmetrics::text(&status, &node.metrics(), format))
         }
-        (Target::Ready, Ok((node, _))) => match node.wait_serving(READ_TIMEOUT).await {
-            Ok(()) => Answer::ok("ready"),
-            Err(error) => Answer::unavailable(&error.to_string()),
-        },
+        (Target::Ready, Ok((node, status))) => {
+            let timeout =
+                if status.discovery.is_some() && node.ready() { FAILOVER_TIMEOUT } else { READ_TIMEOUT };
+            match node.wait_serving(timeout).await {
+                Ok(()) => Answer::ok("ready"),
+                Err(error) => Answer::unavailable(&error.to_string()),
+            }
+        }
         (Target::Live, Ok(_)) => Answer::ok("live"),
         (_, Err(why)) => Answer::unavailable(&why),
     }

@@ -212,7 +212,7 @@ impl Engine {
         let newcomer = |(address, replica): (&Address, &Replica)| Newcomer {
             id: replica.id.clone(),
             address: address.clone(),
-            profile: replica.introduction.profile(self.now.since(replica.probed_at)),
+            profile: super::profile(&replica.introduction, self.now.since(replica.probed_at)),
             is_fresh: replicas.is_fresh(replica, self.now),
         };
         fit.map(newcomer).collect()

@@ -4,33 +4,13 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
-
 use crate::engine::state::State;
 use crate::io::{Change, Effect, Event};
-use crate::kv::{Applied, Decoder, Encoder, Machine, Snapshot};
+use crate::kv::{Applied, Decoder, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::snapshot::freeze;
-use crate::transport::Queued;
-use crate::types::entry::MAX_BATCH_ENTRIES;
 use crate::types::{CloseReason, ClusterId, Entry, EntryId, Genesis, Index, Limits, Payload};
-
-/// The bytes of the entries in one message, unless one entry is larger.
-const BATCH_BYTES: usize = 256 << 10;
-
-/// Returns what follows an entry, up to the last one that this node has applied: entries if the log still has them, or else the state.
-pub(super) fn next_after(after: Index, raft: &Raft, kv: &Machine) -> Option<Queued> {
-    let missing =
-        usize::try_from(kv.applied().0.checked_sub(after.0).filter(|missing| *missing > 0)?).ok()?;
-    if after == Index(0) || after < raft.log().base().index {
-        return freeze(raft, kv).map(|snapshot| Queued::State(Box::new(Encoder::new(snapshot))));
-    }
-    // A membership counts as 32 entries of a batch.
-    let entries = raft.log().batch(after.next(), BATCH_BYTES).take(missing.min(MAX_BATCH_ENTRIES / 32));
-    let entries: Vec<Bytes> = entries.cloned().collect();
-    (!entries.is_empty()).then(|| Queued::Entries(after.next(), entries))
-}
 
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Copy {

@@ -2,22 +2,18 @@
 //!
 //! Entries and answers share one queue, so an observer has applied an entry before it reads an answer that depends on the entry.
 
-use alloc::boxed::Box;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
 
-use super::{ClientLink, ClientLinks};
-use crate::kv::Encoder;
+use super::{ClientLink, ClientLinks, MOST_UNSENT};
 use crate::transport::Transport;
 use crate::transport::client_wire::{ClientMessage, OBSERVERS};
 use crate::transport::replicas::MAX_ADDRESSES;
+use crate::transport::wire::write_client;
 use crate::types::entry::write_batch;
 use crate::types::{ClientKey, CloseReason, ClusterId, ConnId, Index, NodeId, Term};
-
-/// The bytes of a snapshot in one message.
-const CHUNK: usize = 256 << 10;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Observers {
@@ -40,13 +36,14 @@ pub(super) struct Feed {
     leader: Option<(Option<NodeId>, Term)>,
 }
 
-/// What waits to be sent to a client. Entries and states share their memory with the node until then.
+/// What waits to be sent to a client. Entries share their memory with the log until then.
 #[derive(Clone, Debug, Hash)]
 pub(crate) enum Queued {
     Message(ClientMessage),
     /// Entries from this index on.
     Entries(Index, Vec<Bytes>),
-    State(Box<Encoder>),
+    /// The place of a snapshot that ends with this entry. Its bytes are made when they can be sent.
+    State(Index),
 }
 
 impl Queued {
@@ -62,32 +59,24 @@ impl Queued {
     }
 
     /// Returns the last entry that an observer has with this.
-    pub(crate) fn last(&self) -> Option<Index> {
+    fn last(&self) -> Option<Index> {
         match self {
             Queued::Message(_) => None,
             Queued::Entries(first, entries) => Some(Index(first.0 + entries.len() as u64 - 1)),
-            Queued::State(encoder) => Some(encoder.last().index),
+            Queued::State(last) => Some(*last),
         }
     }
 
-    /// Returns the next message, and what is left after it.
-    pub(super) fn next_message(self) -> (ClientMessage, Option<Queued>) {
+    /// Returns the message, unless this stands for a snapshot.
+    pub(super) fn into_message(self) -> Option<ClientMessage> {
         match self {
-            Queued::Message(message) => (message, None),
+            Queued::Message(message) => Some(message),
             Queued::Entries(first, entries) => {
                 let mut bytes = BytesMut::new();
                 write_batch(&mut bytes, entries.iter());
-                (ClientMessage::Entries { first, entries: bytes.freeze() }, None)
+                Some(ClientMessage::Entries { first, entries: bytes.freeze() })
             }
-            Queued::State(mut encoder) => {
-                // If the memory of the state is corrupted, the observer finds the snapshot incomplete, and asks another member.
-                let bytes = encoder.next(CHUNK);
-                let done = bytes.is_err() || encoder.is_done();
-                (
-                    ClientMessage::State { bytes: bytes.unwrap_or_default(), done },
-                    (!done).then_some(Queued::State(encoder)),
-                )
-            }
+            Queued::State(_) => None,
         }
     }
 }
@@ -156,11 +145,26 @@ impl Transport {
         self.clients.observers.refusal = refusal;
     }
 
+    /// Sends the snapshots that are next, as far as their connections have room. `next` returns some bytes, and whether these are the
+    /// last.
+    pub(crate) fn send_states(&mut self, mut next: impl FnMut(ConnId) -> (Bytes, bool)) {
+        for (conn, link) in &mut self.clients.links {
+            link.encode();
+            while matches!(link.answers.front(), Some(Queued::State(_)))
+                && link.unsent + link.out.len() < MOST_UNSENT
+            {
+                let (bytes, done) = next(*conn);
+                write_client(&mut link.out, ClientMessage::State { bytes, done });
+                link.answers.pop_front_if(|_| done);
+            }
+        }
+    }
+
     /// Queues for each observer what `next` returns after its last entry, and then the leader. An observer for which more than
     /// `limit` bytes wait is disconnected.
     pub(crate) fn feed_observers(
         &mut self,
-        next: impl Fn(Index) -> Option<Queued>,
+        mut next: impl FnMut(ConnId, Index) -> Option<Queued>,
         (leader, term): (Option<&NodeId>, Term),
         limit: usize,
     ) {
@@ -170,7 +174,7 @@ impl Transport {
             let Some(feed) = &mut link.feed else { continue };
             self.clients.observers.are_any = true;
             while let Some((queued, last)) =
-                next(feed.after).and_then(|queued| queued.last().map(|last| (queued, last)))
+                next(*conn, feed.after).and_then(|queued| queued.last().map(|last| (queued, last)))
             {
                 feed.after = last;
                 link.waiting += queued.bytes();
