@@ -10,14 +10,17 @@ mod writes;
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString};
 
+use bytes::Bytes;
+
 use super::*;
 use crate::engine::Engine;
-use crate::io::{Read, Watched};
+use crate::identity::Identity;
+use crate::io::{Origin, Read, Watched};
 use crate::kv::Scan;
 use crate::testkit::{Node, World};
 use crate::types::{
-    ClientAccess, ClientConfig, Command, Config, DialError, DialId, Error, Expect, KeyRange, NodeId, Op,
-    OpResult, Outcome,
+    Batch, ClientAccess, ClientConfig, Command, Config, DialError, DialId, Error, Expect, KeyRange, Member,
+    NodeId, Op, OpResult, Outcome,
 };
 
 /// Connections of the client have numbers from here on, at both ends.

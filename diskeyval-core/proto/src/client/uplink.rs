@@ -54,7 +54,7 @@ pub(super) struct Session {
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct OpenSession {
     pub(super) id: LeaseId,
-    renew_at: Instant,
+    pub(super) renew_at: Instant,
     /// The cluster has it until then at least, even if clocks differ. After that, nothing is sent in it before it is renewed.
     valid_until: Instant,
 }
@@ -233,7 +233,7 @@ impl Uplink {
         self.effects.push_back(Effect::Event(Event::LinkUp { peer: node }));
     }
 
-    fn written(
+    pub(super) fn written(
         &mut self,
         seq: u64,
         attempt: u32,

@@ -489,6 +489,31 @@ mod tests {
     }
 
     #[test]
+    fn the_messages_of_version_5_are_encoded_as_in_the_manual() {
+        let introduction = Introduction { zone: Some("z".into()), uptime: 5 };
+        let said = body(|b| write_service(b, Service::Introduction(introduction.clone()), &[]));
+        assert_eq!(said[..], [7, 22, 1, 1, b'z', 5]);
+        let addresses = alloc::vec![(Address::new("h", 2).expect("an address"), 3)];
+        let details = body(|b| write_probe_details(b, ProbeDetails { introduction, addresses }));
+        assert_eq!(details[..], [11, 1, 1, b'z', 5, 1, 1, b'h', 2, 3]);
+        let (first, bytes) = (Index(4), Bytes::from_static(b"x"));
+        let why = crate::transport::client_wire::Rejection::AsLeader(WriteRejection::DiskFull);
+        let messages = [
+            (
+                ClientMessage::Observe { versions: (1, 5), cluster: ClusterId(9), after: first },
+                &[9, 12, 1, 5, 9, 4][..],
+            ),
+            (ClientMessage::Entries { first, entries: bytes.clone() }, &[9, 13, 4, 1, b'x']),
+            (ClientMessage::State { bytes, done: true }, &[9, 14, 1, b'x', 1]),
+            (ClientMessage::Leader { leader: None, term: Term(3) }, &[9, 15, 0, 3]),
+            (ClientMessage::Rejected { seq: 1, attempt: 2, why }, &[9, 16, 1, 2, 0, 4]),
+        ];
+        for (message, encoded) in messages {
+            assert_eq!(body(|b| write_client(b, message))[..], *encoded);
+        }
+    }
+
+    #[test]
     fn extra_bytes_after_a_frame_are_refused() {
         let mut longer = BytesMut::from(&body(write_ping)[..]);
         longer.put_u8(0);

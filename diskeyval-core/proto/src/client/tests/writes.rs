@@ -53,14 +53,14 @@ fn a_late_copy_of_an_ended_write_does_not_end_the_session() {
     let ticket = cluster.ask(Request::Batch(Op::set("k", "2").into()));
     cluster.step();
     let without_effect = || BatchResult::new(99, false, Vec::new());
-    cluster.client.written(1, 1, Ok(without_effect()));
+    cluster.client.uplink.written(1, 1, Ok(without_effect()), &mut cluster.client.requests);
     assert_eq!(session(&cluster), before);
     assert!(matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_))), "nor any other write");
     // For a write that is still pending, it means that the session has ended.
     cluster.is_mute = true;
     let ticket = cluster.ask(Request::Batch(Op::set("k", "3").into()));
     cluster.step();
-    cluster.client.written(3, 1, Ok(without_effect()));
+    cluster.client.uplink.written(3, 1, Ok(without_effect()), &mut cluster.client.requests);
     assert_eq!(session(&cluster), None);
     cluster.is_mute = false;
     assert!(matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_))));
