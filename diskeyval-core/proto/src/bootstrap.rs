@@ -13,10 +13,7 @@ use core::time::Duration;
 
 use crate::mutants::{Mutant, is};
 use crate::transport::{PeerState, PeerView};
-use crate::types::Instant;
-
-/// The grace period of a peer that does not respond, as a multiple of that of one that refuses connections.
-pub(crate) const SILENT_GRACE_FACTOR: u32 = 10;
+use crate::types::{Instant, SILENT_GRACE_FACTOR};
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Bootstrap {

@@ -66,7 +66,7 @@ impl ClientEngine {
     /// Creates a client. All its random numbers come from `seed`, and others must not know them.
     pub fn open(settings: ClientSettings, seed: Seed) -> ClientEngine {
         let mut prng = Prng::new(seed);
-        let random = prng.next_u128().max(1);
+        let random = prng.next_u128().max(ClientKey::OBSERVERS.0 + 1);
         let key = match &settings.instance {
             Some(instance) => ClientKey::of_instance(random, settings.name.as_str(), instance),
             None => ClientKey(random),

@@ -245,6 +245,10 @@ impl Transport {
         }
     }
 
+    pub(crate) fn fork_prng(&mut self) -> Prng {
+        self.prng.fork()
+    }
+
     pub(crate) fn wake(&mut self, now: Instant) {
         self.now = now;
     }

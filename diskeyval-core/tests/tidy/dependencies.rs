@@ -79,6 +79,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ),
     ("founding.rs", &["transport", "types"], "decides by the probes of the transport"),
     ("roles.rs", &["types"], "is a function of what the leader sees"),
+    ("roles/", &["types"], "the same"),
     ("bootstrap.rs", &["transport", "types"], "decides by the contacts of the transport"),
     (
         "requests.rs",
@@ -102,12 +103,12 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ),
     (
         "client.rs",
-        &["identity", "io", "kv", "prng", "requests", "transport", "turn", "types"],
+        &["io", "kv", "prng", "requests", "transport", "turn", "types"],
         "a program that is no member: no log, no votes and no disk",
     ),
     (
         "client/",
-        &["io", "kv", "prng", "requests", "transport", "types"],
+        &["identity", "io", "kv", "prng", "requests", "transport", "types"],
         "a program that is no member: no log, no votes and no disk",
     ),
     ("storage.rs", &["io", "kv", "store", "types"], "examines a directory without a node"),

@@ -110,7 +110,7 @@ const ABSENT: &[Absent] = &[
         within: &[ENGINE],
         // A client has one connection, and nothing to make durable. The last two only read the effects of an engine.
         but: &[
-            "diskeyval-core/proto/src/client.rs",
+            "diskeyval-core/proto/src/client/uplink.rs",
             "diskeyval-core/proto/src/client/connection.rs",
             "diskeyval-core/proto/src/client/nodes.rs",
             "diskeyval-core/proto/src/transport.rs",

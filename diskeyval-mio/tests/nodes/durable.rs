@@ -576,8 +576,13 @@ fn a_full_disk_refuses_writes_and_nothing_else_until_there_is_room() {
         let answer = nodes[written % 3].ask(format!("set large-{} {large}", written % 7));
         written += 1;
         let for_room = answer.contains("disk") && answer.contains("full");
-        assert!(answer.starts_with("ok ") || answer.starts_with("refused: ") && for_room, "{answer}");
-        for_room
+        // The leader may have appended a write just before its followers have reported their full disks.
+        let is_in_doubt = answer.starts_with("unknown: ");
+        assert!(
+            answer.starts_with("ok ") || (answer.starts_with("refused: ") || is_in_doubt) && for_room,
+            "{answer}"
+        );
+        for_room && !is_in_doubt
     });
     for node in &mut nodes {
         assert_eq!(value(node, "before"), "value 1");

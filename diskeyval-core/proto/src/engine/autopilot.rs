@@ -15,7 +15,6 @@ use core::time::Duration;
 use super::Engine;
 use super::handover::Handover;
 use super::lifecycle::Phase;
-use crate::bootstrap::SILENT_GRACE_FACTOR;
 use crate::client::Uplink;
 use crate::founding::Founding;
 use crate::io::{Effect, Event};
@@ -23,7 +22,8 @@ use crate::mutants::{Mutant, is};
 use crate::roles::{Departure, Profile, open_places};
 use crate::transport::{Introduction, Pace, Service};
 use crate::types::{
-    Address, Configuration, Discovery, Instant, NodeId, Seat, Settings, StorageKind, is_zone,
+    Address, Configuration, Discovery, Instant, NodeId, SILENT_GRACE_FACTOR, Seat, Settings, StorageKind,
+    is_zone,
 };
 use members::{Observations, Outlook};
 

@@ -242,7 +242,7 @@ impl Clients {
             | ClientMessage::Observe { .. }
             | ClientMessage::Entries { .. }
             | ClientMessage::State { .. }
-            | ClientMessage::Leader { .. }
+            | ClientMessage::LedBy { .. }
             | ClientMessage::Rejected { .. }
             | ClientMessage::Answer { .. } => server.transport.close_client(conn, CloseReason::OutOfPlace),
         }

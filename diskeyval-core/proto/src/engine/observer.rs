@@ -241,7 +241,7 @@ impl Engine {
                 uplink.was_served();
                 copy.receive(&bytes, done, listener)?;
             }
-            ClientMessage::Leader { leader: named, term } if is_up => *leader = Some((named, term)),
+            ClientMessage::LedBy { id: named, term } if is_up => *leader = Some((named, term)),
             ClientMessage::Answer { question, applied, answer } if is_up => {
                 uplink.note_answer(applied, &answer);
                 self.requests.question_answered(question, answer.is_ok().then_some(Index(applied)));

@@ -79,7 +79,9 @@ impl PendingRequests {
         };
         let Some(mut operations) = write.content.clone().into_operations() else { return write };
         let number = Some(ClientNumber { session: former.id, seq: write.seq, floor: write.floor });
-        operations.client.get_or_insert_with(|| Box::new(ClientWrite { client: ClientKey(0), number }));
+        operations
+            .client
+            .get_or_insert_with(|| Box::new(ClientWrite { client: ClientKey::OBSERVERS, number }));
         Write { content: Content::Batch(operations), ..write }
     }
 

@@ -23,7 +23,7 @@ pub(crate) enum ClientTag {
     Observe,
     Entries,
     State,
-    Leader,
+    LedBy,
     Rejected,
 }
 

@@ -80,14 +80,14 @@ pub(crate) enum ClientMessage {
     OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
 
     /// The first message of an observer, which has the certificate of a node. It has applied the entries of this cluster up to
-    /// `after`. `Welcome` or a goodbye is the answer. Its key is zero, so its leases are those of a node.
+    /// `after`. `Welcome` or a goodbye is the answer.
     Observe { versions: (u16, u16), cluster: ClusterId, after: Index },
     /// For an observer: the next committed entries, as in an append. Each comes before any answer that depends on it.
     Entries { first: Index, entries: Bytes },
     /// For an observer: the next bytes of a snapshot, in place of entries.
     State { bytes: Bytes, done: bool },
     /// For an observer: the leader that the node knows, after the entries that the node has applied.
-    Leader { leader: Option<NodeId>, term: Term },
+    LedBy { id: Option<NodeId>, term: Term },
     /// For an observer: as `Written`, for a write that was refused as that of a member can be.
     Rejected { seq: u64, attempt: u32, why: Rejection },
 }

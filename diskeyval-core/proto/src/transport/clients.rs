@@ -291,7 +291,9 @@ impl Transport {
         match frame {
             Frame::Ping => wire::write_ping(&mut link.out),
             Frame::Goodbye { .. } => self.client_closed(conn),
-            Frame::Client(ClientMessage::Hello { versions, key }) if link.key.is_none() => {
+            Frame::Client(ClientMessage::Hello { versions, key })
+                if link.key.is_none() && !key.is_reserved() =>
+            {
                 let version = CLIENT_VERSIONS.1.min(versions.1);
                 if let Some(why) = self.clients.refusal.clone() {
                     let members = self.clients.redirect.clone().filter(|_| version >= OBSERVERS);

@@ -9,13 +9,12 @@ use alloc::vec::Vec;
 use super::link::{Link, Phase};
 use super::replicas::{Introduction, Pace, Probe, ProbeDetails, Replica, ReplicaState, Replicas};
 use super::{Dial, MIN_BACK_OFF, Transport, wire};
-use crate::bootstrap::SILENT_GRACE_FACTOR;
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
-use crate::prng::Prng;
 use crate::types::{
-    Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, Settings,
+    Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, SILENT_GRACE_FACTOR,
+    Settings,
 };
 
 /// The first protocol version in which details follow a probe.
@@ -75,10 +74,6 @@ impl Transport {
     pub(crate) fn reserve_dials(&mut self) -> u64 {
         self.next_dial += 1;
         (self.next_dial << 32) & (u64::MAX >> 1)
-    }
-
-    pub(crate) fn fork_prng(&mut self) -> Prng {
-        self.prng.fork()
     }
 
     /// Adds addresses that the log has.

@@ -275,7 +275,7 @@ impl Replicas {
         let all = self.targets.iter().cycle().skip(first).take(self.targets.len());
         let fitting = all.take_while(|(address, _)| {
             // The length, the port and the age take at most so much.
-            bytes += address.host().len() + 10;
+            bytes += address.host().len() + 16;
             bytes <= MAX_REPORTED
         });
         let addresses = fitting.map(|(address, target)| (address.clone(), millis(target.age(now)))).collect();

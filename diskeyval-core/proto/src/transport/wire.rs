@@ -495,7 +495,7 @@ mod tests {
         assert_eq!(said[..], [7, 22, 1, 1, b'z', 5]);
         let addresses = alloc::vec![(Address::new("h", 2).expect("an address"), 3)];
         let details = body(|b| write_probe_details(b, ProbeDetails { introduction, addresses }));
-        assert_eq!(details[..], [11, 1, 1, b'z', 5, 1, 1, b'h', 2, 3]);
+        assert_eq!(details[..], [11, 1, 1, b'z', 5, 1, 3, b'h', b':', b'2', 3]);
         let (first, bytes) = (Index(4), Bytes::from_static(b"x"));
         let why = crate::transport::client_wire::Rejection::AsLeader(WriteRejection::DiskFull);
         let messages = [
@@ -505,7 +505,7 @@ mod tests {
             ),
             (ClientMessage::Entries { first, entries: bytes.clone() }, &[9, 13, 4, 1, b'x']),
             (ClientMessage::State { bytes, done: true }, &[9, 14, 1, b'x', 1]),
-            (ClientMessage::Leader { leader: None, term: Term(3) }, &[9, 15, 0, 3]),
+            (ClientMessage::LedBy { id: None, term: Term(3) }, &[9, 15, 0, 3]),
             (ClientMessage::Rejected { seq: 1, attempt: 2, why }, &[9, 16, 1, 2, 0, 4]),
         ];
         for (message, encoded) in messages {

@@ -34,6 +34,9 @@ pub use tls::{Tls, TlsFiles};
 /// Largest number of voters in a cluster. There can be as many learners.
 pub const MAX_MEMBERS: usize = 7;
 
+/// The grace period of a peer that does not respond, as a multiple of that of one that refuses connections.
+pub(crate) const SILENT_GRACE_FACTOR: u32 = 10;
+
 /// Longest name of a cluster, in bytes.
 pub const MAX_CLUSTER_NAME: usize = 63;
 

@@ -196,6 +196,15 @@ fn an_observer_reads_writes_and_reports_changes_through_the_loss_of_its_member()
 }
 
 #[test]
+fn a_snapshot_has_the_sessions_of_observers() {
+    let mut fleet = Fleet::with_observers(1);
+    fleet.set(10, "v");
+    fleet.start();
+    assert_eq!(fleet.get(11, "k", Read::Linearizable), Some("v".into()));
+    assert_eq!(fleet.engine(11).status().state_hash, fleet.engine(fleet.member_of(11)).status().state_hash);
+}
+
+#[test]
 fn an_admitted_observer_keeps_its_leases_watches_and_events() {
     let mut fleet = Fleet::with_observers(1);
     let Answer::Leased(Ok(lease)) = fleet.ask(10, Request::Lease { handle: 1, ttl: Duration::from_secs(2) })

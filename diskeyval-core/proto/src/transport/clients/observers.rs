@@ -122,7 +122,7 @@ impl Transport {
             ClientLink { decoder: link.cutter, feed, ..ClientLink::new(&link.who.to_string(), self.now) };
         self.clients.links.insert(conn, link);
         self.clients.observers.are_any = true;
-        if let Err(why) = self.welcome(conn, versions, ClientKey(0)) {
+        if let Err(why) = self.welcome(conn, versions, ClientKey::OBSERVERS) {
             self.close_client(conn, why);
         }
         Ok(())
@@ -182,8 +182,7 @@ impl Transport {
             }
             if feed.leader.as_ref().is_none_or(|(told, of)| (told.as_ref(), *of) != (leader, term)) {
                 feed.leader = Some((leader.cloned(), term));
-                link.answers
-                    .push_back(Queued::Message(ClientMessage::Leader { leader: leader.cloned(), term }));
+                link.answers.push_back(Queued::Message(ClientMessage::LedBy { id: leader.cloned(), term }));
             }
             slow.extend((link.waiting > limit).then_some(*conn));
         }

@@ -15,6 +15,15 @@ use crate::types::LeaseId;
 pub(crate) struct ClientKey(pub(crate) u128);
 
 impl ClientKey {
+    /// The key of all observers. It is not zero: that is the owner of the leases of nodes, and a snapshot has the sessions of clients
+    /// only if a lease has another owner.
+    pub(crate) const OBSERVERS: ClientKey = ClientKey(1);
+
+    /// Returns `true` if no remote client may have this key.
+    pub(crate) fn is_reserved(self) -> bool {
+        self.0 <= ClientKey::OBSERVERS.0
+    }
+
     /// Returns the key of a process that is this instance of a client.
     pub(crate) fn of_instance(random: u128, client: &str, instance: &str) -> ClientKey {
         let mut bytes = random.to_le_bytes();
