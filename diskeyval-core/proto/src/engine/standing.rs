@@ -330,13 +330,14 @@ const OTHER_INCARNATION: &str = "this node lost its data and is not admitted yet
 
 /// The same, if the other members are no majority.
 const TOO_FEW: &str = "this node lost its data, and a cluster of one or two has no majority without it that could admit it: recover \
-    the other node (`recover`), or restart all nodes with empty directories";
+    the other node (`recover`), or restore a backup";
 
 /// The status of a node that was reset and has no log yet.
 const RESET: &str = "this node was reset after a file was corrupted; it waits for the leader to send it the data and to admit it";
 
 /// The status of a removed node.
-const REMOVED: &str = "this node was removed from its cluster; stop it and delete its directory, or add it again (`add ID`, at a member)";
+const REMOVED: &str =
+    "this node was removed from its cluster; add it again (`add ID`, at a member), or stop it";
 
 /// The status of a node that wants to join a cluster, but is no member.
 const NOT_A_MEMBER: &str =

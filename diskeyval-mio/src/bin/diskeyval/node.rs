@@ -77,7 +77,7 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
         }
         Ending::Quit | Ending::Signal => Ok(()),
         Ending::Removed => Err(Failure::removed(format!(
-            "{id} was removed from its cluster: delete its directory, or start it again and add it (`add {id}`, at a member)"
+            "{id} was removed from its cluster: to use it again, start it and add it (`add {id}`, at a member)"
         ))),
         Ending::Node => Err(match (failure, fault) {
             (Some(failure), _) => failure,

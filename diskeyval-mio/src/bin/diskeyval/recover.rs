@@ -76,7 +76,7 @@ fn what_was_done(done: &Recovered) -> Vec<String> {
     vec![
         format!("{node} is the only member of cluster {cluster}, from revision {revision}: start it as before"),
         format!("quarantined: {set_aside} files ({prefix}…); remove them once nobody needs them"),
-        "the other nodes belong to the former cluster: delete their data before you add them (`add`, `promote`)"
+        "the other nodes belong to the former cluster: move their directories away before you start them. Without discovery, add them then (`add`, `promote`)"
             .to_owned(),
     ]
 }
