@@ -6,36 +6,29 @@ groups:
         expr: up{job="diskeyval"} == 0 or absent(up{job="diskeyval"})
         for: 1m
         annotations: {summary: "The node does not answer. Start it."}
-      - alert: DiskeyvalNoLeader
-        expr: diskeyval_leader_known == 0
+      # These three rules cover every problem that `ctl health` lists. The label `kind` says which one it is.
+      - alert: DiskeyvalUrgentProblem
+        expr: diskeyval_problems{kind=~"two_clusters|quota_full|full_disk"} > 0
         for: 10s
-        annotations: {summary: "The node knows no leader. Read `explanation` in `ctl status`."}
-      - alert: DiskeyvalNotAdmitted
-        expr: diskeyval_admitted == 0
+        annotations: {summary: "Writes are at risk ({{ $labels.kind }}). `ctl health` says what to do."}
+      - alert: DiskeyvalNoLeader
+        # A replica that waits for the founding has no leader either.
+        expr: diskeyval_problems{kind="no_quorum"} > 0 and ignoring (kind) diskeyval_admitted == 1
+        for: 10s
+        annotations: {summary: "The node knows no leader with a majority. `ctl health` says which voters have to start."}
+      - alert: DiskeyvalProblem
+        expr: diskeyval_problems{kind!~"two_clusters|quota_full|full_disk|no_quorum"} > 0
         for: 1m
-        annotations: {summary: "The node is no admitted member. Read `explanation` in `ctl status`."}
-      - alert: DiskeyvalMachineTrouble
-        expr: diskeyval_machine_trouble == 1
-        for: 1m
-        annotations: {summary: "Read `trouble` in `ctl status`."}
-      - alert: DiskeyvalMemberUnreachable
-        expr: diskeyval_member_linked == 0
-        for: 1m
-        annotations: {summary: "A member is not connected. Read its `trouble` in `ctl members`."}
-      - alert: DiskeyvalMemberLags
-        expr: diskeyval_member_lag > 10000 and deriv(diskeyval_member_lag[5m]) >= 0
+        annotations: {summary: "A problem has lasted a minute ({{ $labels.kind }}). `ctl health` says what to do."}
+      # Remove this rule for a cluster of one or two voters.
+      - alert: DiskeyvalNoFailureTolerated
+        expr: diskeyval_tolerated_failures == 0 and diskeyval_leader == 1
         for: 5m
-        annotations: {summary: "A member cannot keep up. Check its disk and network."}
-      - alert: DiskeyvalDiskFull
-        expr: diskeyval_member_disk_full == 1
-        annotations: {summary: "The disk of a member is full. Free space."}
+        annotations: {summary: "The loss of one more voter stops the cluster. Read `ctl health`."}
       - alert: DiskeyvalLogLarge
         expr: diskeyval_log_bytes > 0.75 * diskeyval_log_limit_bytes
         for: 1m
         annotations: {summary: "The log nears `logBytes`. Writes outpace snapshots, or a member is catching up."}
-      - alert: DiskeyvalQuotaNearlyFull
-        expr: diskeyval_state_bytes > 0.8 * diskeyval_quota_bytes
-        annotations: {summary: "The keys take over 80 % of the quota. Delete keys, or give the nodes more memory."}
       - alert: DiskeyvalCertificateExpires
         expr: diskeyval_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         annotations: {summary: "Renew the certificate."}
@@ -48,7 +41,7 @@ groups:
       - alert: DiskeyvalRequestsFail
         expr: rate(diskeyval_writes_refused_total[2m]) + rate(diskeyval_writes_unknown_total[2m]) + rate(diskeyval_read_barriers_failed_total[2m]) > 0
         for: 3m
-        annotations: {summary: "Requests keep failing. Read `explanation` in `ctl status`."}
+        annotations: {summary: "Requests keep failing. Read `ctl health`."}
       - alert: DiskeyvalConnectionsRefused
         expr: rate(diskeyval_connections_turned_away_total[2m]) + rate(diskeyval_handshakes_cut_total[2m]) + rate(diskeyval_handshakes_refused_total[2m]) > 0
         for: 5m

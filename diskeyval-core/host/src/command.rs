@@ -24,9 +24,9 @@ pub(super) use answer::wait_for_start;
 pub use answer::{Awaited, Held, Operate, answer, error_reply, not_for_clients};
 pub use expiry::{COMMAND_GRACE, COMMAND_LOCK_TTL, lock_busy_reply, lock_lost_reply};
 pub use for_callers::CallerCommand;
+pub(crate) use health::Verdict;
 #[cfg(feature = "inspect")]
 pub(crate) use health::health;
-pub(crate) use health::problems;
 pub use kinds::{Command, all_commands, report};
 pub use ranges::update_line;
 pub use response::Response;

@@ -8,6 +8,7 @@ pub(crate) mod inbox;
 pub(crate) mod local_reads;
 pub(crate) mod memory;
 pub(crate) mod node_state;
+mod problem_log;
 pub(crate) mod recorders;
 pub(crate) mod start;
 pub(crate) mod turns;

@@ -20,6 +20,7 @@ pub use self::id_hasher::{BuildIdHasher, IdHasher};
 pub use self::shared_map::SharedMap;
 use crate::engine::Engine;
 pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader};
+pub use crate::explain::problems::{Problem, ProblemKind, problems, tolerated_failures};
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
 pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage, is_lock_key};

@@ -61,7 +61,7 @@ pub use status::{
 };
 #[cfg(any(test, feature = "record"))]
 pub(crate) use stored_status::StoredRole;
-pub(crate) use stored_status::StoredStatus;
+pub(crate) use stored_status::{StatusSupplement, StoredStatus};
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
 pub use update::{BadPosition, Cause, Position, Update};

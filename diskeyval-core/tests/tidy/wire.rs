@@ -84,7 +84,7 @@ pub(crate) fn names_on_the_wire<'s>(
     let (mut open, mut known) = (vec!["Head".to_owned()], BTreeSet::new());
     while let Some(of) = open.pop() {
         // A status is only shown to people, by a client.
-        if !known.insert(of.clone()) || of == "NodeId" || of == "NodeStatus" {
+        if !known.insert(of.clone()) || of == "NodeId" || of == "NodeStatus" || of == "StatusSupplement" {
             continue;
         }
         let Some(body) = definition(&of, sources.clone()) else { continue };

@@ -136,6 +136,11 @@ impl Node {
         self.errors.try_iter().collect()
     }
 
+    /// The same for a node that has ended, up to its last line.
+    pub(crate) fn all_errors(&self) -> Vec<String> {
+        self.errors.iter().collect()
+    }
+
     pub(crate) fn ask(&mut self, line: impl AsRef<[u8]>) -> String {
         let input = self.input.as_mut().expect("not closed");
         input.write_all(line.as_ref()).and_then(|()| input.write_all(b"\n")).expect("it reads");

@@ -16,6 +16,7 @@ mod guarantees;
 mod manual;
 mod operating;
 mod own_loop;
+mod problems;
 mod redis;
 mod released;
 mod restore;

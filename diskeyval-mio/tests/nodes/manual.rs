@@ -69,6 +69,22 @@ fn alerts_use_metrics_that_exist_and_the_manual_names_the_gauges() {
 }
 
 #[test]
+fn every_kind_of_problem_is_in_the_table_and_no_other() {
+    let cluster = diskeyval_mio::Cluster::dev(1).expect("a cluster");
+    let node = cluster.leader(std::time::Duration::from_secs(60)).expect("a leader");
+    let metrics = diskeyval_mio::openmetrics(&node.status().expect("it runs"), &node.metrics());
+    let kinds =
+        metrics.lines().filter_map(|line| line.strip_prefix("diskeyval_problems{kind=\"")?.split('"').next());
+    let page = read("operations.md");
+    let section =
+        sections(&page).into_iter().find(|part| part.starts_with("## Problems")).expect("## Problems");
+    assert_eq!(
+        rows(section).flat_map(|row| quoted(first_cell(row))).collect::<Vec<_>>(),
+        kinds.collect::<Vec<_>>()
+    );
+}
+
+#[test]
 fn the_manual_has_its_code_in_the_text() {
     let manual = pages().concat();
     assert!(!manual.contains("{{#include"), "the host of a repository shows no included file");

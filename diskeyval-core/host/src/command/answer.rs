@@ -304,12 +304,26 @@ struct Explained {
     status: Status,
     explanation: String,
     health: String,
+    problems: Vec<ListedProblem>,
+    #[serde(rename = "toleratedFailures")]
+    tolerated_failures: Option<usize>,
+}
+
+#[derive(Serialize)]
+struct ListedProblem {
+    kind: &'static str,
+    text: String,
 }
 
 impl From<Status> for Explained {
     fn from(status: Status) -> Explained {
         let explanation = explain(std::slice::from_ref(&status)).to_string();
-        Explained { health: health::verdict(&status), status, explanation }
+        let verdict = health::Verdict::of(&status);
+        let (health, tolerated_failures) = (verdict.line(), verdict.tolerated_failures);
+        let problems = verdict.problems.into_iter();
+        let problems =
+            problems.map(|problem| ListedProblem { kind: problem.kind.name(), text: problem.text });
+        Explained { status, explanation, health, problems: problems.collect(), tolerated_failures }
     }
 }
 

@@ -1,48 +1,71 @@
 //! The verdict on a cluster, as one node sees it: `healthy`, `degraded` or `unhealthy`, and why.
 
 use bytes::Bytes;
-use diskeyval_proto::{Error, Finding, Part, Read, Standing, Status, Versioned, explain};
+use diskeyval_proto::internal::{Problem, problems, tolerated_failures};
+use diskeyval_proto::{Error, Read, Standing, Status, Versioned};
 
 use super::text;
 
-/// Returns what an operator should look into.
-pub(crate) fn problems(status: &Status) -> Vec<String> {
-    // Under load, a log is always a little ahead of another. The leader knows which members do not keep up.
-    let is_problem = |finding: &Finding| {
-        !matches!(
-            finding,
-            Finding::Led { .. }
-                | Finding::NoLeader
-                | Finding::Fine { .. }
-                | Finding::Uncommitted { .. }
-                | Finding::Lags { .. }
-                | Finding::Applies { .. }
-        )
-    };
-    let findings = explain(std::slice::from_ref(status)).findings.into_iter().filter(is_problem);
-    let members = status.members.iter().filter(|member| member.linked && member.part != Part::Stranger);
-    let lagging = members.filter_map(|member| match member.lag? {
-        0 => None,
-        1 => Some(format!("{} lacks 1 entry", member.node_id)),
-        lag => Some(format!("{} lacks {lag} entries", member.node_id)),
-    });
-    findings.map(|finding| finding.to_string()).chain(lagging).collect()
+/// What the status of a node says about its cluster.
+pub(crate) struct Verdict {
+    /// `healthy`, `degraded` or `unhealthy`.
+    pub(crate) word: &'static str,
+    pub(crate) problems: Vec<Problem>,
+    pub(crate) tolerated_failures: Option<usize>,
+    /// Which node leads, if one does.
+    leader: Option<String>,
 }
 
-/// Returns the verdict that a status allows.
-pub(super) fn verdict(status: &Status) -> String {
-    let problems = problems(status).join("; ");
-    match &status.leader {
-        Some(leader)
-            if matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer) =>
-        {
-            let led = format!("{leader} leads in term {}", status.term);
-            match problems.is_empty() {
-                true => format!("healthy: {led}, and nothing is wrong"),
-                false => format!("degraded: {problems}; {led}"),
-            }
+const UNHEALTHY: &str = "unhealthy";
+
+impl Verdict {
+    pub(crate) fn of(status: &Status) -> Verdict {
+        let problems = problems(status);
+        let is_admitted =
+            matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer);
+        let word = match (is_admitted && status.leader.is_some(), problems.is_empty()) {
+            (true, true) => "healthy",
+            (true, false) => "degraded",
+            (false, _) => UNHEALTHY,
+        };
+        // What a removed node knows of the leader is outdated.
+        let leader = status.leader.as_ref().filter(|_| !matches!(status.standing, Standing::Removed(_)));
+        Verdict {
+            word,
+            problems,
+            tolerated_failures: tolerated_failures(status),
+            leader: leader.map(|leader| format!("{leader} leads in term {}", status.term)),
         }
-        _ => format!("unhealthy: {}", explain(std::slice::from_ref(status))),
+    }
+
+    /// Says how many failures the cluster tolerates, if it serves and this node knows. Scripts look for `tolerates` and a digit.
+    pub(crate) fn tolerance(&self) -> Option<String> {
+        let failures = match self.tolerated_failures.filter(|_| self.word != UNHEALTHY)? {
+            0 => "no failure".into(),
+            1 => "1 failure".into(),
+            failures => format!("{failures} failures"),
+        };
+        Some(format!("the cluster tolerates {failures}"))
+    }
+
+    /// Returns the answer of `health`. Scripts look for its first word, and for `nothing is wrong` at its end.
+    pub(crate) fn line(&self) -> String {
+        let facts: Vec<String> = self.leader.clone().into_iter().chain(self.tolerance()).collect();
+        if self.problems.is_empty() && self.word != UNHEALTHY {
+            return format!("{}: {}, and nothing is wrong", self.word, facts.join(", "));
+        }
+        self.with_problems(self.word, &facts.join(", and "))
+    }
+
+    /// Returns the answer of `health` at a node that has failed to read.
+    fn line_after(&self, error: &str) -> String {
+        if self.word == UNHEALTHY { self.line() } else { self.with_problems(UNHEALTHY, error) }
+    }
+
+    fn with_problems(&self, word: &str, last: &str) -> String {
+        let problems = self.problems.iter().map(|problem| problem.text.as_str());
+        let parts: Vec<&str> = problems.chain([last]).filter(|part| !part.is_empty()).collect();
+        format!("{word}: {}", parts.join("; "))
     }
 }
 
@@ -55,31 +78,39 @@ pub(crate) async fn health(
     let read = get(Bytes::new(), Read::Linearizable).await.err();
     // A client may not be allowed to read that key. A node that has no majority ends its connection.
     let obstacle = read.filter(|error| !is_client || error.is_retryable());
-    let verdict = match (status().await.map(|status| verdict(&status)), obstacle) {
-        (Ok(verdict), None) => verdict,
-        (Ok(verdict), Some(_)) if verdict.starts_with("unhealthy") => verdict,
+    let why = |error: Error| error.to_string().trim_start_matches("refused: ").to_owned();
+    let verdict = match (status().await.map(|status| Verdict::of(&status)), obstacle) {
+        (Ok(verdict), None) => verdict.line(),
+        (Ok(verdict), Some(error)) => verdict.line_after(&why(error)),
         // The node of a client is too old to tell.
         (Err(error), None) if is_client && !error.is_retryable() => error.to_string(),
-        (Err(error), _) | (_, Some(error)) => {
-            format!("unhealthy: {}", error.to_string().trim_start_matches("refused: "))
-        }
+        (Err(error), _) => format!("{UNHEALTHY}: {}", why(error)),
     };
     text::one_line(&verdict)
 }
 
 #[cfg(test)]
 mod tests {
+    use diskeyval_proto::internal::fixtures::node;
+    use diskeyval_proto::{Refusal, RoleName};
+
     use super::*;
+
+    fn verdict(status: &Status) -> String {
+        Verdict::of(status).line()
+    }
 
     #[test]
     fn the_first_word_says_whether_the_cluster_serves_and_whether_all_is_well() {
-        let mut status = diskeyval_proto::internal::fixtures::node(1);
-        assert!(verdict(&status).starts_with("healthy: node-1 leads in term "), "{}", verdict(&status));
+        let mut status = node(1);
+        assert_eq!(
+            verdict(&status),
+            "healthy: node-1 leads in term 7, the cluster tolerates 1 failure, and nothing is wrong"
+        );
         status.members[1].lag = Some(1200);
-        assert!(
-            verdict(&status).starts_with("degraded: node-2 lacks 1200 entries; node-1 leads"),
-            "{}",
-            verdict(&status)
+        assert_eq!(
+            verdict(&status),
+            "degraded: node-2 lacks 1200 entries; node-1 leads in term 7, and the cluster tolerates no failure"
         );
         status.members[1].linked = false;
         assert!(
@@ -87,7 +118,24 @@ mod tests {
             "{}",
             verdict(&status)
         );
-        (status.leader, status.role) = (None, diskeyval_proto::RoleName::Follower);
+        (status.leader, status.role) = (None, RoleName::Follower);
         assert!(verdict(&status).starts_with("unhealthy: no leader"), "{}", verdict(&status));
+        assert!(!verdict(&status).contains("tolerates"), "{}", verdict(&status));
+    }
+
+    #[test]
+    fn an_observer_is_healthy_without_links_and_promises_no_tolerance() {
+        let mut status = node(2);
+        (status.standing, status.members[2].linked) = (Standing::Observer, false);
+        assert_eq!(verdict(&status), "healthy: node-1 leads in term 7, and nothing is wrong");
+    }
+
+    #[test]
+    fn a_failed_read_comes_after_the_problems_that_may_have_caused_it() {
+        let mut status = node(2);
+        status.trouble = Some("its disk hangs".into());
+        let get = async |_, _| Err(Refusal::NoQuorum { why: "no answer".into() }.into());
+        let answer = crate::wait(health(false, get, async || Ok(status)));
+        assert_eq!(answer, "unhealthy: node-2: its disk hangs; no quorum: no answer");
     }
 }

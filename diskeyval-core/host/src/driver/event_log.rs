@@ -1,10 +1,15 @@
 //! Writes the events of a node to the log.
+//!
+//! An event is a warning only if it cannot occur in a faultless start or rollout. Other trouble warns once it has lasted: see
+//! `problem_log.rs`.
 
 use diskeyval_proto::identity::Identity;
-use diskeyval_proto::{CloseReason, DialError, Event, NodeId};
+use diskeyval_proto::{CloseReason, DialError, Event, Instant, NodeId, Status};
 use tracing::{debug, error, info, warn};
 
+use super::problem_log::ProblemLog;
 use crate::log;
+use crate::net::inbound::is_interrupted_handshake;
 
 /// Writes events to the log of the program, without repetitions.
 #[derive(Debug)]
@@ -14,12 +19,27 @@ pub struct EventLog {
     unreachable: Vec<(NodeId, DialError)>,
     /// The peers whose link was last reported as up. A node that is refused again and again reports only the first end.
     linked: Vec<NodeId>,
+    /// With discovery, a new replica can get the address of a member.
+    reuses_addresses: bool,
+    problems: ProblemLog,
 }
 
 impl EventLog {
     /// Creates the event log of a node.
     pub fn new(node: NodeId) -> EventLog {
-        EventLog { node, unreachable: Vec::new(), linked: Vec::new() }
+        EventLog {
+            node,
+            unreachable: Vec::new(),
+            linked: Vec::new(),
+            reuses_addresses: false,
+            problems: ProblemLog::default(),
+        }
+    }
+
+    /// Logs the problems that have begun or ended.
+    pub(super) fn check(&mut self, status: &Status, now: Instant) {
+        self.reuses_addresses = status.discovery.is_some();
+        self.problems.check(&self.node, status, now);
     }
 
     /// Logs an event, if it is of interest.
@@ -28,6 +48,9 @@ impl EventLog {
         let node = &self.node;
         if let Event::LinkDown { peer: Identity::Node(peer), .. } | Event::Unreachable { peer, .. } = event {
             self.linked.retain(|other| other != peer);
+        }
+        if is_orderly_change(event) {
+            self.problems.note_change();
         }
         match event {
             Event::Change(_) => {}
@@ -42,24 +65,20 @@ impl EventLog {
                     info!(target: log::EVENTS, %node, %peer, "a link is up");
                 }
             }
-            Event::LinkDown { peer, why } if is_orderly(why) => {
-                info!(target: log::EVENTS, %node, %peer, %why, "a link is down")
+            Event::LinkDown { peer, why } if is_mistake(why, self.reuses_addresses) => {
+                warn!(target: log::EVENTS, %node, %peer, %why, "a link is down")
             }
-            Event::LinkDown { peer, why } => warn!(target: log::EVENTS, %node, %peer, %why, "a link is down"),
+            Event::LinkDown { peer, why } => info!(target: log::EVENTS, %node, %peer, %why, "a link is down"),
             Event::Unreachable { peer, why } => {
-                let last = self.unreachable.iter_mut().find(|(other, _)| other == peer);
-                match last {
-                    Some((_, last)) if last == why => {
-                        debug!(target: log::EVENTS, %node, %peer, %why, "a peer is still out of reach")
-                    }
-                    Some((_, last)) => {
-                        *last = why.clone();
-                        warn!(target: log::EVENTS, %node, %peer, %why, "a peer is out of reach");
-                    }
-                    None => {
-                        self.unreachable.push((peer.clone(), why.clone()));
-                        warn!(target: log::EVENTS, %node, %peer, %why, "a peer is out of reach");
-                    }
+                if self.unreachable.iter().any(|(other, last)| other == peer && last == why) {
+                    return debug!(target: log::EVENTS, %node, %peer, %why, "a peer is still out of reach");
+                }
+                self.unreachable.retain(|(other, _)| other != peer);
+                self.unreachable.push((peer.clone(), why.clone()));
+                if matches!(why, DialError::Tls(why) if !is_interrupted_handshake(why)) {
+                    warn!(target: log::EVENTS, %node, %peer, %why, "a peer is out of reach");
+                } else {
+                    info!(target: log::EVENTS, %node, %peer, %why, "a peer is out of reach");
                 }
             }
             Event::Resync { revision } => {
@@ -76,9 +95,7 @@ impl EventLog {
                 warn!(target: log::EVENTS, %node, %peer, "a file of a peer is corrupted, and the peer does not take part");
             }
             Event::DiskFull { node: member, is_full } => match is_full {
-                true => {
-                    warn!(target: log::EVENTS, %node, %member, "the disk of a member is full: free space on it")
-                }
+                true => info!(target: log::EVENTS, %node, %member, "the disk of a member is full"),
                 false => info!(target: log::EVENTS, %node, %member, "the disk of a member has room again"),
             },
             Event::BegunAnew { set_aside, under } => {
@@ -101,9 +118,8 @@ impl EventLog {
                 warn!(target: log::EVENTS, %node, whose, days_left, "a certificate ends soon: renew it");
             }
             Event::NotAdmitted { why } => warn!(target: log::EVENTS, %node, why, "this node does not serve"),
-            // Warnings, since no operator has asked for these changes.
-            Event::Decision { what, .. } => warn!(target: log::EVENTS, %node, "this node {what}"),
-            Event::Obstacle { why, .. } => warn!(target: log::EVENTS, %node, "{why}"),
+            Event::Decision { what, .. } => info!(target: log::EVENTS, %node, "this node {what}"),
+            Event::Obstacle { why, .. } => info!(target: log::EVENTS, %node, "{why}"),
             Event::Admitted => info!(target: log::EVENTS, %node, "this node is admitted, and serves"),
             Event::Removed => {
                 warn!(target: log::EVENTS, %node, "this node was removed from its cluster, and serves no more")
@@ -113,8 +129,72 @@ impl EventLog {
     }
 }
 
-/// Returns `true` if a link has ended because one of its ends starts or stops. A peer that stays away is reported as out of reach.
-fn is_orderly(why: &CloseReason) -> bool {
-    let is_reason = |reason: &CloseReason| why == reason || *why == CloseReason::Goodbye(reason.to_string());
-    [CloseReason::Starting, CloseReason::Stopping].iter().any(is_reason)
+/// Returns `true` if an event shows that nodes start, stop, join or leave as intended.
+fn is_orderly_change(event: &Event) -> bool {
+    if let Event::LinkDown { why, .. } = event {
+        let is_reason =
+            |reason: &CloseReason| why == reason || *why == CloseReason::Goodbye(reason.to_string());
+        return [CloseReason::Starting, CloseReason::Stopping, CloseReason::Removed].iter().any(is_reason);
+    }
+    matches!(event, Event::LinkUp { .. } | Event::Decision { .. })
+}
+
+/// The reasons for which links end while nodes come and go, apart from those with details.
+const PASSING: [CloseReason; 9] = [
+    CloseReason::Starting,
+    CloseReason::Stopping,
+    CloseReason::Removed,
+    CloseReason::NotAMember,
+    CloseReason::Unfounded,
+    CloseReason::NotServing,
+    CloseReason::Replaced,
+    CloseReason::Renewed,
+    CloseReason::Silent,
+];
+
+/// Returns `true` if a link has ended because of a wrong configuration, a limit or a faulty peer.
+fn is_mistake(why: &CloseReason, reuses_addresses: bool) -> bool {
+    // The reason of the peer arrives as text.
+    let text = why.to_string();
+    let says = |reason: &CloseReason| text.ends_with(&reason.to_string());
+    if PASSING.iter().any(says) || text.contains("its name is in use") {
+        false
+    } else if says(&CloseReason::OwnName) || text.contains("but the certificate there is that of") {
+        !reuses_addresses
+    } else {
+        !matches!(why, CloseReason::Broken(_)) || text.contains("certificate")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use diskeyval_proto::Incarnation;
+
+    use super::*;
+
+    #[test]
+    fn only_mistakes_make_the_end_of_a_link_a_warning() {
+        let wrong_peer =
+            CloseReason::WrongPeer { wanted: NodeId::new("n1").expect("a name"), found: "n2".into() };
+        for (why, with_fixed_members, with_discovery) in [
+            (CloseReason::Stopping, false, false),
+            (CloseReason::NotAMember, false, false),
+            (CloseReason::Renewed, false, false),
+            (CloseReason::NameInUse { holder: Incarnation(1) }, false, false),
+            (wrong_peer, true, false),
+            (CloseReason::MembersDisagree, true, true),
+            (CloseReason::OtherStorage { on_disk: true }, true, true),
+            (CloseReason::Version { theirs: (1, 1) }, true, true),
+        ] {
+            for why in [CloseReason::Goodbye(why.to_string()), why] {
+                assert_eq!(
+                    (is_mistake(&why, false), is_mistake(&why, true)),
+                    (with_fixed_members, with_discovery),
+                    "{why}"
+                );
+            }
+        }
+        assert!(!is_mistake(&CloseReason::Broken("connection reset".into()), false));
+        assert!(is_mistake(&CloseReason::Broken("the peer refuses our certificate".into()), true));
+    }
 }

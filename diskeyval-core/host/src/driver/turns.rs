@@ -23,6 +23,7 @@ use diskeyval_proto::{
 use tracing::{debug, error, warn};
 
 use crate::driver::memory::MemoryGauge;
+use crate::driver::problem_log;
 use crate::{
     Clock, DroppedWrites, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
     PendingRecordings, Recorders, Requester, StopReason, TimeSource, log,
@@ -184,6 +185,8 @@ pub struct Turns<R> {
     expiry_warnings: ExpiryWarnings,
     /// When to check next whether a certificate expires soon.
     check_expiry_at: Instant,
+    /// When to check next which problems have begun or ended.
+    check_problems_at: Instant,
     recorders: Recorders,
     memory: Option<MemoryGauge>,
 }
@@ -236,6 +239,7 @@ impl<R: Requester> Turns<R> {
             answers: Vec::new(),
             expiry_warnings: ExpiryWarnings::default(),
             check_expiry_at: Instant::ZERO,
+            check_problems_at: Instant::ZERO,
         }
     }
 
@@ -257,7 +261,9 @@ impl<R: Requester> Turns<R> {
 
     /// Returns how long the adapter may wait for something to arrive. `own` is its own next deadline.
     pub fn max_wait(&self, own: Option<Instant>) -> Duration {
-        self.next_turn(own).since(self.time.now())
+        // Heartbeats usually cause enough turns for the check of problems.
+        let check = self.engine.as_node().map(|_| self.check_problems_at + problem_log::INTERVAL);
+        check.into_iter().fold(self.next_turn(own), Instant::min).since(self.time.now())
     }
 
     pub(crate) fn next_turn(&self, own: Option<Instant>) -> Instant {
@@ -430,6 +436,9 @@ impl<R: Requester> Turns<R> {
             let watches: Vec<_> = self.answers.extract_if(.., is_watch).collect();
             self.answers.splice(..0, watches);
         }
+        if self.check_problems_at <= now {
+            self.check_problems(now);
+        }
         self.report(adapter);
         self.ended.drain(..).for_each(|begun| self.latencies.end(&begun, now));
         if self.resume_at.take_if(|at| *at <= now).is_some() {
@@ -446,6 +455,14 @@ impl<R: Requester> Turns<R> {
             end = Some(StopReason::Stopped);
         }
         end
+    }
+
+    #[cold]
+    fn check_problems(&mut self, now: Instant) {
+        self.check_problems_at = now + problem_log::INTERVAL;
+        if let Some(engine) = self.engine.as_node() {
+            self.event_log.check(&engine.status(), now);
+        }
     }
 
     /// Reports to the program: first the published state, then events, then answers, so that a program that has an answer

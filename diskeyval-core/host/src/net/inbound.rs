@@ -112,6 +112,9 @@ impl InboundConnections {
     pub fn refused(&mut self, from: IpAddr, why: String) {
         self.refused += 1;
         let node = &self.node;
+        if is_interrupted_handshake(&why) {
+            return debug!(target: log::INBOUND, %node, %from, why, "a connection has ended early");
+        }
         let known = self.last_refused.as_ref().is_some_and(|(last, text)| *last == from && *text == why);
         if known {
             debug!(target: log::INBOUND, %node, %from, why, "a connection was refused again");
@@ -193,6 +196,12 @@ impl LoggedCounter {
         self.logged = Some((now, self.count));
         Some(others)
     }
+}
+
+/// Returns `true` if an adapter gives this reason for a connection that has ended without a TLS error. A node that stops while it
+/// connects causes that, and so does a check whether the port is open.
+pub(crate) fn is_interrupted_handshake(why: &str) -> bool {
+    why.contains("during the handshake")
 }
 
 #[cfg(test)]

@@ -213,6 +213,10 @@ impl What {
             (What::Status, ClientReply::Status(status)) => {
                 Break(Answer::Status(Box::new(status.unpack()?.pop()?.into())))
             }
+            (What::Status, ClientReply::FullStatus(status)) => {
+                let (supplement, status) = status.unpack()?.pop()?;
+                Break(Answer::Status(Box::new(supplement.add_to(status.into()))))
+            }
             (What::Page(scan, _), reply) => {
                 Break(Answer::Scanned(Ok(Box::new(page(&scan, reply, connection)?))))
             }

@@ -457,6 +457,10 @@ impl Clients {
                     keys: Packed::of(&keys.into_iter().map(Into::into).collect::<Vec<_>>()),
                 }
             }
+            Answer::Status(status) if server.transport.clients.takes_full_status(conn) => {
+                let supplement = crate::types::StatusSupplement::of(&status);
+                ClientReply::FullStatus(Packed::of(&[(supplement, (*status).into())]))
+            }
             Answer::Status(status) => ClientReply::Status(Packed::of(&[(*status).into()])),
             _ => return Err(Failure::Unknown),
         })

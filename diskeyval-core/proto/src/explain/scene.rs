@@ -22,7 +22,7 @@ pub(super) struct Scene<'s> {
 
 pub(super) struct Member<'s> {
     pub(super) id: &'s NodeId,
-    part: Part,
+    pub(super) part: Part,
     pub(super) seat: Option<Incarnation>,
     pub(super) view: Option<&'s Status>,
     /// Admitted and running, according to its own status or, without one, to a node that is connected to it.
@@ -73,6 +73,20 @@ pub(super) fn is_at_work(view: &Status) -> bool {
     }
 }
 
+/// Returns `true` if a node serves requests while there is a leader.
+pub(super) fn serves(view: &Status) -> bool {
+    matches!(view.standing, Standing::Member | Standing::Learner | Standing::Observer)
+}
+
+/// Returns `true` if a node connects to all members, so that a missing connection is a problem. An observer connects to one.
+pub(super) fn has_links(view: &Status) -> bool {
+    is_at_work(view) && view.standing != Standing::Observer
+}
+
+fn is_only_observed(views: &[&Status]) -> bool {
+    views.iter().any(|view| is_at_work(view)) && !views.iter().any(|view| has_links(view))
+}
+
 impl<'s> Scene<'s> {
     /// Sorts the statuses and reports contradictions between them. Returns `None` if there is no status.
     pub(super) fn of(statuses: &'s [Status]) -> Option<(Scene<'s>, Vec<Finding>)> {
@@ -87,7 +101,7 @@ impl<'s> Scene<'s> {
         let telling = views.iter().filter(|view| view.standing != Standing::Stopping);
         let source = telling.max_by_key(|view| {
             let log = (view.last_term, view.last_index, view.commit_index);
-            (is_at_work(view), view.cluster_id.is_some(), log, view.members.len())
+            (is_at_work(view), view.cluster_id.is_some(), has_links(view), log, view.members.len())
         });
         let voters = source.iter().flat_map(|view| &view.members).filter(|member| member.part.votes());
         let mut members: Vec<&MemberStatus> = voters.collect();
@@ -113,6 +127,11 @@ impl<'s> Scene<'s> {
         find(&self.views, id)
     }
 
+    /// Returns `true` if only observers report on the cluster. They do not know which members are up.
+    pub(super) fn is_only_observed(&self) -> bool {
+        is_only_observed(&self.views)
+    }
+
     pub(super) fn names(&self) -> Vec<NodeId> {
         self.views.iter().map(|view| view.node_id.clone()).collect()
     }
@@ -129,15 +148,19 @@ impl<'s> Scene<'s> {
 
     /// Counts the members that are up and fit.
     pub(super) fn share(&self, fits: impl Fn(&Member<'s>) -> bool) -> Share {
-        let share = |others: Part| {
+        let [old, new] = self.shares(fits);
+        let lacks = |share: &Share| share.needed.saturating_sub(share.counted);
+        if lacks(&old) > lacks(&new) { old } else { new }
+    }
+
+    /// Counts the members that are up and fit, among the old voters and among the new ones.
+    pub(super) fn shares(&self, fits: impl Fn(&Member<'s>) -> bool) -> [Share; 2] {
+        [Part::Coming, Part::Going].map(|others| {
             let voters = || self.members.iter().filter(move |member| member.part != others);
             let members = voters().count();
             let counted = voters().filter(|member| member.up && fits(member)).count();
             Share { counted, members, needed: members / 2 + 1, others }
-        };
-        let (old, new) = (share(Part::Coming), share(Part::Going));
-        let lacks = |share: &Share| share.needed.saturating_sub(share.counted);
-        if lacks(&old) > lacks(&new) { old } else { new }
+        })
     }
 
     /// Counts the members that a node reaches, with itself.
@@ -145,7 +168,7 @@ impl<'s> Scene<'s> {
         self.share(|member| self.reaches(view, member))
     }
 
-    fn reaches(&self, view: &Status, member: &Member<'_>) -> bool {
+    pub(super) fn reaches(&self, view: &Status, member: &Member<'_>) -> bool {
         let itself = *member.id == view.node_id;
         let mutual = || hears(view, member.id) && member.view.is_none_or(|other| hears(other, &view.node_id));
         member.up && (itself || mutual())
@@ -244,6 +267,9 @@ fn one_for_each<'s>(
 }
 
 fn is_up(seat: &Member<'_>, views: &[&Status], founded: bool) -> bool {
+    if seat.view.is_none() && is_only_observed(views) {
+        return true;
+    }
     if founded && seat.seat.is_none() {
         return false;
     }

@@ -1,6 +1,7 @@
 //! Changes a healthy cluster of three in one way after the other, and checks the explanations.
 
 mod one;
+mod problems;
 mod properties;
 mod several;
 
@@ -10,7 +11,7 @@ use alloc::vec;
 use super::*;
 use crate::internal::fixtures::{NAMES, life, node};
 use crate::testkit::id;
-use crate::types::{MemberStatus, Part};
+use crate::types::{ClusterId, Incarnation, MemberStatus, Part};
 
 const REFUSED: &str = "connection refused";
 const SILENT: &str = "no answer";
@@ -124,12 +125,12 @@ fn the_least_quota_is_a_warning_at_80_percent_and_a_problem_at_95() {
         (
             |all| fill(all, 800),
             "there is a leader, node-1, in term 7, and nothing is wrong; the keys take 80 % of the quota of node-3 (800 of 1000 \
-             bytes), at which writes are refused as out of memory: delete keys, or give node-3 more memory",
+             bytes), and writes that do not fit are refused as out of memory: delete keys, or give node-3 more memory",
         ),
         (
             |all| fill(all, 950),
-            "there is a leader, node-1, in term 7; the keys take 95 % of the quota of node-3 (950 of 1000 bytes), at which writes \
-             are refused as out of memory: delete keys, or give node-3 more memory",
+            "there is a leader, node-1, in term 7; the keys take 95 % of the quota of node-3 (950 of 1000 bytes), and writes that do \
+             not fit are refused as out of memory: delete keys, or give node-3 more memory",
         ),
     ]);
 }

@@ -166,9 +166,19 @@ impl fmt::Display for Finding {
             }
             Finding::NearQuota { node, used, quota } => write!(
                 f,
-                "the keys take {} % of the quota of {node} ({used} of {quota} bytes), at which writes are refused as out of memory: \
-                 delete keys, or give {node} more memory",
+                "the keys take {} % of the quota of {node} ({used} of {quota} bytes), and writes that do not fit are refused as out of \
+                 memory: delete keys, or give {node} more memory",
                 super::quota::percent(*used, *quota)
+            ),
+            Finding::OtherCluster { why, .. } | Finding::DiscoveryObstacle { why, .. } => f.write_str(why),
+            Finding::TooFewVoters { voters, wanted } => {
+                write!(f, "the cluster has {voters} of {wanted} voters: start more replicas")
+            }
+            Finding::MajorityInZone { zone, nodes, voters } => write!(
+                f,
+                "the zone {zone} has {} of {voters} voters ({}), so its loss would stop the cluster: run replicas in three zones or more",
+                nodes.len(),
+                commas(nodes)
             ),
             Finding::SlowVoters { node, voters, took, election_timeout } => write!(
                 f,
@@ -204,7 +214,7 @@ fn unheard(
 }
 
 /// Joins names: `a`, `a and b`, `a, b and c`.
-fn and(names: &[impl ToString]) -> String {
+pub(super) fn and(names: &[impl ToString]) -> String {
     let names: Vec<String> = names.iter().map(ToString::to_string).collect();
     match names.split_last() {
         None => "nobody".into(),

@@ -14,7 +14,8 @@ use crate::bounded::bounded;
 use crate::io::Read;
 use crate::types::{
     BatchResult, Cause, ClientKey, ClusterId, Index, KeyRange, LeaseId, Lookup, MAX_KNOWN, Member,
-    MemberStatus, NodeId, Position, RevisionAges, Status, StoredStatus, Term, Update, Versioned,
+    MemberStatus, NodeId, Position, RevisionAges, Status, StatusSupplement, StoredStatus, Term, Update,
+    Versioned,
 };
 
 /// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, and 0.1.3 version 4.
@@ -34,6 +35,9 @@ pub(crate) const QUOTAS: u16 = 4;
 
 /// From this version on, a node answers the question for its status.
 pub(crate) const STATUS: u16 = 4;
+
+/// From this version on, that answer is a `FullStatus`.
+pub(crate) const FULL_STATUS: u16 = 5;
 
 /// From this version on, a node serves observers, and an observer names the members to a client.
 pub(crate) const OBSERVERS: u16 = 5;
@@ -108,6 +112,7 @@ impl ClientMessage {
                 ClientReply::Page { pairs, .. } => pairs.bytes.len(),
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
                 ClientReply::Status(status) => status.bytes.len(),
+                ClientReply::FullStatus(status) => status.bytes.len(),
                 ClientReply::Keys { keys, .. } => keys.bytes.len(),
                 ClientReply::Gap(_) => 0,
             },
@@ -176,6 +181,8 @@ pub(crate) enum ClientReply {
         revision: u64,
         keys: Packed<FoundKey>,
     },
+    /// A list of one.
+    FullStatus(Packed<(StatusSupplement, NodeStatus)>),
 }
 
 #[derive(Serialize, Deserialize)]

@@ -166,6 +166,11 @@ impl ClientLinks {
         self.links.get(&conn).is_some_and(|link| link.version >= QUOTAS)
     }
 
+    /// Returns `true` if the client understands a status with zones and discovery.
+    pub(crate) fn takes_full_status(&self, conn: ConnId) -> bool {
+        self.links.get(&conn).is_some_and(|link| link.version >= super::client_wire::FULL_STATUS)
+    }
+
     /// Returns the bytes of the answers that clients have not read. The time grows with the number of clients.
     pub(crate) fn unread_bytes(&self) -> usize {
         self.links.values().filter(|link| link.feed.is_none()).map(|link| link.waiting + link.unsent).sum()

@@ -5,6 +5,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::{Instant, NodeId, millis};
 
 /// The upper bounds of a histogram, in microseconds.
@@ -79,7 +81,7 @@ pub struct Latencies {
 }
 
 /// What a node has lately found too slow for its election timeout.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct SlowDisks {
     pub(crate) election_timeout: Duration,
     /// The time of its own fsync.
@@ -88,15 +90,25 @@ pub(crate) struct SlowDisks {
     pub(crate) peers: Vec<(NodeId, Duration)>,
 }
 
+const SLOW_FSYNC: &str = "an fsync takes";
+
+/// A longer election timeout is no remedy for an fsync that takes this long.
+const HUNG: Duration = Duration::from_secs(5);
+
 impl SlowDisks {
     /// Returns the problem of the node's own disk, and what to do.
     pub(crate) fn trouble(&self) -> Option<String> {
         let (fsync, timeout) = (self.fsync?, self.election_timeout);
-        let remedy = slow_disk_remedy(fsync, timeout);
-        Some(format!(
-            "an fsync takes {} ms on the disk of this node, too long for the election timeout: {remedy}",
-            millis(fsync)
-        ))
+        let verdict = match fsync >= HUNG.max(timeout * 4) {
+            true => "which hangs: check the disk, or move this node to another machine".into(),
+            false => format!("too long for the election timeout: {}", slow_disk_remedy(fsync, timeout)),
+        };
+        Some(format!("{SLOW_FSYNC} {} ms on the disk of this node, {verdict}", millis(fsync)))
+    }
+
+    /// Returns `true` if this [`trouble`](super::Status::trouble) is about a slow or hung disk.
+    pub(crate) fn is_trouble(trouble: &str) -> bool {
+        trouble.starts_with(SLOW_FSYNC)
     }
 }
 

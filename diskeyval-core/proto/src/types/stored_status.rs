@@ -9,8 +9,8 @@ use core::time::Duration;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::types::{
-    Certificates, ClusterId, Incarnation, Index, Latencies, MemberStatus, NodeId, Part, RevisionAges,
-    RoleName, Standing, Status, Term,
+    Certificates, ClusterId, DiscoveryStatus, Incarnation, Index, Latencies, MemberStatus, NodeId, Part,
+    RevisionAges, RoleName, SlowDisks, Standing, Status, Term,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -50,7 +50,7 @@ pub(crate) struct StoredStatus {
     #[serde(skip)]
     redis_certificates: Vec<crate::types::CertificateStatus>,
     #[serde(skip)]
-    discovery: Option<crate::types::DiscoveryStatus>,
+    discovery: Option<DiscoveryStatus>,
     #[serde(skip)]
     latencies: Box<Latencies>,
     #[serde(skip)]
@@ -126,4 +126,43 @@ fn write_members<S: Serializer>(members: &[MemberStatus], serializer: S) -> Resu
 
 fn read_members<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<MemberStatus>, D::Error> {
     Ok(Vec::<Listed>::deserialize(deserializer)?.into_iter().map(|member| member.0).collect())
+}
+
+/// What a client needs beyond [`StoredStatus`] to find the same problems as its node.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct StatusSupplement {
+    /// In the order of the members.
+    zones: Vec<Option<String>>,
+    discovery: Option<Discovered>,
+    slow: SlowDisks,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Discovered(#[serde(with = "StoredDiscovery")] DiscoveryStatus);
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "DiscoveryStatus")]
+struct StoredDiscovery {
+    addresses: Vec<String>,
+    decisions: Vec<String>,
+    obstacles: Vec<String>,
+    voters: usize,
+    other_cluster: Option<String>,
+}
+
+impl StatusSupplement {
+    pub(crate) fn of(status: &Status) -> StatusSupplement {
+        StatusSupplement {
+            zones: status.members.iter().map(|member| member.zone.clone()).collect(),
+            discovery: status.discovery.clone().map(Discovered),
+            slow: status.latencies.slow.clone(),
+        }
+    }
+
+    pub(crate) fn add_to(self, mut status: Status) -> Status {
+        status.members.iter_mut().zip(self.zones).for_each(|(member, zone)| member.zone = zone);
+        status.discovery = self.discovery.map(|discovered| discovered.0);
+        status.latencies.slow = self.slow;
+        status
+    }
 }

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
-use diskeyval_proto::internal::{BUCKETS, Measured, StatusExt};
+use diskeyval_proto::internal::{BUCKETS, Measured, ProblemKind, StatusExt};
 use diskeyval_proto::{Metrics, Part, RoleName, Standing, Status};
+
+use crate::command::Verdict;
 
 /// Returns status and counters of a node as [OpenMetrics](https://prometheus.io/docs/specs/om/open_metrics_spec/) 1.0
 /// text. Counters are called `diskeyval_…_total`. Send it as `application/openmetrics-text; version=1.0.0;
@@ -36,6 +38,7 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
         text.counter(name, help, value);
     }
     node(status, &mut text);
+    verdict(status, &mut text);
     members(status, &mut text);
     certificates(status, &mut text);
     latencies(status, &mut text);
@@ -51,7 +54,8 @@ fn node(status: &Status, text: &mut Text) {
     text.gauge("build_version", "1, with the version of this node as a label.", [(version, 1)]);
     let admitted = matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer);
     for (name, help, value) in [
-        ("admitted", "1 if this node is an admitted member, which serves requests.", admitted),
+        ("admitted", "1 if this node serves requests, as an admitted member or as an observer.", admitted),
+        ("observer", "1 if this node serves through a member.", status.standing == Standing::Observer),
         ("voter", "1 if this node is an admitted voter.", status.standing == Standing::Member),
         ("leader", "1 if this node leads.", status.role == RoleName::Leader),
         ("leader_known", "1 if this node knows a leader.", status.leader.is_some()),
@@ -107,6 +111,22 @@ fn node(status: &Status, text: &mut Text) {
     }
 }
 
+/// Writes the problems that `health` lists. Each kind has a value, so that its series does not come and go.
+fn verdict(status: &Status, text: &mut Text) {
+    let Verdict { problems, tolerated_failures, .. } = Verdict::of(status);
+    let count = |kind: &ProblemKind| problems.iter().filter(|problem| problem.kind == *kind).count();
+    text.gauge(
+        "problems",
+        "Number of problems of this kind that `health` lists.",
+        ProblemKind::ALL.iter().map(|kind| (label("kind", &kind.name()), count(kind))),
+    );
+    text.gauge(
+        "tolerated_failures",
+        "Number of further voters that can fail before the cluster stops. Only on admitted members.",
+        tolerated_failures.map(|failures| ("", failures)),
+    );
+}
+
 /// Writes what a node knows of the members, with itself.
 fn members(status: &Status, text: &mut Text) {
     let members = || status.members.iter().filter(|member| member.part != Part::Stranger);
@@ -118,8 +138,10 @@ fn members(status: &Status, text: &mut Text) {
     );
     text.gauge(
         "member_linked",
-        "1 if this node is connected to the member.",
-        members().map(|member| (label(&member.node_id), u8::from(member.linked))),
+        "1 if this node is connected to the member. An observer lists only the member that it uses.",
+        members()
+            .filter(|member| member.linked || status.standing != Standing::Observer)
+            .map(|member| (label(&member.node_id), u8::from(member.linked))),
     );
     text.gauge(
         "member_disk_full",

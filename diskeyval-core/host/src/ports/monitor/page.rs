@@ -2,9 +2,9 @@
 
 use std::fmt::Display;
 
-use diskeyval_proto::{CertificateStatus, MemberStatus, Metrics, Part, Status};
+use diskeyval_proto::{CertificateStatus, MemberStatus, Metrics, Part, Standing, Status};
 
-use crate::command::problems;
+use crate::command::Verdict;
 
 /// The page, with markers for its title, its content and the certificates. Its script loads the page again and again, and draws
 /// curves from the counters in it.
@@ -13,19 +13,22 @@ const PAGE: &str = include_str!("page.html");
 /// Returns the page of a node.
 pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
     let own = escape(&status.node_id);
-    let leader = match &status.leader {
-        Some(leader) if *leader == status.node_id => format!("{own} leads"),
-        Some(leader) => format!("{} leads", escape(leader)),
-        None => "No leader".into(),
-    };
+    let verdict = Verdict::of(status);
+    let leader =
+        status.leader.as_ref().map_or("No leader".into(), |leader| format!("{} leads", escape(leader)));
+    let tolerance = verdict.tolerance().map(|tolerance| format!(", and {tolerance}")).unwrap_or_default();
+    let observes =
+        if status.standing == Standing::Observer { ", an observer: it serves through a member" } else { "" };
     let members = status.members.iter().filter(|member| member.part != Part::Stranger);
     let members: String = members.map(|member| self::member(status, member)).collect();
     let content = format!(
         "<main data-writes={writes} data-reads={reads}>\
-         <p class=note>diskeyval node {own}</p>\
-         <h1>{leader}</h1>\
-         <p>Term {term}, {keys}, {log} of log</p>\
+         <p class=note>diskeyval node {own}{observes}</p>\
+         <h1 class={word}>{word}</h1>\
+         <p>{leader} in term {term}{tolerance}</p>\
          {findings}\
+         <p>{keys}, {log} of log</p>\
+         {quota}\
          <h2>Members</h2>\
          <table><tr><th>Node<th>Role<th>Version<th>Lag</tr>{members}</table></main>",
         writes = metrics.commits_applied,
@@ -34,7 +37,9 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
         keys =
             if status.keys == 1 { "1 key".into() } else { format!("{} keys", grouped(status.keys as u64)) },
         log = size(status.log_bytes as u64),
-        findings = findings(status),
+        word = verdict.word,
+        findings = findings(&verdict),
+        quota = quota(status),
     );
     fill(&own, &content, &certificates(status))
 }
@@ -59,13 +64,25 @@ fn fill(title: &str, content: &str, certificates: &str) -> String {
 }
 
 /// Lists the problems, or says that there is none.
-fn findings(status: &Status) -> String {
+fn findings(verdict: &Verdict) -> String {
     let problems: String =
-        problems(status).iter().map(|problem| format!("<li>{}", escape(problem))).collect();
-    match (problems.as_str(), &status.leader) {
-        ("", Some(_)) => "<ul class=findings><li class=fine>nothing is wrong</ul>".into(),
+        verdict.problems.iter().map(|problem| format!("<li>{}", escape(&problem.text))).collect();
+    match problems.as_str() {
+        "" => "<ul class=findings><li class=fine>nothing is wrong</ul>".into(),
         _ => format!("<ul class=findings>{problems}</ul>"),
     }
+}
+
+/// Shows how much of the quota the keys take, if there is one.
+fn quota(status: &Status) -> String {
+    let Some((quota, _)) = status.quota() else { return String::new() };
+    let used = status.state_bytes;
+    format!(
+        "<p><label>The keys take {} of the quota of {}<meter value={used} max={quota} high={} optimum=0></meter></label></p>",
+        size(used as u64),
+        size(quota as u64),
+        quota / 5 * 4
+    )
 }
 
 #[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
@@ -87,7 +104,8 @@ fn member(status: &Status, member: &MemberStatus) -> String {
             Some(lag) => format!("{} entries", grouped(lag)),
         };
     let mut troubles = Vec::new();
-    if !member.linked {
+    // An observer connects to one member only.
+    if !member.linked && status.standing != Standing::Observer {
         troubles.push("not connected".to_string());
     }
     troubles.extend(member.trouble.clone());
@@ -107,10 +125,16 @@ fn certificates(status: &Status) -> String {
     let ca = known.ca.iter().map(|one| ("CA", one));
     let peers = known.peers.iter().map(|one| ("peer", one));
     let redis = status.redis_certificates.iter().map(|one| ("Redis port", one));
-    let rows: String =
-        own.chain(ca).chain(peers).chain(redis).map(|(kind, one)| certificate(kind, one)).collect();
+    let expiring = own.chain(ca).chain(peers).chain(redis).filter(|(_, one)| one.days_left < FOR_EVER_DAYS);
+    let rows: String = expiring.map(|(kind, one)| certificate(kind, one)).collect();
+    if rows.is_empty() {
+        return rows;
+    }
     format!("<h2>Certificates</h2><table><tr><th>Name<th>Of<th>Left</tr>{rows}</table>")
 }
+
+/// A certificate with so many days does not expire, as those of a secret.
+const FOR_EVER_DAYS: i64 = 365_000;
 
 /// The days from which a certificate should be renewed.
 const RENEWAL_DAYS: i64 = 30;

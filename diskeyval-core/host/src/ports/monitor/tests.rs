@@ -268,3 +268,38 @@ fn the_page_reports_problems_and_not_the_usual_lag_under_load() {
     let page = said(&status);
     assert!(page.contains("No leader") && page.contains("1 of 2 members within reach"), "{page}");
 }
+
+#[test]
+fn the_page_and_the_gauges_have_the_verdict_and_the_tolerance() {
+    let shown = |status: &Status, parts: &[&str]| {
+        let all = page::page(status, &Metrics::default()) + &openmetrics(status, &Metrics::default());
+        parts.iter().for_each(|part| assert!(all.contains(part), "{part}: {all}"));
+        all
+    };
+    let mut status = diskeyval_proto::internal::fixtures::node(2);
+    status.members[0].quota_bytes = Some(1000);
+    shown(
+        &status,
+        &[">healthy</h1>", "tolerates 1 failure", "{kind=\"quota_full\"} 0\n", "_tolerated_failures 1\n"],
+    );
+    (status.state_bytes, status.members[2].linked) = (990, false);
+    shown(
+        &status,
+        &[">degraded</h1>", "tolerates no failure", "value=990 max=1000", "_tolerated_failures 0\n"],
+    );
+    shown(&status, &["{kind=\"quota_full\"} 1\n", "{kind=\"member_down\"} 1\n"]);
+
+    (status.state_bytes, status.standing) = (0, diskeyval_proto::Standing::Observer);
+    let all = shown(&status, &[">healthy</h1>", "an observer", "diskeyval_observer 1\n"]);
+    for part in ["tolerate", ">not connected", "member_linked{member=\"node-3\"}"] {
+        assert!(!all.contains(part), "{part}: {all}");
+    }
+}
+
+#[test]
+fn the_page_leaves_out_certificates_that_do_not_expire() {
+    let own = CertificateStatus { name: "n1".into(), not_after: u64::MAX, days_left: 2_912_080 };
+    let mut status = status();
+    status.certificates = Some(Certificates { ca: vec![own.clone()], own, peers: Vec::new() });
+    assert!(!page::page(&status, &Metrics::default()).contains("<h2>Certificates"));
+}

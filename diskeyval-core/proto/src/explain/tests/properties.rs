@@ -99,6 +99,9 @@ proptest! {
         let explanation = explain(&statuses);
         prop_assert!(!explanation.findings.is_empty());
         prop_assert!(explanation.findings.iter().all(|finding| !finding.to_string().is_empty()));
+        for status in statuses.iter().filter(|status| (status.leader.is_none() && !leads(status)) || !scene::serves(status)) {
+            prop_assert!(!crate::explain::problems::problems(status).is_empty());
+        }
         let mut turned = statuses.clone();
         turned.reverse();
         prop_assert_eq!(&explain(&turned), &explanation);

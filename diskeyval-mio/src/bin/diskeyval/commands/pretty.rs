@@ -65,8 +65,10 @@ fn status(status: &Value) -> String {
         status["lastApplied"],
         memory(status).unwrap_or_default()
     );
+    // The verdict of an older node lacks the obstacles.
     let obstacles =
-        items(&status["discovery"]["obstacles"]).iter().map(|why| format!("Discovery: {}", cell(why)));
+        items(&status["discovery"]["obstacles"]).iter().filter(|_| status.get("problems").is_none());
+    let obstacles = obstacles.map(|why| format!("Discovery: {}", cell(why)));
     let notes: String =
         std::iter::once(facts).chain(obstacles).map(|line| text::one_line(&line) + "\n").collect();
     format!("{}\n\n{}\n{notes}", text::one_line(&cell(verdict)), members(&status["members"], status))
@@ -85,6 +87,11 @@ fn members(members: &Value, status: &Value) -> String {
             _ if member["nodeId"] == status["leader"] => "leader",
             Some("coming") => "new voter",
             Some("going") => "leaving voter",
+            Some("stranger")
+                if member["nodeId"] == status["nodeId"] && status["standing"]["is"] == "observer" =>
+            {
+                "observer"
+            }
             Some("stranger") => "no member",
             other => other.unwrap_or_default(),
         };
@@ -104,15 +111,21 @@ fn members(members: &Value, status: &Value) -> String {
 }
 
 fn trouble(member: &Value, status: &Value) -> String {
+    // An observer connects to one member, and knows nothing of the others. Other nodes give a reason for each missing link.
+    let is_unknown = member["linked"] == false && member["trouble"].is_null();
     let troubles = [
-        (member["linked"] == false).then(|| "not connected".to_owned()),
+        (member["linked"] == false && !is_unknown).then(|| "not connected".to_owned()),
         member["trouble"].as_str().map(str::to_owned),
         (member["diskFull"] == true).then(|| "disk full".to_owned()),
         member["snapshotBytes"].as_u64().map(|bytes| format!("has {} of a snapshot", size(bytes))),
         status["trouble"].as_str().filter(|_| member["nodeId"] == status["nodeId"]).map(str::to_owned),
     ];
     let troubles: Vec<String> = troubles.into_iter().flatten().collect();
-    if troubles.is_empty() { "none".to_owned() } else { troubles.join("; ") }
+    match (troubles.is_empty(), is_unknown) {
+        (true, true) => "?".to_owned(),
+        (true, false) => "none".to_owned(),
+        (false, _) => troubles.join("; "),
+    }
 }
 
 fn locks(locks: &Value) -> String {
@@ -176,5 +189,21 @@ mod tests {
             As n1 sees it: 1 key, revision 9.\n";
         assert_eq!(render(b"status", answer).as_deref(), Some(expected));
         assert_eq!(render(b"status", b"refused: the node stops\n"), None);
+    }
+
+    #[test]
+    fn an_observer_does_not_call_members_disconnected() {
+        let answer = br#"{"nodeId":"n9","standing":{"is":"observer"},"leader":"n1","lastApplied":9,"keys":1,"health":"degraded: why",
+            "problems":[{"kind":"discovery","text":"why"}],"discovery":{"obstacles":["why"]},"members":[
+            {"nodeId":"n1","part":"voter","address":"a:1","linked":false,"trouble":null},
+            {"nodeId":"n2","part":"voter","address":"b:1","linked":true,"trouble":null},
+            {"nodeId":"n9","part":"stranger","address":"c:1","linked":true,"trouble":null}]}"#;
+        let expected = "degraded: why\n\n\
+            NODE  ROLE      VERSION  LAG  ADDRESS  TROUBLE\n\
+            n1    leader    ?        ?    a:1      ?\n\
+            n2    voter     ?        ?    b:1      none\n\
+            n9    observer  ?        ?    c:1      none\n\n\
+            As n9 sees it: 1 key, revision 9.\n";
+        assert_eq!(render(b"status", answer).as_deref(), Some(expected));
     }
 }
