@@ -142,15 +142,22 @@ fn discovery_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure
         config.discovery.get_or_insert(given.clone()).names = given.names.clone();
     }
     let Some(discovery) = &mut config.discovery else {
-        let is_given = args.voters.is_some() || args.replace_after_ms.is_some() || args.no_founding;
-        return if is_given {
-            Err(Failure::input("--voters, --replace-after-ms and --no-founding need --discover"))
-        } else {
-            Ok(())
-        };
+        let given = [
+            ("voters", args.voters.is_some()),
+            ("replace-after-ms", args.replace_after_ms.is_some()),
+            ("zone", args.zone.is_some()),
+            ("temporary", args.temporary),
+            ("handover-ms", args.handover_ms.is_some()),
+            ("no-founding", args.no_founding),
+        ];
+        let lacks = |(option, _)| Err(Failure::input(format!("--{option} needs --discover HOST:PORT")));
+        return given.into_iter().find(|(_, is_given)| *is_given).map_or(Ok(()), lacks);
     };
     discovery.voters = args.voters.unwrap_or(discovery.voters);
     discovery.replace_after = args.replace_after_ms.map_or(discovery.replace_after, Duration::from_millis);
+    discovery.handover = args.handover_ms.map_or(discovery.handover, Duration::from_millis);
+    discovery.zone = args.zone.clone().or(discovery.zone.take());
+    discovery.temporary |= args.temporary;
     config.join |= args.no_founding;
     Ok(())
 }
@@ -243,4 +250,40 @@ pub(crate) fn text_of(path: &Path) -> Result<String, Failure> {
     let text =
         path.to_str().ok_or_else(|| Failure::input(format!("{} is a name that is no text", path.display())));
     text.map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::args::{Args, Command};
+
+    fn assembled(options: &str) -> Result<Config, String> {
+        let words = format!("diskeyval node --secret-file secret {options}");
+        let Command::Node(args) = Args::parse_from(words.split(' ')).command else { panic!("{words}") };
+        assemble(&args).map_err(|failure| format!("{failure:?}"))
+    }
+
+    #[test]
+    fn options_of_discovery_override_the_file_and_need_a_name() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let json = r#"{"nodeId": "auto", "discovery": {"names": ["app:1"], "zone": "a", "temporary": true, "handoverMs": 4000}}"#;
+        std::fs::write(&file, json).expect("a file");
+        let from_file = format!("--config {}", file.path().display());
+        for (options, zone, temporary, seconds) in [
+            ("--discover app:1", None, false, 10),
+            ("--discover app:1 --zone b --temporary --handover-ms 20000", Some("b"), true, 20),
+            (&from_file, Some("a"), true, 4),
+            (&format!("{from_file} --zone b"), Some("b"), true, 4),
+        ] {
+            let found = assembled(options).expect(options).discovery.expect(options);
+            assert_eq!(
+                (found.zone.as_deref(), found.temporary, found.handover.as_secs()),
+                (zone, temporary, seconds)
+            );
+        }
+        let error = assembled("--id n1 --listen 127.0.0.1:1 --zone a").expect_err("no discovery");
+        assert!(error.contains("--zone needs --discover"), "{error}");
+    }
 }

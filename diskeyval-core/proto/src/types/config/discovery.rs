@@ -138,4 +138,19 @@ impl Config {
         let port = discovery.names.first().map_or(0, Address::port);
         Ok(Config { discovery: Some(discovery), ..Config::new(Discovery::DRAWN_ID)?.listen("::", port) })
     }
+
+    /// Sets the failure domain of this replica ([`Discovery::zone`]). Does nothing unless `discovery` is set.
+    #[must_use]
+    pub fn zone(mut self, zone: &str) -> Config {
+        self.discovery.iter_mut().for_each(|discovery| discovery.zone = Some(zone.to_string()));
+        self
+    }
+
+    /// Declares that the directory does not outlive this replica ([`Discovery::temporary`]). Does nothing unless `discovery` is set.
+    #[doc(alias = "ephemeral")]
+    #[must_use]
+    pub fn temporary(mut self) -> Config {
+        self.discovery.iter_mut().for_each(|discovery| discovery.temporary = true);
+        self
+    }
 }

@@ -7,6 +7,7 @@ use core::fmt::Display;
 use core::str::FromStr;
 use core::time::Duration;
 
+use super::discovery::is_zone;
 use super::{Address, ClientAccess, Config, Persistence, Redis, Secret, TlsFiles};
 use crate::types::{ConfigError, Member, NodeId};
 
@@ -19,7 +20,22 @@ fn bad(name: &str, why: impl Display) -> ConfigError {
     ConfigError::BadVariable { name: format!("{PREFIX}{name}"), why: why.to_string() }
 }
 
+/// Returns the value of a switch, or `None` if the text is none.
+fn switch_of(text: &str) -> Option<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "true" | "1" | "yes" => Some(true),
+        "false" | "0" | "no" => Some(false),
+        _ => None,
+    }
+}
+
 impl Variables {
+    fn switch(&self, name: &str) -> Result<bool, ConfigError> {
+        self.0
+            .get(name)
+            .map_or(Ok(false), |text| switch_of(text).ok_or_else(|| bad(name, "give `true` or `false`")))
+    }
+
     fn text(&self, name: &str) -> Option<String> {
         self.0.get(name).cloned()
     }
@@ -65,22 +81,28 @@ impl Variables {
             Some(discovery) => {
                 discovery.voters = self.number("VOTERS")?.unwrap_or(discovery.voters);
                 self.time("REPLACE_AFTER_MS", &mut discovery.replace_after)?;
+                self.time("HANDOVER_MS", &mut discovery.handover)?;
+                discovery.temporary = self.switch("TEMPORARY")?;
+                discovery.zone = self.text("ZONE");
+                if !discovery.zone.as_deref().is_none_or(is_zone) {
+                    return Err(bad("ZONE", "give 1 to 63 letters, digits, `.`, `_` or `-`"));
+                }
             }
             None if self.0.contains_key("VOTERS") => {
                 return Err(bad("VOTERS", "it needs DISKEYVAL_DISCOVER"));
             }
             None => {}
         }
-        for name in
-            ["PEER", "JOIN"].into_iter().filter(|name| self.text(name).is_some_and(|text| text != "true"))
-        {
+        // `JOIN` is a switch, or a list of members.
+        let is_list = |name: &&str| self.0.get(*name).is_some_and(|text| switch_of(text).is_none());
+        for name in ["PEER", "JOIN"].into_iter().filter(is_list) {
             for member in self.list::<Member>(name) {
                 let Member { node, address } = member?;
                 let address = address.ok_or_else(|| bad(name, "give ID=HOST:PORT"))?;
                 config = config.peer(node.as_str(), address.host(), address.port())?;
             }
         }
-        config.join = self.0.contains_key("JOIN");
+        config.join = self.0.get("JOIN").is_some_and(|text| switch_of(text).unwrap_or(true));
         config.cluster = self.text("CLUSTER").unwrap_or(config.cluster);
         Ok(config)
     }
@@ -202,11 +224,31 @@ mod tests {
     }
 
     #[test]
+    fn variables_and_methods_give_the_same_zone_and_kind_of_directory() {
+        let config = read(
+            "DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_ZONE=eu-1a\nDISKEYVAL_TEMPORARY=True\nDISKEYVAL_HANDOVER_MS=25000\nDISKEYVAL_JOIN=false",
+        )
+        .expect("good variables");
+        let mut expected = Config::discover("app:1")
+            .expect("a name")
+            .zone("eu-1a")
+            .temporary()
+            .discovery
+            .expect("it has one");
+        assert!(expected.temporary && expected.zone.is_some());
+        expected.handover = Duration::from_secs(25);
+        assert_eq!((config.discovery, config.join), (Some(expected), false));
+        assert!(Config::new("n1").expect("a name").zone("eu-1a").temporary().validate().is_ok());
+    }
+
+    #[test]
     fn an_error_names_its_variable_and_no_secret() {
         for (lines, name) in [
             ("", "DISKEYVAL_DISCOVER"),
             ("DISKEYVAL_DISCOVER=app", "DISKEYVAL_DISCOVER"),
             ("DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_VOTERS=three", "DISKEYVAL_VOTERS"),
+            ("DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_ZONE=eu west", "DISKEYVAL_ZONE"),
+            ("DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_TEMPORARY=perhaps", "DISKEYVAL_TEMPORARY"),
             ("DISKEYVAL_ID=a\nDISKEYVAL_PEER=b", "DISKEYVAL_PEER"),
             ("DISKEYVAL_ID=a\nDISKEYVAL_SECRET=hidden\nDISKEYVAL_SECRET_FILE=file", "DISKEYVAL_SECRET"),
         ] {

@@ -54,6 +54,18 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "MS")]
     pub(crate) replace_after_ms: Option<u64>,
 
+    /// With --discover: the failure domain of this replica, such as an availability zone. The voters are spread over the zones
+    #[arg(long, value_name = "NAME")]
+    pub(crate) zone: Option<String>,
+
+    /// With --discover: the directory does not outlive this replica, so the replica leaves the cluster when it ends
+    #[arg(long)]
+    pub(crate) temporary: bool,
+
+    /// With --discover: how long a replica that ends may wait for a successor, in milliseconds [default: 10000]
+    #[arg(long, value_name = "MS")]
+    pub(crate) handover_ms: Option<u64>,
+
     /// With --discover: never found a cluster, only join one
     #[arg(long)]
     pub(crate) no_founding: bool,

@@ -44,7 +44,7 @@ pub(super) fn add(
     else {
         return Ok((words, used));
     };
-    let mut added = Vec::new();
+    let mut added: Vec<OsString> = Vec::new();
     for arg in subcommand.get_arguments().filter(|arg| arg.is_global_set() || SUBCOMMANDS.contains(&name)) {
         let Some(long) = arg.get_long().filter(|long| !NEVER.contains(long) && *long != "help") else {
             continue;
@@ -58,10 +58,16 @@ pub(super) fn add(
         // The environment of a node has both, and its control socket is then not in its directory.
         let is_replaced = (name, long) == ("ctl", "data")
             && variable("DISKEYVAL_CONTROL").is_some_and(|path| !path.is_empty());
-        if !is_replaced && !is_overridden(subcommand, given, arg) {
-            added.extend(
-                options(arg, long, value).map_err(|why| Failure::input(format!("{variable_name} {why}")))?,
-            );
+        let options = options(arg, long, value);
+        // `DISKEYVAL_JOIN=true` stands for `--no-founding`, which `--discover` does not exclude.
+        let is_no_founding = options.as_ref().is_ok_and(|words| *words == ["--no-founding"]);
+        let meant =
+            subcommand.get_arguments().find(|other| is_no_founding && other.get_id() == "no_founding");
+        if !is_replaced && !is_overridden(subcommand, given, meant.unwrap_or(arg)) {
+            let options = options.map_err(|why| Failure::input(format!("{variable_name} {why}")))?;
+            if !(is_no_founding && added.contains(&options[0])) {
+                added.extend(options);
+            }
             used.0.push((format!("--{long}"), variable_name));
         }
     }
@@ -88,14 +94,17 @@ fn is_overridden(subcommand: &Command, given: &ArgMatches, arg: &Arg) -> bool {
 fn options(arg: &Arg, long: &str, value: OsString) -> Result<Vec<OsString>, &'static str> {
     let option = |value: OsString| [format!("--{long}=").into(), value].into_iter().collect::<OsString>();
     let Some(text) = value.to_str().map(str::trim) else { return Ok(vec![option(value)]) };
+    let switch = |long: &str| match text.to_ascii_lowercase().as_str() {
+        "true" | "1" | "yes" => Some(vec![format!("--{long}").into()]),
+        "false" | "0" | "no" => Some(Vec::new()),
+        _ => None,
+    };
+    // As `Config::from_env` has it.
+    if let Some(words) = switch("no-founding").filter(|_| long == "join") {
+        return Ok(words);
+    }
     Ok(match arg.get_action() {
-        ArgAction::SetTrue => match text.to_ascii_lowercase().as_str() {
-            "true" | "1" | "yes" => vec![format!("--{long}").into()],
-            "false" | "0" | "no" => Vec::new(),
-            _ => return Err("is `true` or `false`"),
-        },
-        // As `Config::from_env` has it.
-        _ if (long, text) == ("join", "true") => vec!["--no-founding".into()],
+        ArgAction::SetTrue => switch(long).ok_or("is `true` or `false`")?,
         ArgAction::Append => {
             text.split([',', ' ']).filter(|item| !item.is_empty()).map(|item| option(item.into())).collect()
         }
@@ -139,6 +148,9 @@ mod tests {
             ("DISKEYVAL_PEER=a=h:1", "node --join b=h:2", "node --join b=h:2"),
             ("DISKEYVAL_CERTS=c", "client --cert a", "client --cert a"),
             ("DISKEYVAL_JOIN=true", "node", "node --no-founding"),
+            ("DISKEYVAL_JOIN=false", "node", "node"),
+            ("DISKEYVAL_JOIN=true", "node --discover a:1", "node --no-founding --discover a:1"),
+            ("DISKEYVAL_ZONE=a;DISKEYVAL_TEMPORARY=true", "node", "node --zone=a --temporary"),
             ("DISKEYVAL_ACCEPT_DATA_LOSS=true", "recover", "recover"),
         ] {
             assert_eq!(with(variables, line), expected, "{variables}");
