@@ -13,6 +13,7 @@
 //! | Several keys at once | [`Transaction`]; [`Batch`] of [`Op`]s → [`BatchResult`], [`OpResult`] |
 //! | Scan | [`KeyRange`], [`Scan`] → [`Page`], [`TypedPage`]; [`View`] |
 //! | Watch keys | [`Watch`] → [`Watcher`] → [`WatchEvent`], [`Update`], [`TypedUpdate`]; [`Position`] |
+//! | End at SIGTERM | [`Store::end_on_signals`] → [`SignalGuard`] |
 //! | Follow the node | [`Events`] → [`Notice`], [`Event`], [`Change`] |
 //! | Send without waiting | [`Command`] → [`Pending`] → [`Outcome`] |
 //! | Configure | [`Discovery`], [`Secret`], [`Peer`], [`Address`], [`NodeId`], [`Tls`], [`TlsFiles`], [`Persistence`], [`Limits`], [`ClientAccess`], [`Redis`], [`RedisTls`] |
@@ -46,6 +47,7 @@ mod node;
 mod notifier;
 mod own_loop;
 mod pending;
+mod signals;
 mod start;
 mod store;
 mod sync;
@@ -84,6 +86,7 @@ pub use mirror::Mirror;
 pub use notifier::SubscriptionId;
 pub use own_loop::Driver;
 pub use pending::Pending;
+pub use signals::SignalGuard;
 pub use store::{AnyStore, Campaign, Client, Node, Store, kind};
 pub use typed::Typed;
 pub use watcher::Watcher;

@@ -13,6 +13,7 @@
 //! | Several keys at once | [`Transaction`]; [`Batch`] of [`Op`]s → [`BatchResult`], [`OpResult`] |
 //! | Scan | [`KeyRange`], [`Scan`] → [`Page`], [`TypedPage`]; [`View`] |
 //! | Watch keys | [`Watch`] → [`Watcher`] → [`WatchEvent`], [`Update`], [`TypedUpdate`]; [`Position`] |
+//! | End at SIGTERM | [`Store::end_on_signals`] → [`SignalGuard`] |
 //! | Follow the node | [`Events`] → [`Notice`], [`Event`], [`Change`] |
 //! | Send without waiting | [`Command`] → [`Pending`] → [`Outcome`] |
 //! | Configure | [`Discovery`], [`Secret`], [`Peer`], [`Address`], [`NodeId`], [`Tls`], [`TlsFiles`], [`Persistence`], [`Limits`], [`ClientAccess`], [`Redis`], [`RedisTls`] |
@@ -46,6 +47,7 @@ mod node;
 mod pending;
 mod recover;
 mod repoll;
+mod signals;
 mod start;
 mod store;
 mod timer;
@@ -82,6 +84,7 @@ pub use lease::{Lease, Lock};
 pub use mirror::Mirror;
 pub use pending::Pending;
 pub use recover::Recoverable;
+pub use signals::SignalGuard;
 pub use store::{AnyStore, Campaign, Client, Node, Store, kind};
 pub use typed::Typed;
 pub use watcher::Watcher;

@@ -381,7 +381,7 @@ impl<K> Store<K> {
     /// Stops the node and waits until it has stopped. The node transfers leadership, ends pending calls with
     /// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and closes its
     /// connections. Afterwards its directory is free for another node. A node with [`Discovery`](crate::Discovery) first hands its role over to another replica,
-    /// which adds at most 10 s.
+    /// which adds at most [`handover`](crate::Discovery::handover), 10 s by default.
     ///
     /// This takes two election timeouts and 2 s at most. If the disk does not respond, it takes 5 s more, and the
     /// directory stays locked until the disk responds. You can call it more than once, from several tasks. A node of

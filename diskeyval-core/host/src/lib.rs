@@ -23,6 +23,7 @@ pub use api::handle::{
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
 pub use api::results::{Added, Commit, Deleted, Swap, decode, decode_found, encode};
+pub use api::signals::SignalGuard;
 pub use api::store_config::StoreConfig;
 pub use api::typed::{Encoding, TypedPage, TypedUpdate};
 pub use api::watch::{Watch, WatchEvent, WatchState};

@@ -8,4 +8,5 @@ pub(crate) const INBOUND: &str = "diskeyval_core::host::visitors";
 pub(crate) const LOOPBACK: &str = "diskeyval_core::host::loopback";
 pub(crate) const RECORDERS: &str = "diskeyval_core::host::recorders";
 pub(crate) const REDIS: &str = "diskeyval_core::host::redis";
+pub(crate) const SIGNALS: &str = "diskeyval_core::host::signals";
 pub(crate) const TURNS: &str = "diskeyval_core::host::turns";

@@ -10,12 +10,12 @@ use diskeyval_mio::{Client, ClientConfig, Config, Node, Part, Read, Redis, Stand
 use crate::common::{PATIENCE, Scratch, ports, run, text, until};
 
 /// Makes a secret with the command, and returns it.
-fn secret() -> String {
+pub(crate) fn secret() -> String {
     text(&run(&["secret"]).stdout)
 }
 
 /// Returns the same configuration for each port, apart from where it listens.
-fn replicas<const N: usize>(secret: &str) -> [Config; N] {
+pub(crate) fn replicas<const N: usize>(secret: &str) -> [Config; N] {
     let ports: [u16; N] = ports();
     let names = ports.map(|port| format!("127.0.0.1:{port}")).join(",");
     ports.map(|port| {

@@ -21,4 +21,5 @@ mod redis;
 mod released;
 mod restore;
 mod rotation;
+mod signals;
 mod transcripts;

@@ -32,7 +32,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -107,6 +107,8 @@ pub struct Link {
     pub published: Published,
     /// The subscribers of events.
     pub subscribers: Subscribers,
+    /// How long a node with discovery may wait for a successor when it ends.
+    pub(crate) handover: OnceLock<Duration>,
     about: NodeInfo,
     clock: TimeSource,
     runtime: Box<dyn Runtime>,
@@ -171,6 +173,7 @@ impl Link {
             inbox: Inbox::new(limits, wake),
             published,
             subscribers: Subscribers::new(limits),
+            handover: OnceLock::new(),
             about,
             clock: runtime.clock(),
             runtime: Box::new(runtime),

@@ -41,7 +41,8 @@ pub fn choose_id(config: &mut Config) -> Result<(), StartError> {
 /// # Errors
 /// The thread cannot be started.
 pub fn discover(config: &Config, link: &Arc<Link>) -> Result<(), StartError> {
-    let Some(Discovery { names, .. }) = config.discovery.clone() else { return Ok(()) };
+    let Some(Discovery { names, handover, .. }) = config.discovery.clone() else { return Ok(()) };
+    link.handover.get_or_init(|| handover);
     let handle = Handle::new(link.clone(), RESOLVE_INTERVAL);
     let thread = thread::Builder::new().name(format!("dkv-{}-dns", handle.id()));
     let follow = move || {
