@@ -9,4 +9,5 @@ pub(crate) const LOOPBACK: &str = "diskeyval_core::host::loopback";
 pub(crate) const RECORDERS: &str = "diskeyval_core::host::recorders";
 pub(crate) const REDIS: &str = "diskeyval_core::host::redis";
 pub(crate) const SIGNALS: &str = "diskeyval_core::host::signals";
+pub(crate) const START: &str = "diskeyval_core::host::start";
 pub(crate) const TURNS: &str = "diskeyval_core::host::turns";

@@ -28,7 +28,7 @@ pub use crate::mutants::Mutant;
 pub use crate::store::superblock::node_of_superblock;
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub use crate::tls::provider;
-pub use crate::types::config::MIN_MEMORY;
+pub use crate::types::config::{MIN_MEMORY, without_cluster};
 pub use crate::types::{
     Action, Age, BUCKETS, Begun, Condition, Kept, Latencies, Lookup, Lookups, Measured, Patch, TOUCHED, TTLS,
     compact, counter, millis, whole,

@@ -3,6 +3,7 @@
 //! They are one program, so that they are linked once and wait side by side.
 #![cfg(unix)]
 
+mod alone;
 mod background;
 mod command;
 #[path = "../common/mod.rs"]

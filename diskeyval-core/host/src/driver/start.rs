@@ -120,6 +120,9 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     let _ = rustix::net::listen(listener, PEER_BACKLOG);
     let local_addr =
         listener.local_addr().map_err(|source| StartError::io("ask for the address of a socket", source))?;
+    if config.alone {
+        super::alone::isolate(config, local_addr)?;
+    }
     config.port = local_addr.port();
     // A host name stays: other machines may know the name, but not the address.
     if config.host.parse::<IpAddr>().is_ok() {

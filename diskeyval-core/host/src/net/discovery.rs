@@ -23,15 +23,19 @@ const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
 /// The machine has no random numbers.
 pub fn choose_id(config: &mut Config) -> Result<(), StartError> {
     if config.discovery.is_some() && config.node_id.as_str() == Discovery::DRAWN_ID {
-        // If the file is there and cannot be read, opening the directory reports that.
-        let read = |dir: &str| fs::read(Path::new(dir).join(FileName::Superblock.to_string())).ok();
-        let stored = config.persistence.as_ref().and_then(|kept| node_of_superblock(&read(&kept.dir)?));
-        config.node_id = match stored {
+        config.node_id = match stored_id(config) {
             Some(id) => id,
             None => NodeId::new(&format!("n-{}", hex(&seed()?.0[..6])))?,
         };
     }
     Ok(())
+}
+
+/// Returns the id in the directory of a node. May block.
+pub(crate) fn stored_id(config: &Config) -> Option<NodeId> {
+    let path = Path::new(&config.persistence.as_ref()?.dir).join(FileName::Superblock.to_string());
+    // If the file is there and cannot be read, opening the directory reports that.
+    node_of_superblock(&fs::read(path).ok()?)
 }
 
 /// Resolves the names of a node with discovery every second, until the node ends.

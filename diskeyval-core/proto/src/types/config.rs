@@ -2,6 +2,7 @@
 //! [`Settings`] that the engine takes.
 
 mod address;
+mod alone;
 mod clients;
 mod discovery;
 mod limits;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::types::{ConfigError, Level, NodeId};
 pub use address::Address;
+pub use alone::without_cluster;
 pub use clients::{ClientAccess, ClientConfig, ClientSettings};
 pub use discovery::Discovery;
 pub(crate) use discovery::{default_handover, is_zone};
@@ -85,6 +87,10 @@ pub struct Config {
     /// Finds the other replicas by a DNS name, in place of `peers`, and manages the membership by itself. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub discovery: Option<Discovery>,
+    /// Runs this node by itself, for development: on loopback only, without a secret or other replicas, whatever the other options
+    /// say. [`Config::alone()`] has the details. Default: false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub alone: bool,
     /// A secret from which the node derives its certificates, in place of `tls` or `tls_files`. Default: none.
     #[serde(rename = "secret", default, skip_serializing_if = "Option::is_none")]
     pub tls_from: Option<Secret>,
@@ -262,6 +268,7 @@ impl Config {
             join: false,
             peers: Vec::new(),
             discovery: None,
+            alone: false,
             tls_from: None,
             tls: None,
             tls_files: None,
@@ -356,6 +363,10 @@ impl Config {
     /// # Errors
     /// The first problem found. It names the option and its valid values.
     pub fn validate(&self) -> Result<Settings, ConfigError> {
+        if self.alone { without_cluster(self)?.settings() } else { self.settings() }
+    }
+
+    fn settings(&self) -> Result<Settings, ConfigError> {
         let own_address = Address::new(&self.host, self.port)?;
         let (listed_at, peers) = self.check_peers(&own_address)?;
         self.check_times()?;

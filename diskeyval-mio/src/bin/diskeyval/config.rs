@@ -17,7 +17,7 @@ use file::from_file;
 
 /// Combines all sources. Options take precedence over the file.
 pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
-    let drawn = args.discover.as_ref().map(|_| Discovery::DRAWN_ID);
+    let drawn = (args.discover.is_some() || args.alone).then_some(Discovery::DRAWN_ID);
     let mut config = match (&args.config, &args.id) {
         (Some(path), id) => from_file(path, id.as_ref().map(NodeId::as_str).or(drawn))?,
         (None, Some(id)) => Config::new(id.as_str()).map_err(Failure::input)?,
@@ -26,6 +26,7 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
             Config::new(id).map_err(Failure::input)?
         }
     };
+    config.alone |= args.alone;
     discovery_options(args, &mut config)?;
     if let Some(listen) = &args.listen {
         config.host = listen.host().to_owned();
@@ -93,6 +94,9 @@ pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
     config.leader_priority = args.leader_priority.unwrap_or(config.leader_priority);
     // Errors in the options are reported before certificates are read.
     config.validate().map_err(Failure::input)?;
+    if config.alone {
+        return Ok(config);
+    }
     choose_id(&mut config).map_err(explain)?;
     if let Some(secret) = secret(&args.secret_file, &args.secret)? {
         (config.tls, config.tls_files, config.tls_from) = (None, None, Some(secret));
@@ -151,7 +155,7 @@ fn discovery_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure
             ("no-founding", args.no_founding),
         ];
         let lacks = |(option, _)| Err(Failure::input(format!("--{option} needs --discover HOST:PORT")));
-        return given.into_iter().find(|(_, is_given)| *is_given).map_or(Ok(()), lacks);
+        return given.into_iter().find(|(_, is_given)| *is_given && !config.alone).map_or(Ok(()), lacks);
     };
     discovery.voters = args.voters.unwrap_or(discovery.voters);
     discovery.replace_after = args.replace_after_ms.map_or(discovery.replace_after, Duration::from_millis);

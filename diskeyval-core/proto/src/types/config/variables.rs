@@ -66,13 +66,16 @@ impl Variables {
     /// Returns the id and the other replicas.
     fn cluster(&self) -> Result<Config, ConfigError> {
         let id = self.text("ID").map(|id| NodeId::new(&id).map_err(|why| bad("ID", why))).transpose()?;
+        if self.switch("ALONE")? {
+            return Config::new(super::alone::ID).map(Config::alone);
+        }
         let mut config = match (self.text("DISCOVER"), &id) {
             (Some(names), _) => Config::discover(&names).map_err(|why| bad("DISCOVER", why))?,
             (None, Some(id)) => Config::new(id.as_str())?,
             (None, None) => {
                 return Err(bad(
                     "DISCOVER",
-                    "set it to HOST:PORT of a name that lists all replicas, or set DISKEYVAL_ID",
+                    "set it to HOST:PORT of a name that lists all replicas. For one replica in development, set DISKEYVAL_ALONE=true; for fixed members, DISKEYVAL_ID",
                 ));
             }
         };
@@ -245,6 +248,7 @@ mod tests {
     fn an_error_names_its_variable_and_no_secret() {
         for (lines, name) in [
             ("", "DISKEYVAL_DISCOVER"),
+            ("DISKEYVAL_ALONE=false", "DISKEYVAL_DISCOVER"),
             ("DISKEYVAL_DISCOVER=app", "DISKEYVAL_DISCOVER"),
             ("DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_VOTERS=three", "DISKEYVAL_VOTERS"),
             ("DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_ZONE=eu west", "DISKEYVAL_ZONE"),

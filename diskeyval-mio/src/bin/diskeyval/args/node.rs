@@ -70,6 +70,10 @@ pub(crate) struct NodeArgs {
     #[arg(long)]
     pub(crate) no_founding: bool,
 
+    /// Run by itself, for development: on loopback only, without a secret, a name or peers, whatever the other options say
+    #[arg(long)]
+    pub(crate) alone: bool,
+
     /// The file with the secret of the cluster (`diskeyval secret`), in place of --certs; the node watches it
     #[arg(long, value_name = "FILE", conflicts_with = "certs")]
     pub(crate) secret_file: Option<PathBuf>,
@@ -79,12 +83,12 @@ pub(crate) struct NodeArgs {
     pub(crate) secret: Option<String>,
 
     /// The id of this node, as in its certificate
-    #[arg(long, value_name = "ID", value_parser = node_id, required_unless_present_any = ["config", "discover"])]
+    #[arg(long, value_name = "ID", value_parser = node_id, required_unless_present_any = ["config", "discover", "alone"])]
     pub(crate) id: Option<NodeId>,
 
     /// The address to listen on. Port 0 selects a free port; IPv6 addresses are in brackets. Other machines cannot connect
     /// to a loopback address, to which a machine's own name may resolve
-    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["config", "discover"])]
+    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["config", "discover", "alone"])]
     pub(crate) listen: Option<Address>,
 
     /// The other initial members and their addresses, separated by commas or spaces; can be given several times
@@ -100,7 +104,7 @@ pub(crate) struct NodeArgs {
     pub(crate) advertise: Option<Address>,
 
     /// The directory of the certificates
-    #[arg(long, value_name = "DIR", required_unless_present_any = ["config", "secret_file", "secret"])]
+    #[arg(long, value_name = "DIR", required_unless_present_any = ["config", "secret_file", "secret", "alone"])]
     pub(crate) certs: Option<PathBuf>,
 
     /// The directory of the log and the snapshots; created if missing. Without it, the data is in memory only, and
@@ -232,6 +236,7 @@ pub(crate) struct NodeArgs {
 const NODE_EXAMPLES: &str = "\
 Examples:
   diskeyval node --discover app.internal:8050 --secret-file secret --data data
+  diskeyval node --alone --data data               for development
   diskeyval node --id n1 --listen 127.0.0.1:8051 --peer n2=127.0.0.1:8052 n3=127.0.0.1:8053 --certs certs
   diskeyval node --id n1 --listen 127.0.0.1:8051 --certs certs --data /var/lib/n1
   diskeyval node --id n4 --listen 127.0.0.1:8054 --join n1=127.0.0.1:8051,n2=127.0.0.1:8052 --certs certs

@@ -1,0 +1,67 @@
+//! One node by itself, for development.
+
+use alloc::vec::Vec;
+use core::net::IpAddr;
+
+use super::{Address, Config};
+use crate::types::{ConfigError, NodeId};
+
+/// The id of a node that runs alone.
+pub(super) const ID: &str = "alone";
+
+/// The name of its cluster. The directory stores it, so no replica of a real cluster starts from that directory.
+const CLUSTER: &str = "a node that runs alone";
+
+const LOOPBACK: &str = "127.0.0.1";
+
+impl Config {
+    /// Runs this node by itself, for development. `DISKEYVAL_ALONE=true` does the same with `from_env`.
+    ///
+    /// The node has the id `alone`, and serves at once. It ignores the options for peers, discovery, secrets, certificates and its
+    /// own address, so no other node and no remote client can connect. The monitor and the Redis port listen on loopback, at their
+    /// configured ports. It refuses the directory of a real cluster, and the nodes of a real cluster refuse its directory.
+    ///
+    /// ```
+    /// use diskeyval_core::Config;
+    ///
+    /// let config = Config::discover("app.internal:8050")?.secret_file("secret").alone();
+    /// assert_eq!(config.validate()?.own_address().host(), "127.0.0.1");
+    /// # Ok::<(), diskeyval_core::ConfigError>(())
+    /// ```
+    #[doc(alias = "standalone")]
+    #[must_use]
+    pub fn alone(self) -> Config {
+        Config { alone: true, ..self }
+    }
+}
+
+/// Returns the configuration with which a node runs alone. It has no credentials yet.
+///
+/// # Errors
+/// None for any configuration: the names that it sets are valid.
+pub fn without_cluster(config: &Config) -> Result<Config, ConfigError> {
+    let mut config = Config {
+        node_id: NodeId::new(ID)?,
+        cluster: CLUSTER.into(),
+        advertise: None,
+        join: false,
+        peers: Vec::new(),
+        discovery: None,
+        tls_from: None,
+        tls: None,
+        tls_files: None,
+        ..config.clone().listen(LOOPBACK, 0)
+    };
+    let mut ports: Vec<&mut Address> = config.monitor.iter_mut().collect();
+    if let Some(redis) = &mut config.redis {
+        (redis.advertise, redis.sentinels) = (None, Vec::new());
+        ports.push(&mut redis.listen);
+        ports.extend(&mut redis.sentinel);
+    }
+    for address in ports {
+        if !address.host().parse().is_ok_and(|ip: IpAddr| ip.is_loopback()) {
+            *address = Address::new(LOOPBACK, address.port())?;
+        }
+    }
+    Ok(config)
+}
