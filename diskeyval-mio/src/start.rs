@@ -81,7 +81,7 @@ fn make_with<P: DiskBackend>(
     let (shared, threads, driving) = assemble(about, turns, net, disk, &limits, renewal)?;
     let inner = Inner { shared, local_addr, threads: Mutex::new(threads), control, monitor, redis };
     let node = Node::of(inner, budget)?;
-    diskeyval_host::discover(&config, node.handle.link())?;
+    diskeyval_host::discover(&config, node.handle.link(), local_addr)?;
     Ok((node, driving))
 }
 

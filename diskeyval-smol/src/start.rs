@@ -66,7 +66,7 @@ async fn start_with<P: DiskBackend>(
             .recorded_by(recorders);
     let about = NodeInfo::node(&config);
     let (shared, driver) = assemble(about, turns, net, disk, &limits, renewal, (executor, waker));
-    diskeyval_host::discover(&config, &shared.link)?;
+    diskeyval_host::discover(&config, &shared.link, local_addr)?;
     let inner = Inner { shared, local_addr, control, monitor, redis, is_own: true };
     Ok((Node::of(inner, config.proposal_timeout)?, driver))
 }

@@ -9,8 +9,10 @@ use diskeyval_proto::internal::{AddressExt, SettingsExt, pem};
 use std::time::Duration;
 
 use rustls::crypto::CryptoProvider;
+use socket2::{Domain, Socket, Type};
 
 use crate::driver::memory::with_memory;
+use crate::net::discovery::without_loopback;
 use crate::{Directory, Renewal, StartError, io_error_text};
 use diskeyval_proto::identity::{Identity, of_certificate};
 use diskeyval_proto::tls::Policy;
@@ -98,7 +100,9 @@ pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
     let settings = config.validate()?;
     let address = settings.own_address();
     address.check()?;
-    let mut bound = resolve(address).and_then(|addresses| TcpListener::bind(&*addresses));
+    let found = resolve(address)
+        .map(|found| if config.discovery.is_some() { without_loopback(found) } else { found });
+    let mut bound = found.and_then(|addresses| bind_first(&addresses));
     // Discovery listens on all addresses by default, and not every machine has IPv6.
     if config.discovery.is_some()
         && address.host() == "::"
@@ -107,6 +111,23 @@ pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
         bound = TcpListener::bind((Ipv4Addr::UNSPECIFIED, address.port()));
     }
     bound.map_err(|source| StartError::Bind { address: address.clone(), source })
+}
+
+/// Binds the first address that can be used. `::` also takes IPv4, which by default it does not on Windows and the BSDs.
+fn bind_first(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
+    match addresses {
+        [address @ SocketAddr::V6(_)] if address.ip().is_unspecified() => {
+            let socket = Socket::new(Domain::IPV6, Type::STREAM, None)?;
+            // OpenBSD has no sockets for both families.
+            let _ = socket.set_only_v6(false);
+            // As the standard library does. On Windows, it would let other processes take the port.
+            socket.set_reuse_address(cfg!(not(windows)))?;
+            socket.bind(&(*address).into())?;
+            socket.listen(128)?;
+            Ok(socket.into())
+        }
+        _ => TcpListener::bind(addresses),
+    }
 }
 
 /// Checks everything that can be wrong, and locks the directory. Writes the real port and address of the
@@ -141,7 +162,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
 
 /// Binds a port for programs that are not members, with a long backlog and TCP keepalive.
 pub(crate) fn listen(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
-    let listener = TcpListener::bind(addresses)?;
+    let listener = bind_first(addresses)?;
     #[cfg(unix)]
     {
         use rustix::net::sockopt;
@@ -271,6 +292,16 @@ mod tests {
         let (accepted, _) = listener.accept().expect("they wait");
         assert!(sockopt::socket_keepalive(&accepted).expect("a socket"));
         assert_eq!(sockopt::tcp_keepidle(&accepted).expect("a socket"), KEEPALIVE);
+    }
+
+    #[test]
+    fn a_listener_on_all_addresses_takes_ipv4_and_its_port_is_not_shared() {
+        let listener =
+            bind(&Config::discover("app:1").expect("a name").listen("::", 0)).expect("a free port");
+        let port = listener.local_addr().expect("an address").port();
+        TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("it listens there");
+        let again = bind(&Config::discover("app:1").expect("a name").listen("::", port));
+        assert!(matches!(again, Err(StartError::Bind { .. })), "{again:?}");
     }
 
     #[test]

@@ -1,10 +1,10 @@
 //! What discovery needs of the machine: an id for the node, and the addresses that its names have.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fs, thread};
+use std::{fs, io, thread};
 
 use diskeyval_proto::internal::node_of_superblock;
 use diskeyval_proto::{Address, Config, Discovery, FileName, NodeId, Request};
@@ -44,7 +44,7 @@ pub(crate) fn stored_id(config: &Config) -> Option<NodeId> {
 ///
 /// # Errors
 /// The thread cannot be started.
-pub fn discover(config: &Config, link: &Arc<Link>) -> Result<(), StartError> {
+pub fn discover(config: &Config, link: &Arc<Link>, local_addr: SocketAddr) -> Result<(), StartError> {
     let Some(Discovery { names, handover, .. }) = config.discovery.clone() else { return Ok(()) };
     link.handover.get_or_init(|| handover);
     let handle = Handle::new(link.clone(), RESOLVE_INTERVAL);
@@ -52,7 +52,7 @@ pub fn discover(config: &Config, link: &Arc<Link>) -> Result<(), StartError> {
     let follow = move || {
         let mut known = None;
         loop {
-            let found = resolve_all(&names);
+            let found = resolve_all(&names, local_addr, resolve, source_towards);
             if known.as_ref() != Some(&found) {
                 let (addresses, trouble) = known.insert(found).clone();
                 drop(handle.ask(Request::Discovered { addresses, trouble }, |_| Some(Ok(()))));
@@ -65,11 +65,17 @@ pub fn discover(config: &Config, link: &Arc<Link>) -> Result<(), StartError> {
     thread.spawn(follow).map(drop).map_err(|source| StartError::io("start a thread", source))
 }
 
-fn resolve_all(names: &[Address]) -> (Vec<Address>, Option<String>) {
-    let (mut addresses, mut trouble) = (Vec::new(), None);
+/// Returns the addresses of the replicas, and why some may be missing. This node listens at `own`.
+fn resolve_all(
+    names: &[Address],
+    own: SocketAddr,
+    resolve: impl Fn(&Address) -> io::Result<Vec<SocketAddr>>,
+    source_towards: impl Fn(&SocketAddr) -> Option<IpAddr>,
+) -> (Vec<Address>, Option<String>) {
+    let (mut found, mut trouble) = (Vec::new(), None);
     for name in names {
         match resolve(name) {
-            Ok(found) => addresses.extend(found.iter().filter_map(address_of)),
+            Ok(answers) => found.extend(of_own_family(without_loopback(answers), own)),
             Err(error) => {
                 let (host, error) = (name.host(), io_error_text(&error));
                 trouble = Some(format!(
@@ -78,9 +84,54 @@ fn resolve_all(names: &[Address]) -> (Vec<Address>, Option<String>) {
             }
         }
     }
+    // On Debian and Ubuntu, the name of a machine is 127.0.1.1 on that machine. The other replicas must not get that address.
+    let is_own_alias =
+        |address: &SocketAddr| is_loopback(address) && address.port() == own.port() && !is_loopback(&own);
+    let has_remote = found.iter().any(|address| !is_loopback(address));
+    if found.iter().any(is_own_alias) && (has_remote || trouble.is_some()) {
+        found.retain(|address| !is_own_alias(address));
+        let reached_at = match own.ip().is_unspecified() {
+            true => found.iter().filter(|address| !is_loopback(address)).find_map(source_towards),
+            false => Some(own.ip()),
+        };
+        found.extend(reached_at.map(|ip| SocketAddr::new(ip, own.port())));
+    }
+    let mut addresses: Vec<_> = found.iter().filter_map(address_of).collect();
     addresses.sort();
     addresses.dedup();
     (addresses, trouble)
+}
+
+fn is_loopback(address: &SocketAddr) -> bool {
+    address.ip().to_canonical().is_loopback()
+}
+
+/// Keeps the answers that pass a test, or all if none does.
+fn prefer(mut answers: Vec<SocketAddr>, passes: impl Fn(&SocketAddr) -> bool) -> Vec<SocketAddr> {
+    if answers.iter().any(&passes) {
+        answers.retain(passes);
+    }
+    answers
+}
+
+/// Removes loopback addresses from the answers for one name, unless it has no others.
+pub(crate) fn without_loopback(answers: Vec<SocketAddr>) -> Vec<SocketAddr> {
+    prefer(answers, |address| !is_loopback(address))
+}
+
+/// Of a name with both families, keeps the one on which this node listens. The other replicas listen in the same way, so their
+/// addresses of the other family would look like replicas that are down.
+fn of_own_family(answers: Vec<SocketAddr>, own: SocketAddr) -> Vec<SocketAddr> {
+    let is_v4 = |address: &SocketAddr| address.ip().to_canonical().is_ipv4();
+    prefer(answers, |address| own.ip() == Ipv6Addr::UNSPECIFIED || is_v4(address) == is_v4(&own))
+}
+
+/// Returns the address from which this machine reaches another one. Sends nothing.
+fn source_towards(other: &SocketAddr) -> Option<IpAddr> {
+    let any: IpAddr =
+        if other.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    let socket = UdpSocket::bind((any, 0)).ok()?;
+    socket.connect(other).and_then(|()| socket.local_addr()).ok().map(|address| address.ip())
 }
 
 fn address_of(found: &SocketAddr) -> Option<Address> {
@@ -89,4 +140,62 @@ fn address_of(found: &SocketAddr) -> Option<Address> {
         _ => found.ip().to_canonical().to_string(),
     };
     Address::new(&host, found.port()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the hosts that a node finds. `answers` has the addresses of each name, with `|` between the names.
+    fn found(listens: &str, answers: &str) -> String {
+        let answers: Vec<&str> = answers.split('|').collect();
+        let names: Vec<_> =
+            (0..answers.len()).map(|nth| Address::new(&format!("h{nth}"), 1).expect("a name")).collect();
+        let at = |host: &str| SocketAddr::new(host.parse().expect(host), 1);
+        let resolve =
+            |name: &Address| match answers[names.iter().position(|one| one == name).expect("a name")] {
+                "" => Err(io::ErrorKind::NotFound.into()),
+                hosts => Ok(hosts.split(' ').map(at).collect()),
+            };
+        let (addresses, trouble) = resolve_all(&names, at(listens), resolve, |_| "10.0.0.9".parse().ok());
+        let hosts = addresses.iter().map(Address::host);
+        hosts.chain(trouble.map(|_| "trouble")).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn loopback_is_never_listed_beside_other_machines() {
+        assert_eq!(found("::", "127.0.1.1 10.0.0.1 ::1 10.0.0.2"), "10.0.0.1 10.0.0.2");
+        assert_eq!(found("::", "127.0.1.1|10.0.0.2|10.0.0.3"), "10.0.0.2 10.0.0.3 10.0.0.9");
+        assert_eq!(found("10.0.0.1", "127.0.1.1|10.0.0.2"), "10.0.0.1 10.0.0.2");
+        assert_eq!(found("::", "127.0.1.1|"), "trouble");
+        assert_eq!(found("::", "127.0.0.1"), "127.0.0.1");
+        assert_eq!(found("127.0.0.2", "127.0.0.2 127.0.0.3|"), "127.0.0.2 127.0.0.3 trouble");
+    }
+
+    #[test]
+    fn a_node_that_listens_on_one_family_ignores_the_other_one_of_the_same_name() {
+        let both = "10.0.0.1 fd00::1 10.0.0.2 fd00::2";
+        assert_eq!(found("::", both), "10.0.0.1 10.0.0.2 fd00::1 fd00::2");
+        assert_eq!(found("0.0.0.0", both), "10.0.0.1 10.0.0.2");
+        assert_eq!(found("fd00::1", both), "fd00::1 fd00::2");
+        assert_eq!(found("::1", "127.0.0.1 ::1"), "::1");
+        assert_eq!(found("0.0.0.0", "10.0.0.1|fd00::2"), "10.0.0.1 fd00::2");
+    }
+
+    #[test]
+    fn several_names_are_united_and_one_that_fails_is_reported() {
+        assert_eq!(
+            found("::", "10.0.0.2 10.0.0.1||10.0.0.2 ::ffff:10.0.0.3"),
+            "10.0.0.1 10.0.0.2 10.0.0.3 trouble"
+        );
+    }
+
+    #[test]
+    fn the_source_address_is_that_of_the_route() {
+        let listener = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+        assert_eq!(
+            source_towards(&listener.local_addr().expect("an address")),
+            Some(Ipv4Addr::LOCALHOST.into())
+        );
+    }
 }
