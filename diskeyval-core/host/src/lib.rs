@@ -56,6 +56,7 @@ pub use net::file_limit::{ConnectionKind, check_file_limit, raise_file_limit};
 pub use net::inbound::{AcceptErrors, InboundConnections};
 pub use net::loopback::Loopback;
 pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError};
+pub use net::rotation::Rotation;
 pub use net::secret::new_secret;
 pub use net::send::send;
 pub use ports::control::Control;

@@ -5,5 +5,6 @@ pub(crate) mod file_limit;
 pub(crate) mod inbound;
 pub(crate) mod loopback;
 pub(crate) mod renewal;
+pub(crate) mod rotation;
 pub(crate) mod secret;
 pub(crate) mod send;

@@ -115,14 +115,15 @@ impl Net {
         self.undated.push(id);
     }
 
-    /// Tries the next address. Each one gets its share of the remaining time, so that an address without an
-    /// answer leaves time for the others.
+    /// Tries the next address.
     pub(super) fn try_next(&mut self, id: usize, now: Instant) {
         let Some(dialling) = self.dials.get_mut(&id) else { return };
         if dialling.trying.is_some() {
             return;
         }
-        while let Some(address) = dialling.untried.pop_front() {
+        while let Some((address, share)) =
+            self.rotation.next(&mut dialling.untried, dialling.until.since(now))
+        {
             let attempt = TcpStream::connect(address).and_then(|mut stream| {
                 let interest = Interest::READABLE | Interest::WRITABLE;
                 self.poll.registry().register(&mut stream, Token(id), interest)?;
@@ -131,9 +132,8 @@ impl Net {
             match attempt {
                 Ok(stream) => {
                     dialling.trying = Some((stream, address));
-                    let shares = u32::try_from(dialling.untried.len()).unwrap_or(u32::MAX).saturating_add(1);
                     self.deadlines.remove(&(dialling.deadline, id));
-                    dialling.deadline = now + dialling.until.since(now) / shares;
+                    dialling.deadline = now + share;
                     self.deadlines.insert((dialling.deadline, id));
                     return;
                 }

@@ -31,7 +31,8 @@ use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{CloseReason, ConnId, DialError, Input, Instant, Limits, NodeId, Origin};
 use diskeyval_host::{
-    BuildIdHasher, Clock, ConnectionKind, InboundConnections, Loopback, check_file_limit, io_error_text,
+    BuildIdHasher, Clock, ConnectionKind, InboundConnections, Loopback, Rotation, check_file_limit,
+    io_error_text,
 };
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
@@ -79,6 +80,7 @@ pub(crate) struct Net {
     handshake: Duration,
     door: Door,
     names: Names,
+    rotation: Rotation,
     /// The next socket number. It is the socket's token, and its [`ConnId`] once it is open.
     next: usize,
     dials: HashMap<usize, Dialling>,
@@ -123,6 +125,7 @@ impl Net {
             visitors: InboundConnections::new(node.clone(), limits),
             loopback: Loopback::default(),
             names: Names::new(waker.clone(), format!("dkv-{node}-dns")),
+            rotation: Rotation::new(listener.is_none()),
             door: Door::new(listener, node.clone()),
             #[cfg(target_os = "linux")]
             timer: timer::Timer::new(poll.registry(), TIMER)?,

@@ -15,6 +15,8 @@ mod examples;
 mod functions;
 mod guarantees;
 mod manual;
+#[cfg(target_os = "linux")]
+mod names;
 mod operating;
 mod own_loop;
 mod problems;

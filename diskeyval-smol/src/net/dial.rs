@@ -13,6 +13,7 @@ use smol::net::TcpStream;
 
 use super::shared::{ConnectionQueue, News};
 use super::{Common, handshake};
+use crate::lock;
 
 /// The task of an outbound connection.
 pub(super) async fn dialled(
@@ -32,8 +33,7 @@ pub(super) async fn dialled(
     }
 }
 
-/// Connects to a peer. Each address gets its share of the remaining time, so that an address without an
-/// answer leaves time for the others.
+/// Connects to a peer, at one address after the other.
 async fn connect(common: &Common, address: &Address, within: Duration) -> Result<TcpStream, DialError> {
     // A timeout that is too long for the clock is cut to a century.
     let now = Instant::now();
@@ -55,15 +55,16 @@ async fn connect(common: &Common, address: &Address, within: Duration) -> Result
         loopback.dials(&addresses);
     }
     let mut failure = None;
-    for (tried, address) in addresses.iter().enumerate() {
-        let shares = u32::try_from(addresses.len() - tried).unwrap_or(u32::MAX);
-        let share = until.saturating_duration_since(Instant::now()) / shares;
-        match attempt(*address, share).await {
+    let mut untried = addresses.into();
+    let mut next =
+        || lock(&common.rotation).next(&mut untried, until.saturating_duration_since(Instant::now()));
+    while let Some((address, share)) = next() {
+        match attempt(address, share).await {
             Ok(stream) => return Ok(stream),
             // No answer takes precedence over a refusal: the peer may be cut off at that address, so it may
             // still be running.
             Err(_) if failure == Some(DialError::Silent) => {}
-            Err(error) => failure = Some(dial_error(address, &error)),
+            Err(error) => failure = Some(dial_error(&address, &error)),
         }
     }
     Err(failure.unwrap_or(DialError::Silent))

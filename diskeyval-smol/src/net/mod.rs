@@ -32,7 +32,7 @@ use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{Address, CloseReason, ConnId, DialId, Input, Limits, Metrics, NodeId, Origin};
-use diskeyval_host::{ConnectionKind, InboundConnections, Loopback, check_file_limit};
+use diskeyval_host::{ConnectionKind, InboundConnections, Loopback, Rotation, check_file_limit};
 use rustls::pki_types::CertificateDer;
 use smol::net::{TcpListener, TcpStream};
 use smol::{Executor, Task, Timer};
@@ -66,6 +66,7 @@ struct Common {
     /// The timeout of a handshake.
     handshake: Duration,
     names: Names,
+    rotation: Mutex<Rotation>,
     mail: Arc<Mail>,
     visitors: Mutex<InboundConnections>,
     /// Whether peers can connect to the address on which this node listens. Set before the first dial.
@@ -108,6 +109,7 @@ impl Net {
             policy: Mutex::new(policy.clone()),
             handshake,
             names: Names::default(),
+            rotation: Mutex::new(Rotation::new(listener.is_none())),
             mail: Arc::new(Mail::new(waker.clone())),
             visitors: Mutex::new(InboundConnections::new(node.clone(), limits)),
             loopback: OnceLock::new(),

@@ -13,6 +13,7 @@ use socket2::{Domain, Socket, Type};
 
 use crate::driver::memory::with_memory;
 use crate::net::discovery::without_loopback;
+use crate::net::rotation::with_repeated_names;
 use crate::{Directory, Renewal, StartError, io_error_text};
 use diskeyval_proto::identity::{Identity, of_certificate};
 use diskeyval_proto::tls::Policy;
@@ -71,7 +72,9 @@ pub struct PreparedClient {
 /// # Errors
 /// The configuration is invalid.
 pub fn prepare_client(config: &ClientConfig) -> Result<PreparedClient, StartError> {
-    let settings = config.validate()?;
+    let mut repeated = config.clone();
+    repeated.nodes = with_repeated_names(&config.nodes);
+    let settings = repeated.validate()?;
     let (renewal, policy) = Renewal::load_for_client(config)?;
     Ok(PreparedClient { settings, policy, renewal, seed: seed()? })
 }

@@ -1,7 +1,7 @@
 //! The nodes that a client can choose from, and the attempts to connect to one of them.
 //!
 //! A silent node costs little time: while the first attempt goes on, the next node is dialled. The client uses the first one
-//! that says welcome.
+//! that says welcome. An address that is given several times can have as many attempts at once: it is a name of several nodes.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -28,8 +28,9 @@ const MAX_PAUSE: Duration = Duration::from_millis(500);
 /// What was wrong with a node longer ago explains nothing now.
 const RECENT: Duration = Duration::from_secs(10);
 
-/// The most addresses that are remembered.
-const MOST_NODES: usize = 32;
+/// The most addresses that are remembered: of members, and in all.
+const MOST_LEARNED: usize = 32;
+const MOST_NODES: usize = 256;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Nodes {
@@ -47,6 +48,8 @@ struct Known {
     address: Address,
     /// The program has named it. The others are the members.
     is_given: bool,
+    /// How many attempts it can have at once.
+    max_attempts: u32,
     /// The member at this address, if a node has named it.
     member: Option<NodeId>,
     /// The number of the last dial.
@@ -66,13 +69,20 @@ struct Attempt {
 
 impl Known {
     fn new(address: Address, is_given: bool) -> Known {
-        Known { address, is_given, member: None, dialled: 0, trouble: None }
+        Known { address, is_given, max_attempts: 1, member: None, dialled: 0, trouble: None }
     }
 }
 
 impl Nodes {
     pub(super) fn new(addresses: Vec<Address>) -> Nodes {
-        let known = addresses.into_iter().take(MOST_NODES).map(|address| Known::new(address, true)).collect();
+        let mut known: Vec<Known> = Vec::new();
+        for address in addresses {
+            match known.iter().position(|known| known.address == address) {
+                Some(place) => known[place].max_attempts += 1,
+                None if known.len() < MOST_NODES - MOST_LEARNED => known.push(Known::new(address, true)),
+                None => {}
+            }
+        }
         Nodes { known, attempts: Vec::new(), dial_at: Instant::ZERO, dials: 0, failures: 0 }
     }
 
@@ -100,7 +110,8 @@ impl Nodes {
         self.known
             .retain(|known| known.is_given || members.iter().any(|(_, address)| *address == known.address));
         for (member, address) in members {
-            if self.known.len() < MOST_NODES && self.known.iter().all(|known| known.address != address) {
+            let learned = self.known.iter().filter(|known| !known.is_given).count();
+            if learned < MOST_LEARNED && self.known.iter().all(|known| known.address != address) {
                 self.known.push(Known::new(address.clone(), false));
             }
             self.known_at(&address).for_each(|known| known.member = Some(member.clone()));
@@ -115,9 +126,12 @@ impl Nodes {
         self.known.iter_mut().filter(is_it).for_each(|known| known.dialled = self.dials);
     }
 
-    /// Returns the nodes that are dialled next: those whose last dial is the longest ago, and that are not being dialled.
+    /// Returns the nodes that are dialled next: those whose last dial is the longest ago, and that have room for an attempt.
     fn next(&self) -> Vec<&Known> {
-        let is_free = |known: &&Known| self.attempts.iter().all(|attempt| attempt.address != known.address);
+        let is_free = |known: &&Known| {
+            let attempts = self.attempts.iter().filter(|attempt| attempt.address == known.address);
+            attempts.count() < known.max_attempts as usize
+        };
         let mut free: Vec<&Known> = self.known.iter().filter(is_free).collect();
         let first = free.iter().map(|known| known.dialled).min();
         free.retain(|known| Some(known.dialled) == first);
@@ -218,7 +232,7 @@ impl Nodes {
     pub(super) fn failed(&mut self, address: &Address, why: String, now: Instant, prng: &mut Prng) {
         self.known_at(address).for_each(|known| known.trouble = Some((now, why.clone())));
         self.failures += 1;
-        let rounds = self.failures / u32::try_from(self.known.len()).unwrap_or(u32::MAX);
+        let rounds = self.failures / self.known.iter().map(|known| known.max_attempts).sum::<u32>().max(1);
         let pause = match rounds.checked_sub(1) {
             None => Duration::ZERO,
             Some(more) => prng.once_to_twice((MIN_PAUSE * (1 << more.min(8))).min(MAX_PAUSE)),
@@ -280,7 +294,7 @@ mod tests {
         nodes.learn(members((0..100).map(|node| format!("m{node}"))));
         assert_eq!(
             (nodes.known.len(), hosts(&nodes)[..2].to_vec()),
-            (MOST_NODES, alloc::vec!["given", "m0"])
+            (1 + MOST_LEARNED, alloc::vec!["given", "m0"])
         );
     }
 
@@ -324,5 +338,24 @@ mod tests {
                 .dial(now + HEAD_START, &mut prng)
                 .is_some_and(|effect| { matches!(effect, Effect::Dial { dial: DialId(3), .. }) })
         );
+    }
+
+    #[test]
+    fn a_name_that_is_given_several_times_has_as_many_attempts_at_once() {
+        let mut prng = Prng::new(crate::prng::Seed::from_u64(1));
+        let mut nodes = Nodes::new(["app"; 3].map(address).into());
+        let dials = (0..9).filter_map(|nth| nodes.dial(Instant::ZERO + HEAD_START * nth, &mut prng));
+        assert_eq!(dials.count(), 3);
+        assert_eq!(
+            nodes.obstacles(Instant::ZERO, None),
+            "no node has answered in time; app:1: no answer yet"
+        );
+    }
+
+    #[test]
+    fn a_list_of_fifty_addresses_is_kept_beside_the_members() {
+        let mut nodes = Nodes::new((0..50).map(|nth| address(&format!("h{nth}"))).collect());
+        nodes.learn(members(["n1".into()]));
+        assert_eq!(hosts(&nodes)[49..], ["h49", "n1"]);
     }
 }
