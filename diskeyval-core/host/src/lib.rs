@@ -59,6 +59,7 @@ pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError};
 pub use net::rotation::Rotation;
 pub use net::secret::new_secret;
 pub use net::send::send;
+pub use ports::CONTROL_SOCKET;
 pub use ports::control::Control;
 #[cfg(unix)]
 pub use ports::control::connect;

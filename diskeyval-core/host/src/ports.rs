@@ -8,3 +8,6 @@ pub(crate) mod control;
 pub(crate) mod control;
 pub(crate) mod monitor;
 pub(crate) mod redis;
+
+/// The name of the control socket in the directory of a node.
+pub const CONTROL_SOCKET: &str = "control.sock";

@@ -248,3 +248,20 @@ fn a_secret_in_place_of_its_file_is_not_printed() {
     );
     assert!(!format!("{:?}", Config::new("n1").expect("a name").secret(&secret)).contains(&secret[..8]));
 }
+
+#[test]
+fn an_embedded_replica_opens_its_control_socket_where_that_is_possible() {
+    let dir = Scratch::new();
+    let [a, b, c] = replicas::<3>(&secret());
+    let _blocking = start(&a.persist(&dir.file("a")));
+    let _asynchronous =
+        smol::block_on(diskeyval_smol::Node::start(b.persist(&dir.file("b")))).expect("it starts");
+    fs::create_dir_all(dir.file("c/control.sock")).expect("something is in the way");
+    start(&c.persist(&dir.file("c"))).wait_serving(PATIENCE).expect("it serves without a socket");
+    for name in ["a", "b"] {
+        let done = run(&["ctl", "--data", &dir.file(name), "status"]);
+        assert!(text(&done.stdout).contains("\"discovery\""), "{}", text(&done.stderr));
+    }
+    let _fixed = start(&Config::new("n1").expect("a name").secret(&secret()).persist(&dir.file("d")));
+    assert!(!dir.0.join("d/control.sock").exists());
+}

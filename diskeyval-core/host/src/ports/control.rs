@@ -6,16 +6,18 @@ mod socket;
 use std::io::Write;
 use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::Path;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
 use diskeyval_proto::{Config, NodeId};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use tracing::info;
 
 use crate::command::{self, Operate};
 use crate::ports::connections::{Connection, Connections};
-use crate::{AcceptErrors, StartError};
+use crate::{AcceptErrors, CONTROL_SOCKET, StartError, log};
 use caller::Caller;
 use socket::Socket;
 pub use socket::connect;
@@ -38,17 +40,33 @@ pub struct Control {
 }
 
 impl Control {
-    /// Listens at the configured path, if there is one. Only the user of this process can connect. Open the
-    /// directory of the node before: a socket without a listener is replaced.
+    /// Listens at the configured path, if there is one. Otherwise a node with discovery, or one that runs alone, listens in its
+    /// directory if that is possible. Only the user of this process can connect. Open the directory of the node before: a socket
+    /// without a listener is replaced.
     ///
     /// # Errors
     /// [`StartError::Control`].
     pub fn bind(config: &Config) -> Result<Option<Control>, StartError> {
-        let Some(path) = &config.control else { return Ok(None) };
+        match (&config.control, &config.persistence) {
+            (Some(path), _) => Control::bind_at(path.as_ref(), config).map(Some),
+            (None, Some(kept)) if config.discovery.is_some() || config.alone => {
+                // Some file systems have no sockets, and some systems only short paths for them.
+                let note = |error: &StartError| {
+                    info!(target: log::START, node = %config.node_id, "`diskeyval ctl` cannot reach this node: {error}");
+                };
+                Ok(Control::bind_at(&Path::new(&kept.dir).join(CONTROL_SOCKET), config)
+                    .inspect_err(note)
+                    .ok())
+            }
+            (None, _) => Ok(None),
+        }
+    }
+
+    fn bind_at(path: &Path, config: &Config) -> Result<Control, StartError> {
         let failed = |source| StartError::Control { path: path.into(), source };
-        let (socket, listener) = socket::bind(path.as_ref()).map_err(failed)?;
+        let (socket, listener) = socket::bind(path).map_err(failed)?;
         let (stop, stopped) = UnixStream::pair().map_err(failed)?;
-        Ok(Some(Control {
+        Ok(Control {
             socket,
             listener,
             connections: Connections::new(MAX_CONNECTIONS),
@@ -57,7 +75,7 @@ impl Control {
             node: config.node_id.clone(),
             name: format!("dkv-{}-control", config.node_id),
             longest: command::max_line_len(&config.limits),
-        }))
+        })
     }
 
     /// Starts to answer commands, on its own threads. `node` returns `None` once the node has ended.

@@ -140,7 +140,8 @@ pub struct Config {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub persistence: Option<Persistence>,
     /// Path of a Unix socket for commands to the running node (`diskeyval ctl --control PATH`). Only the user
-    /// that runs the node can connect. Default: none.
+    /// that runs the node can connect. Default: with `discovery` or `alone`, `control.sock` in the directory of the node, if a socket can
+    /// be there; otherwise none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control: Option<String>,
     /// Address at which the node shows metrics, health checks and a page for people over HTTP, to everybody who can

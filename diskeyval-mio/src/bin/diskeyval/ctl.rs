@@ -11,6 +11,7 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use diskeyval_host::CONTROL_SOCKET;
 use diskeyval_host::command::request::Request;
 use diskeyval_host::command::{CallerCommand, Command, Piece};
 use diskeyval_mio::{Member, MemberChange};
@@ -20,7 +21,6 @@ use crate::commands::{self, Answer, Source, Target, line_of};
 use crate::exit::Failure;
 use crate::locked::Job;
 use crate::log;
-use crate::node::CONTROL_SOCKET;
 use liveness::Answers;
 
 pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
@@ -174,7 +174,7 @@ fn only_reads(command: &Command) -> bool {
 fn unreachable(at: &Path, error: &io::Error) -> Failure {
     let why = match error.kind() {
         ErrorKind::NotFound => {
-            "no node is running there, or it has no control socket (an application opens one by `Config::control`)"
+            "no node is running there, or it has no control socket (an application without discovery opens one by `Config::control`)"
         }
         ErrorKind::ConnectionRefused => "the node that was running there has ended: start it again",
         ErrorKind::PermissionDenied => "only the user that runs the node can do this",

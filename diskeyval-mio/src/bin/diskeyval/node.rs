@@ -7,6 +7,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
+use diskeyval_host::CONTROL_SOCKET;
 use diskeyval_host::command::{BYE, Operate, max_line_len};
 use diskeyval_mio::{Address, Config, Driver, Event, Member, Node, NodeId, StartError, Term};
 use tracing::{Level, info, warn};
@@ -16,9 +17,6 @@ use crate::exit::Failure;
 use crate::session::{self, Ending, Hangups, Session};
 use crate::table::{count, size};
 use crate::{config, lines, log, prompt, terminal};
-
-/// The name of the control socket in the directory of a node.
-pub(crate) const CONTROL_SOCKET: &str = "control.sock";
 
 /// The time that an answer in progress has at the end.
 const LAST_ANSWER: Duration = Duration::from_secs(1);
