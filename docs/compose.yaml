@@ -1,9 +1,26 @@
-# Identical replicas on one machine: docker compose up --detach --scale node=5
+# Three identical replicas on one machine. Each has a named volume, so their data survives `docker compose down`.
 name: diskeyval
 
 x-build: &build
   context: ..
   dockerfile: docs/Dockerfile
+
+x-replica: &replica
+  build: *build
+  depends_on:
+    secrets:
+      condition: service_completed_successfully
+  command: >-
+    node --discover nodes:8050 --secret-file /certs/secret --data /data
+    --monitor 0.0.0.0:9100 --redis 0.0.0.0:6379 --redis-password-file /certs/password
+  # This name lists all containers that have it.
+  networks:
+    default:
+      aliases: [nodes]
+  restart: unless-stopped
+  # A replica takes up to 10 s to hand its role over, and 5 s to stop.
+  stop_grace_period: 20s
+  ports: ["127.0.0.1::6379", "127.0.0.1::9100"]
 
 services:
   # Makes the secret of the cluster and the password of Redis clients, once.
@@ -13,21 +30,18 @@ services:
     entrypoint: [sh, -ec]
     command:
       - for name in secret password; do [ -s /certs/$$name ] || diskeyval secret > /certs/$$name; done
-  # The name of the service lists all its containers. Each has a volume of its own for /data, from the image.
-  node:
-    build: *build
-    depends_on:
-      secrets:
-        condition: service_completed_successfully
-    command: >-
-      node --discover node:8050 --secret-file /certs/secret --data /data
-      --monitor 0.0.0.0:9100 --redis 0.0.0.0:6379 --redis-password-file /certs/password
-    deploy:
-      replicas: 3
-    # A replica takes up to 10 s to hand its role over.
-    stop_grace_period: 20s
-    ports: ["127.0.0.1::6379", "127.0.0.1::9100"]
-    volumes: ["secrets:/certs:ro"]
+  node1:
+    <<: *replica
+    volumes: ["secrets:/certs:ro", "data1:/data"]
+  node2:
+    <<: *replica
+    volumes: ["secrets:/certs:ro", "data2:/data"]
+  node3:
+    <<: *replica
+    volumes: ["secrets:/certs:ro", "data3:/data"]
 
 volumes:
   secrets:
+  data1:
+  data2:
+  data3:

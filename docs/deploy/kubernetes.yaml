@@ -47,6 +47,8 @@ spec:
       labels: {app: diskeyval}
     spec:
       automountServiceAccountToken: false
+      # At least --handover-ms (10 s) and 5 s to stop.
+      terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -59,9 +61,22 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: diskeyval}
+      # With DoNotSchedule, no pod would start on machines without this label.
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: diskeyval}
       containers:
         - name: diskeyval
           image: diskeyval:1
+          env:
+            # If the pod does not have this label, the variable is empty, and the replica has no zone.
+            - name: DISKEYVAL_ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
           args:
             - node
             - --discover=diskeyval-nodes:8050
