@@ -84,6 +84,14 @@ pub(crate) enum Command {
         #[arg(long)]
         at: Option<std::net::SocketAddr>,
     },
+    /// A replica of `demo --discover --scenario`, which starts it
+    #[cfg(unix)]
+    #[command(hide = true)]
+    DemoService {
+        /// The number of its client in the history. Without one, it is idle
+        #[arg(long)]
+        client: Option<u64>,
+    },
 }
 
 const AFTER_HELP: &str = "\

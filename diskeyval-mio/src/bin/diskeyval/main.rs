@@ -84,5 +84,7 @@ fn run(args: Args) -> Result<(), Failure> {
         Command::Failover(failover) => demo::failover(&failover),
         #[cfg(unix)]
         Command::DemoNode { at } => demo::node(at),
+        #[cfg(unix)]
+        Command::DemoService { client } => demo::service(client),
     }
 }

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::value_parser;
 
+use super::discovery::Scenario;
+
 /// Run a cluster under load while its nodes fail, and check that no write is lost
 ///
 /// Starts each node in its own process, on loopback and with mutual TLS. Clients on all nodes set, get, delete and
@@ -29,6 +31,7 @@ Examples:
   diskeyval demo --seconds 120 --reshape --disturb-every 2 --disturb-for 500
   diskeyval demo --seconds 300 --mixed                    both adapters in one cluster
   diskeyval demo --remote --kills                         clients from outside, which lose their nodes
+  diskeyval demo --discover --scenario rollout:10,zones:6 a service on a platform
 
 Exit codes:
   0  no violation found
@@ -70,6 +73,12 @@ pub(crate) struct DemoArgs {
     /// two minutes. Needs Linux with user namespaces
     #[arg(long, conflicts_with_all = ["nodes", "seconds", "disturb_every", "disturb_for", "kills", "reshape", "mixed", "remote", "memory", "data", "record", "json"])]
     pub(crate) discover: bool,
+
+    /// With `--discover`: run a service that embeds a node, with temporary directories in three zones, under writes and a contended
+    /// lock. NAME is `scale` (from 3 to SIZE and back), `rollout` (by 25 %), `kill` (a rollout by SIGKILL), `zones` (each is lost
+    /// in turn) or `idle` (processor time and connections). Also needs the program `ip`
+    #[arg(long, value_name = "NAME:SIZE", requires = "discover", conflicts_with_all = ["clients", "history"], value_delimiter = ',')]
+    pub(super) scenario: Vec<Scenario>,
 
     /// Run every second node with the async adapter `diskeyval-smol`. Needs the feature `smol`
     #[arg(long)]

@@ -1,7 +1,9 @@
 //! `demo --discover`: identical replicas are scaled, replaced, killed and moved under load, and nobody types a command.
 
+mod fleet;
 mod load;
 mod platform;
+mod service;
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -14,8 +16,10 @@ use diskeyval_sim::{History, check};
 use super::interrupt::Interrupt;
 use super::{DemoArgs, write_history};
 use crate::exit::Failure;
+pub(super) use fleet::Scenario;
 use load::Load;
-use platform::Platform;
+use platform::{Platform, Program};
+pub(crate) use service::run as service;
 
 /// The longest time that a client may go without an answer while replicas end in order.
 const MAX_PAUSE: Duration = Duration::from_secs(2);
@@ -52,24 +56,28 @@ fn say(line: fmt::Arguments<'_>) {
 }
 
 pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
-    let Some(hosts) = platform::hosts_file().map_err(Failure::failed)? else {
-        return platform::run_in_namespace();
+    let has_own_network = !args.scenario.is_empty();
+    let Some(hosts) = platform::hosts_file(has_own_network).map_err(Failure::failed)? else {
+        return platform::run_in_namespace(has_own_network);
     };
+    let interrupt = Interrupt::watch().map_err(Failure::failed)?;
+    if !args.scenario.is_empty() {
+        return fleet::run(&args.scenario, hosts.as_file(), &interrupt).map_err(Failure::failed);
+    }
     let cannot_write = |error| Failure::failed(format!("cannot write the history: {error}"));
     let file = args.history.as_ref().map(File::create).transpose().map_err(cannot_write)?;
-    let mut platform =
-        Platform::new(hosts, Interrupt::watch().map_err(Failure::failed)?).map_err(Failure::failed)?;
+    let mut platform = Platform::new(Program::Node, hosts.as_file(), interrupt).map_err(Failure::failed)?;
     say(format_args!(
         "Each replica runs: diskeyval node --discover {} --secret-file secret --data DIR",
         platform.name()
     ));
     platform.scale_to(3).map_err(Failure::failed)?;
-    let load = Load::new(platform.client());
+    let (load, config) = (Load::default(), platform.client());
     let played = thread::scope(|scope| {
         (0..args.clients).for_each(|client| {
             drop(scope.spawn({
-                let load = &load;
-                move || load.run(client.into())
+                let (load, config) = (&load, config.clone());
+                move || load.run(config, client.into())
             }))
         });
         let played = STEPS.into_iter().try_for_each(|(name, step, is_orderly)| {
@@ -77,8 +85,8 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
             step(&mut platform)?;
             platform.pause(MAX_PAUSE)?;
             let pause = load.take_longest_pause();
-            say(format_args!("    longest pause of a client: {} ms", pause.as_millis()));
-            if is_orderly && pause > MAX_PAUSE {
+            say(format_args!("    longest pause of a client: {pause}"));
+            if is_orderly && pause.span > MAX_PAUSE {
                 Err(format!("a client has waited for more than {MAX_PAUSE:?}"))
             } else {
                 Ok(())
@@ -87,7 +95,7 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
         load.stop();
         played
     });
-    let records = load.into_records();
+    let records = load.take_records();
     file.map_or(Ok(()), |file| write_history(file, &records)).map_err(cannot_write)?;
     let report = check(&records.into_iter().collect::<History>());
     say(format_args!("{report}"));

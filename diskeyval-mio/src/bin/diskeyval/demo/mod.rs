@@ -33,6 +33,7 @@ use diskeyval_core::MAX_MEMBERS;
 use diskeyval_sim::{History, history::Record, lines};
 
 pub(crate) use args::{DemoArgs, FailoverArgs};
+pub(crate) use discovery::service;
 pub(crate) use failover::run as failover;
 pub(crate) use worker::run as node;
 

@@ -98,13 +98,13 @@ fn live(at: Option<SocketAddr>) -> Result<(), String> {
 /// thread that started the process, which is the main thread. If the parent has ended before, the end of
 /// the orders shows that.
 #[cfg(any(target_os = "linux", target_os = "android", target_os = "freebsd"))]
-fn end_with_parent() -> io::Result<()> {
+pub(super) fn end_with_parent() -> io::Result<()> {
     Ok(rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?)
 }
 
 /// The kernel has no such signal. A frozen process ends after it continues.
 #[cfg(not(any(target_os = "linux", target_os = "android", target_os = "freebsd")))]
-fn end_with_parent() -> io::Result<()> {
+pub(super) fn end_with_parent() -> io::Result<()> {
     Ok(())
 }
 

@@ -2,90 +2,148 @@
 //!
 //! The name is in a hosts file that only the processes of this demo see, in a mount namespace of their own.
 
+use std::env;
 use std::fs::{self, File};
-use std::net::TcpListener;
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::fs::FileExt;
 use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
-use std::{env, io, thread};
 
+use diskeyval_host::{CONTROL_SOCKET, connect};
 use diskeyval_mio::{ClientConfig, Part};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::{NamedTempFile, TempDir};
 
 use super::super::interrupt::Interrupt;
+use super::load::Load;
 use crate::exit::Failure;
 
 const HOST: &str = "replicas.test";
+
+pub(super) const ZONES: [&str; 3] = ["a", "b", "c"];
 
 /// This variable is set inside the namespace.
 const IN_NAMESPACE: &str = "DISKEYVAL_DEMO_IN_NAMESPACE";
 
 /// The hosts file always has this size, so that one write replaces it.
-const HOSTS_BYTES: usize = 1024;
+const HOSTS_BYTES: usize = 4096;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The number of the first replica. Remote clients have lower ones.
+pub(super) const FIRST: u32 = 1000;
+
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+
+pub(super) const INTERRUPTED: &str = "the demo was interrupted";
 
 const NO_NAMESPACE: &str =
     "--discover needs Linux, the programs `unshare` and `mount`, and the right to make a user namespace";
 
 /// Replaces this process by the same command in a new mount namespace.
-pub(super) fn run_in_namespace() -> Result<(), Failure> {
+pub(super) fn run_in_namespace(has_own_network: bool) -> Result<(), Failure> {
     let program = env::current_exe().map_err(Failure::failed)?;
     let mut unshare = Command::new("unshare");
-    unshare.args(["--user", "--map-root-user", "--mount"]).arg(program).args(env::args_os().skip(1));
+    unshare.args(["--user", "--map-root-user", "--mount"]).args(has_own_network.then_some("--net"));
+    unshare.arg(program).args(env::args_os().skip(1));
     // Without `RESOLV_MULTI`, glibc may return only the first address in a hosts file.
     let error = unshare.env(IN_NAMESPACE, "1").env("RESOLV_MULTI", "on").exec();
     Err(Failure::failed(format!("{NO_NAMESPACE}: {error}")))
 }
 
 /// Inside the namespace, puts a file of this process in the place of `/etc/hosts`, and returns it.
-pub(super) fn hosts_file() -> Result<Option<NamedTempFile>, String> {
+pub(super) fn hosts_file(has_own_network: bool) -> Result<Option<NamedTempFile>, String> {
     if env::var_os(IN_NAMESPACE).is_none() {
         return Ok(None);
     }
-    let hosts = NamedTempFile::new().map_err(|error| error.to_string())?;
-    let mounted = Command::new("mount").arg("--bind").arg(hosts.path()).arg("/etc/hosts").status();
-    if mounted.is_ok_and(|status| status.success()) { Ok(Some(hosts)) } else { Err(NO_NAMESPACE.into()) }
+    let succeeds = |command: &mut Command| command.status().is_ok_and(|status| status.success());
+    if has_own_network && !succeeds(Command::new("ip").args(["link", "set", "lo", "up"])) {
+        return Err("--scenario needs the program `ip` (iproute2) in the PATH".into());
+    }
+    let hosts = NamedTempFile::new().map_err(failed)?;
+    let is_mounted = succeeds(Command::new("mount").arg("--bind").arg(hosts.path()).arg("/etc/hosts"));
+    if is_mounted { Ok(Some(hosts)) } else { Err(NO_NAMESPACE.into()) }
 }
 
-struct Replica {
-    /// The last part of its address.
-    host: u8,
-    data: PathBuf,
-    process: Child,
+/// What the replicas run.
+pub(super) enum Program {
+    /// `diskeyval node`, with a directory that can move.
+    Node,
+    /// The program in `service.rs`, with a temporary directory and a zone.
+    Service { load: Arc<Load>, is_idle: bool },
+}
+
+pub(super) struct Replica {
+    /// Gives its address, and the number of its client in the history.
+    pub(super) number: u32,
+    pub(super) zone: &'static str,
+    /// Its working directory.
+    pub(super) home: PathBuf,
+    pub(super) process: Child,
+    /// Reads its output.
+    reader: Option<JoinHandle<()>>,
+}
+
+fn address(number: u32) -> Ipv4Addr {
+    Ipv4Addr::from_bits(Ipv4Addr::LOCALHOST.to_bits() + number)
+}
+
+impl Replica {
+    pub(super) fn signal(&self, signal: Signal) -> Result<(), String> {
+        kill_process(Pid::from_child(&self.process), signal).map_err(failed)
+    }
+
+    pub(super) fn status(&self) -> Option<Value> {
+        let mut stream = connect(&self.home.join("data").join(CONTROL_SOCKET)).ok()?;
+        stream.set_read_timeout(Some(PATIENCE)).and_then(|()| stream.write_all(b"status\n")).ok()?;
+        serde_json::from_str(&BufReader::new(stream).lines().next()?.ok()?).ok()
+    }
 }
 
 impl Drop for Replica {
     fn drop(&mut self) {
         // It may have ended already.
         let _ = self.process.kill().and_then(|()| self.process.wait());
+        let _ = self.reader.take().map(JoinHandle::join);
     }
 }
 
 pub(super) struct Platform {
     /// The oldest first.
-    replicas: Vec<Replica>,
-    last_host: u8,
+    pub(super) replicas: Vec<Replica>,
+    /// Replicas that have got a signal, each with the time of that. The name still lists them.
+    pub(super) leaving: Vec<(Replica, Instant)>,
+    program: Program,
+    next: u32,
     port: u16,
-    hosts: NamedTempFile,
+    hosts: File,
     dir: TempDir,
     interrupt: Interrupt,
 }
 
-fn failed(error: impl ToString) -> String {
+pub(super) fn failed(error: impl ToString) -> String {
     error.to_string()
 }
 
 impl Platform {
-    pub(super) fn new(hosts: NamedTempFile, interrupt: Interrupt) -> io::Result<Platform> {
-        let dir = TempDir::new()?;
+    pub(super) fn new(program: Program, hosts: &File, interrupt: Interrupt) -> io::Result<Platform> {
+        let (dir, hosts) = (TempDir::new()?, hosts.try_clone()?);
         fs::write(dir.path().join("secret"), diskeyval_host::new_secret().map_err(io::Error::other)?)?;
         let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
-        Ok(Platform { replicas: Vec::new(), last_host: 1, port, hosts, dir, interrupt })
+        Ok(Platform {
+            replicas: Vec::new(),
+            leaving: Vec::new(),
+            program,
+            next: FIRST,
+            port,
+            hosts,
+            dir,
+            interrupt,
+        })
     }
 
     pub(super) fn name(&self) -> String {
@@ -98,54 +156,72 @@ impl Platform {
         config.secret_file(&self.dir.path().join("secret").to_string_lossy())
     }
 
-    fn diskeyval(&self) -> Result<Command, String> {
-        let mut command = Command::new(env::current_exe().map_err(failed)?);
-        command.current_dir(&self.dir).stdin(Stdio::null());
+    /// Returns what all replicas have logged.
+    pub(super) fn log(&self) -> String {
+        fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
+    }
+
+    fn command(&self, number: u32, zone: &str, home: &Path) -> io::Result<Command> {
+        let mut command = Command::new(env::current_exe()?);
+        // Variables of the user must not lead a replica to a real cluster or directory.
+        for (name, _) in env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("DISKEYVAL_")) {
+            command.env_remove(name);
+        }
+        command
+            .env("DISKEYVAL_DISCOVER", self.name())
+            .env("DISKEYVAL_SECRET_FILE", self.dir.path().join("secret"));
+        // All share one machine, so none can listen on all addresses.
+        command
+            .env("DISKEYVAL_LISTEN", format!("{}:{}", address(number), self.port))
+            .env("DISKEYVAL_ALLOW_CLIENT", "demo");
+        match &self.program {
+            Program::Node => command.args(["node", "--data", "data"]).stdout(Stdio::null()),
+            Program::Service { is_idle, .. } => {
+                command.env("DISKEYVAL_TEMPORARY", "true").env("DISKEYVAL_ZONE", zone).stdout(Stdio::piped());
+                command
+                    .args(["--log", "info", "demo-service"])
+                    .args((!is_idle).then(|| format!("--client={number}")))
+            }
+        };
+        let log = File::options().create(true).append(true).open(self.dir.path().join("log"))?;
+        command.current_dir(home).process_group(0).stdin(Stdio::null()).stderr(log);
         Ok(command)
     }
 
-    /// Starts a replica at a new address, with this directory or an empty one.
-    fn start(&mut self, data: Option<PathBuf>) -> Result<(), String> {
-        self.last_host += 1;
-        let host = self.last_host;
-        let data = data.unwrap_or_else(|| self.dir.path().join(host.to_string()));
-        let log =
-            File::options().create(true).append(true).open(self.dir.path().join("log")).map_err(failed)?;
-        let mut node = self.diskeyval()?;
-        node.args([
-            "node",
-            "--discover",
-            &self.name(),
-            "--secret-file",
-            "secret",
-            "--allow-client",
-            "demo",
-            "--data",
-        ])
-        .arg(&data);
-        // All share one machine, so none can listen on all addresses.
-        node.args(["--listen", &format!("127.0.0.{host}:{}", self.port)]);
-        let process = node.process_group(0).stdout(Stdio::null()).stderr(log).spawn().map_err(failed)?;
-        self.replicas.push(Replica { host, data, process });
+    /// Starts a replica at a new address in the emptiest zone, with this working directory or an empty one.
+    pub(super) fn start(&mut self, home: Option<PathBuf>) -> Result<(), String> {
+        let number = self.next;
+        self.next += 1;
+        let in_zone = |zone: &&str| self.replicas.iter().filter(|replica| replica.zone == *zone).count();
+        let zone = ZONES.into_iter().min_by_key(in_zone).unwrap_or_default();
+        let home = home.unwrap_or_else(|| self.dir.path().join(number.to_string()));
+        fs::create_dir_all(&home).map_err(failed)?;
+        let mut process =
+            self.command(number, zone, &home).and_then(|mut command| command.spawn()).map_err(failed)?;
+        let reader = match (&self.program, process.stdout.take()) {
+            (Program::Service { load, .. }, Some(output)) => {
+                let (load, lines) = (load.clone(), BufReader::new(output).lines().map_while(Result::ok));
+                Some(thread::spawn(move || lines.for_each(|line| load.note(number.into(), &line))))
+            }
+            _ => None,
+        };
+        self.replicas.push(Replica { number, zone, home, process, reader });
         self.publish()
     }
 
-    fn publish(&self) -> Result<(), String> {
-        let lines: String =
-            self.replicas.iter().map(|replica| format!("127.0.0.{} {HOST}\n", replica.host)).collect();
-        self.hosts.as_file().write_all_at(format!("{lines:<HOSTS_BYTES$}").as_bytes(), 0).map_err(failed)
+    pub(super) fn publish(&self) -> Result<(), String> {
+        let listed = self.leaving.iter().map(|(replica, _)| replica).chain(&self.replicas);
+        let lines: String = listed.map(|replica| format!("{} {HOST}\n", address(replica.number))).collect();
+        self.hosts.write_all_at(format!("{lines:<HOSTS_BYTES$}").as_bytes(), 0).map_err(failed)
     }
 
-    /// Sends SIGTERM to the oldest replicas, waits for their end, and returns their directories.
+    /// Sends SIGTERM to the oldest replicas, waits for their end, and returns their working directories.
     fn end(&mut self, count: usize) -> Result<Vec<PathBuf>, String> {
         let mut ending: Vec<Replica> = self.replicas.drain(..count).collect();
         self.publish()?;
-        ending
-            .iter()
-            .try_for_each(|replica| kill_process(Pid::from_child(&replica.process), Signal::TERM))
-            .map_err(failed)?;
+        ending.iter().try_for_each(|replica| replica.signal(Signal::TERM))?;
         let wait = |replica: &mut Replica| match replica.process.wait().map_err(failed)? {
-            status if status.success() => Ok(replica.data.clone()),
+            status if status.success() => Ok(replica.home.clone()),
             status => Err(format!("a replica has ended with {status}")),
         };
         ending.iter_mut().map(wait).collect()
@@ -158,7 +234,7 @@ impl Platform {
     }
 
     pub(super) fn move_all(&mut self) -> Result<(), String> {
-        self.end(self.replicas.len())?.into_iter().try_for_each(|data| self.start(Some(data)))?;
+        self.end(self.replicas.len())?.into_iter().try_for_each(|home| self.start(Some(home)))?;
         self.wait_until_mended()
     }
 
@@ -168,15 +244,9 @@ impl Platform {
         let has_role = |status: Value| {
             members(&status).any(|one| one["nodeId"] == status["nodeId"] && one["part"] == role)
         };
-        let place = self.replicas.iter().position(|replica| self.status(replica).is_some_and(has_role));
+        let place = self.replicas.iter().position(|replica| replica.status().is_some_and(has_role));
         self.replicas.remove(place.ok_or("no replica has that role")?);
         self.publish()
-    }
-
-    fn status(&self, replica: &Replica) -> Option<Value> {
-        let output =
-            self.diskeyval().ok()?.args(["ctl", "--data"]).arg(&replica.data).arg("status").output().ok()?;
-        serde_json::from_slice(&output.stdout).ok()
     }
 
     /// Waits until each replica has a leader, and a link to each member, and the members are the replicas.
@@ -189,9 +259,9 @@ impl Platform {
                 && members(&status).filter(|member| member["part"] == "voter").count() == 3
         };
         let end = Instant::now() + PATIENCE;
-        while !self.replicas.iter().all(|replica| self.status(replica).is_some_and(is_mended)) {
+        while !self.replicas.iter().all(|replica| replica.status().is_some_and(is_mended)) {
             if Instant::now() > end {
-                let log = fs::read_to_string(self.dir.path().join("log")).unwrap_or_default();
+                let log = self.log();
                 return Err(format!(
                     "the cluster has not mended within {PATIENCE:?}. The replicas have logged:\n{log}"
                 ));
@@ -205,7 +275,7 @@ impl Platform {
         let end = Instant::now() + span;
         while Instant::now() < end {
             if self.interrupt.take() {
-                return Err("the demo was interrupted".into());
+                return Err(INTERRUPTED.into());
             }
             thread::sleep(Duration::from_millis(50));
         }
@@ -213,6 +283,6 @@ impl Platform {
     }
 }
 
-fn members(status: &Value) -> impl Iterator<Item = &Value> {
+pub(super) fn members(status: &Value) -> impl Iterator<Item = &Value> {
     status["members"].as_array().into_iter().flatten()
 }
