@@ -18,6 +18,9 @@ use crate::types::{Asker, Instant, NodeId, StorageKind, default_handover};
 /// The longest time that a node waits for its removal, unless its discovery sets another one.
 pub const HANDOVER_LIMIT: Duration = default_handover();
 
+/// The time to end the leases of the program, so that nobody waits for their times to live. It covers a failover.
+const LEASES_END_WITHIN: Duration = Duration::from_secs(2);
+
 /// After so many election timeouts without a leader, nobody is going to remove this node.
 const WITHOUT_LEADER: u32 = 6;
 
@@ -48,10 +51,11 @@ impl Engine {
         self.transport.replicas_mut().into_iter().for_each(|replicas| replicas.is_hidden = true);
         let hands_over = self.autopilot.discovery.is_some() || departure == Departure::Leave;
         let takes_part = matches!(self.phase, Phase::Running) && self.disk.opening.is_none();
-        if !hands_over || !takes_part || !self.is_named() || is(Mutant::EndsWithoutHandover) {
+        let has_a_part = self.is_named() || self.uplink().is_some();
+        if !hands_over || !takes_part || !has_a_part || is(Mutant::EndsWithoutHandover) {
             return self.stop(asker);
         }
-        self.requests.end_leases(self.now + self.settings.election_timeout / 2);
+        self.requests.end_leases(self.now + self.time_for_leases());
         self.autopilot.check_at = Some(self.now);
         // Without a directory that lasts, nothing can come back.
         let is_temporary = self.autopilot.discovery.as_ref().is_some_and(|discovery| discovery.temporary);
@@ -79,6 +83,10 @@ impl Engine {
         self.autopilot.discovery.as_ref().map_or(HANDOVER_LIMIT, |discovery| discovery.handover)
     }
 
+    fn time_for_leases(&self) -> Duration {
+        LEASES_END_WITHIN.min(self.handover_limit() / 4).max(self.settings.election_timeout / 2)
+    }
+
     /// Returns `true` if this node is a voter, another replica could still come, and the voters that stay are no majority. Without a
     /// leader, nobody knows which of them stay.
     fn is_needed(&self) -> bool {
@@ -102,9 +110,12 @@ impl Engine {
         }
         let (is_named, is_needed) = (self.is_named(), self.is_needed());
         let (timeout, limit) = (self.settings.election_timeout, self.handover_limit());
+        // Nothing else keeps an observer running until its last writes are answered.
+        let is_busy =
+            self.requests.are_leases_ending() || self.uplink().is_some() && self.requests.has_writes();
+        let (time_for_leases, is_observer) = (self.time_for_leases(), self.uplink().is_some());
         let Some(handover) = &mut self.autopilot.handover else { return };
-        if handover.announced_at.is_none()
-            && (!self.requests.are_leases_ending() || self.now.since(handover.began) >= timeout)
+        if handover.announced_at.is_none() && (!is_busy || self.now.since(handover.began) >= time_for_leases)
         {
             handover.announced_at = Some(self.now);
             let leaves = handover.departure == Departure::Leave;
@@ -118,7 +129,11 @@ impl Engine {
             self.transport.is_linked(leader)
                 && self.transport.version_of(leader) < Service::NoSuccessor.version()
         };
-        let why = if !is_named {
+        let why = if is_observer && handover.announced_at.is_none() {
+            return;
+        } else if is_observer && !is_named {
+            "stops as an observer"
+        } else if !is_named {
             "stops, since it is no member any more"
         } else if handover.is_released {
             "stops as a member, since it has no successor"

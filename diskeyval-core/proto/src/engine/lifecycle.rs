@@ -63,7 +63,8 @@ impl Engine {
         let mut engine = Engine::with(&settings, incarnation, &mut prng);
         if settings.storage == StorageKind::Disk {
             engine.transport.set_not_ready(CloseReason::Starting);
-            let opening = Opening::new(origin(&settings, incarnation, &mut prng));
+            let opening = Opening::new(origin(&settings, incarnation, &mut prng))
+                .may_stay_empty(settings.discovery.is_some());
             engine.disk.opening = Some(Box::new(Opener::new(opening, NextIncarnation { settings, prng })));
         }
         engine

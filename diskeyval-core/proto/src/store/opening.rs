@@ -65,6 +65,8 @@ pub(crate) struct Opening {
     reads: u64,
     /// Whether to reset, whatever is found.
     resets: bool,
+    /// The node may never get a log.
+    may_stay_empty: bool,
     /// A completed reset that was not reported yet.
     begun: Option<CompletedReset>,
     /// Descriptions of what was found. If this is set, nothing is written.
@@ -124,9 +126,15 @@ impl Opening {
             now: Instant::ZERO,
             reads: 0,
             resets: false,
+            may_stay_empty: false,
             begun: None,
             descriptions: None,
         }
+    }
+
+    /// Makes the storage take little space while it has no log, if the node may never become a member.
+    pub(crate) fn may_stay_empty(self, may_stay_empty: bool) -> Opening {
+        Opening { may_stay_empty, ..self }
     }
 
     /// Returns the incarnation of the storage, if it is known.
@@ -500,9 +508,20 @@ impl Opening {
             is_new: names.segments.is_empty(),
             is_reset: names.mark == Mark::Anew,
         });
+        let is_dormant = self.may_stay_empty && fold.log_end == Index(0) && names.snapshot.is_none();
         let ballot = (fold.term, fold.vote);
-        let found =
-            Found { names, segments, after, log_end, repeat, ballot, next_number, floor, reads: self.reads };
+        let found = Found {
+            names,
+            segments,
+            after,
+            log_end,
+            repeat,
+            ballot,
+            next_number,
+            floor,
+            reads: self.reads,
+            is_dormant,
+        };
         self.step = Step::Writing;
         self.wal = Some(Wal::new(found, self.origin.segment_bytes, &self.directory.ops, self.now));
         Ok(())

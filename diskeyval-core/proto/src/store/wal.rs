@@ -112,6 +112,8 @@ struct Room {
     spare: Spare,
     /// Whether there is a file that reserves space for the next opening, or there was no space for it.
     has_reserve: bool,
+    /// The node has no log yet, and may never get one. Its segment is small, and nothing is preallocated.
+    is_dormant: bool,
     /// Whether there was no space for it. It is tried again when there is space for a segment.
     reserve_is_refused: bool,
     /// Whether the disk had no space for the next segment. This stays set during a new attempt.
@@ -244,6 +246,8 @@ pub(super) struct Found {
     pub(super) floor: FlushNumber,
     /// The number of reads.
     pub(super) reads: u64,
+    /// The log is empty, and may stay so.
+    pub(super) is_dormant: bool,
 }
 
 impl Wal {
@@ -268,6 +272,7 @@ impl Wal {
                 segment_bytes,
                 spare: Spare::None,
                 has_reserve: false,
+                is_dormant: found.is_dormant,
                 reserve_is_refused: false,
                 has_no_room: false,
                 is_crowded: false,
@@ -397,6 +402,7 @@ impl Wal {
         if self.fault.is_some() {
             return;
         }
+        self.room.is_dormant &= self.queue.entry_bytes == 0 && self.snapshot.writing.is_none();
         self.give_up_segments();
         self.begin_naming();
         self.begin_flush();

@@ -15,6 +15,9 @@ use crate::types::{FileName, Index};
 /// How much of a preallocated segment is written at once, unless the log grows faster.
 const PIECE: u64 = 256 << 10;
 
+/// The size of the segment of a node without a log. Dozens of replicas may start on one disk at once.
+const DORMANT: u64 = 1 << 20;
+
 /// With more segments than this, a snapshot should be written, however small the log is. Each start creates a
 /// segment.
 const SOME_SEGMENTS: usize = 12;
@@ -80,7 +83,7 @@ impl Wal {
     /// Preallocates the next segment. It is the space that is left when the disk is full.
     pub(super) fn keep_spare(&mut self) {
         // An opening must not wait for this.
-        if self.queue.durable == 0 {
+        if self.queue.durable == 0 || self.room.is_dormant {
             return;
         }
         self.keep_reserve();
@@ -109,8 +112,8 @@ impl Wal {
     /// Creates a segment. If a flush of `wanted` bytes waits for it, it is created at once. Otherwise it is
     /// created in pieces, and flushes go on in between: filling it takes as long as dozens of them.
     fn make_spare(&mut self, wanted: u64) {
-        let size =
-            if self.room.is_crowded { self.small_segment() } else { self.room.segment_bytes }.max(wanted);
+        let size = if self.room.is_crowded { self.small_segment() } else { self.room.segment_bytes };
+        let size = if self.room.is_dormant { size.min(DORMANT) } else { size }.max(wanted);
         let number = self.next_number();
         let file = FileName::Segment(number);
         let filled = if wanted > 0 { size } else { size.min(PIECE) };
