@@ -202,6 +202,75 @@ fn from_0_1_2_a_cluster_is_upgraded_under_load_and_can_go_back() {
     upgrade_and_go_back();
 }
 
+#[test]
+fn from_0_1_3_a_cluster_is_upgraded_under_load_and_can_go_back() {
+    upgrade_and_go_back();
+}
+
+/// The steps of the manual. The ten old replicas have the first ports, and the ten new ones the others.
+#[test]
+fn from_0_1_3_ten_replicas_are_upgraded_in_a_rollout() {
+    let (dir, ports, old) = (Scratch::new(), ports::<20>(), Cluster::new(true).old);
+    std::fs::write(dir.file("secret"), run(&["secret"]).stdout).expect("a file");
+    let address = |which: usize| format!("127.0.0.1:{}", ports[which]);
+    let start = |which: usize, listed: usize| {
+        let mut command = Command::new(if which < 10 { &old } else { NEW });
+        let names: Vec<String> = (0..listed).map(address).collect();
+        command.args([
+            "node",
+            "--discover",
+            &names.join(","),
+            "--listen",
+            &address(which),
+            "--founding-grace-ms",
+            "300",
+        ]);
+        Node::of(command.args([
+            "--secret-file",
+            &dir.file("secret"),
+            "--data",
+            &dir.file(&which.to_string()),
+        ]))
+    };
+    let serves =
+        |node: &mut Node, value: &str| until("it serves", || node.ask("get k") == format!("value {value}"));
+    let mut nodes: Vec<Node> = (0..10).map(|which| start(which, 10)).collect();
+    nodes[0].set("k", "old");
+    // An address that does not answer would have blocked the founding, so the new ones are listed only now.
+    for (which, node) in nodes.iter_mut().enumerate() {
+        serves(node, "old");
+        node.quits();
+        *node = start(which, 20);
+        serves(node, "old");
+    }
+
+    nodes[0].quits();
+    for which in [10, 11] {
+        nodes.push(start(which, 20));
+        serves(&mut nodes[which], "old");
+    }
+    assert_eq!(nodes[11].json("status")["standing"]["is"], "observer");
+    nodes[11].set("k", "new");
+    assert!(nodes[11].ask("lock job 60").starts_with("ok "));
+    // An old member stores the session of an observer, and reads it again.
+    serves(&mut nodes[1], "new");
+    assert!(nodes[1].ask("snapshot").starts_with("ok "));
+    nodes[1].ends_on(rustix::process::Signal::KILL);
+    nodes[1] = start(1, 20);
+    serves(&mut nodes[1], "new");
+    assert!(!nodes[1].errors_so_far().iter().any(|line| line.contains("corrupted")));
+
+    for which in 1..10 {
+        nodes[which].quits();
+        if which + 11 < 20 {
+            nodes.push(start(which + 11, 20));
+        }
+        serves(nodes.last_mut().expect("there are some"), "new");
+    }
+    nodes[10..].iter_mut().for_each(|node| serves(node, "new"));
+    assert!(nodes[11].ask("unlock job").starts_with("ok "), "the lock was held through the admission");
+}
+
 fn upgrade_and_go_back() {
     let cluster = Cluster::new(true);
     // What the old nodes store is there afterwards, and clients of both versions are served by nodes of both.
