@@ -33,8 +33,8 @@ const DECISIONS: usize = 8;
 /// An empty memory-only replica forgets a cluster of which no address has shown a trace for so long. Names are cached for as long.
 const FORGET_AFTER: Duration = Duration::from_secs(30);
 
-/// A replica leaves the founding to one with a lower id for so many intervals after its probe.
-const YIELDS_FOR: u32 = 3;
+/// For so many intervals, a replica relies on a member that it has found, or on a founder that has probed it.
+const PATIENCE: u32 = 3;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Autopilot {
@@ -205,18 +205,24 @@ impl Engine {
         let Some(replicas) = self.transport.replicas() else { return with(Pace::Calm, Vec::new()) };
         let mut members =
             replicas.answered().filter(|(_, one)| one.said.cluster().is_some() && one.id != self.own.id);
-        let member: Option<&Address> = members.next().map(|(address, _)| address);
+        let (member, answer) = members.next().unzip();
+        // Mostly it is admitted or served within moments. Dozens of replicas may have started with it.
+        let has_just_found =
+            answer.is_some_and(|one| self.now.since(one.since) < replicas.interval() * PATIENCE);
         let has_yielded =
-            replicas.yielded_at.is_some_and(|at| self.now.since(at) < replicas.interval() * YIELDS_FOR);
+            replicas.yielded_at.is_some_and(|at| self.now.since(at) < replicas.interval() * PATIENCE);
         let is_outside = !self.is_named() && (replicas.met.is_some() || self.raft.is_bootstrapped());
-        let pace = if self.raft.has_living_leader() {
+        let pace = if self.raft.has_living_leader() || is_outside && has_just_found {
             Pace::Calm
         } else if is_outside && (member.is_some() || !self.may_forget_cluster()) || has_yielded {
             Pace::Searching
         } else {
             Pace::All
         };
-        with(pace, member.filter(|_| pace == Pace::Searching).into_iter().cloned().collect())
+        with(
+            pace,
+            member.filter(|_| is_outside && !self.raft.has_living_leader()).into_iter().cloned().collect(),
+        )
     }
 
     /// Notes whether the remaining places are kept for other zones, so that probes can tell waiting replicas.

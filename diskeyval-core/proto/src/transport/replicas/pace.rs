@@ -9,7 +9,7 @@ use super::{Replica, Replicas, Target};
 use crate::mutants::{Mutant, is};
 use crate::types::{Address, DialId, Instant};
 
-/// A node that starts looks for a cluster at so many addresses at once, and begins with further ones after a tenth of the interval.
+/// A node that starts looks for a cluster at so many addresses at once. One that stays silent counts for half an interval.
 const FIRST_PROBES: usize = 4;
 
 /// How much a node needs to know about the replicas to which it has no link.
@@ -82,7 +82,7 @@ impl Replicas {
         };
         let is_looking = *pace != Pace::Calm && self.answered().all(|(_, one)| one.said.cluster().is_none());
         let mut first_probes = if is_looking { FIRST_PROBES } else { 0 };
-        let ramp = self.interval / 10;
+        let ramp = self.interval / 2;
         let is_recent =
             |target: &&Target| target.is_untried && target.probed_at.is_some_and(|at| now < at + ramp);
         first_probes = first_probes.saturating_sub(self.targets.values().filter(is_recent).count());
@@ -103,7 +103,7 @@ impl Replicas {
         for (address, target) in free {
             let earliest = target.probed_at.map_or(now, |at| at + self.interval);
             let at = match target.probed_at {
-                None if is_looking && first_probes == 0 => now + ramp.max(Duration::from_millis(1)),
+                None if is_looking && first_probes == 0 => now + (ramp / 2).max(Duration::from_millis(1)),
                 None if is_looking => {
                     first_probes -= 1;
                     now
