@@ -156,7 +156,7 @@ impl World<'_> {
 
     // Disk faults.
 
-    pub(super) fn stall_disk(&mut self, node: usize, lasting: Duration) {
+    pub(crate) fn stall_disk(&mut self, node: usize, lasting: Duration) {
         self.say(&[node], || format!("the disk of {} stalls", name(node)));
         let until = self.now + lasting;
         self.nodes[node].disk.stall(until);

@@ -349,8 +349,7 @@ impl World<'_> {
     pub(super) fn ask_to_stop(&mut self, node: usize, request: Request, lasting: Duration) {
         let leaves = matches!(request, Request::Leave);
         self.say(&[node], || format!("{} is asked to {}", name(node), if leaves { "leave" } else { "stop" }));
-        // Without a directory, nothing can come back.
-        if leaves || self.setting.memory {
+        if leaves || self.stops_for_good() {
             self.conduct.replicas.is_asked_to_leave();
         }
         let handover = options::handover(&self.variants);

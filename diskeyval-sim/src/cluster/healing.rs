@@ -109,7 +109,7 @@ impl World<'_> {
     }
 
     /// Ends the faults of a node's disk and clock.
-    pub(super) fn heal_machine(&mut self, node: usize) {
+    pub(crate) fn heal_machine(&mut self, node: usize) {
         self.nodes[node].disk.heal(self.now);
         let life = self.nodes[node].life;
         self.schedule(self.now, Due::Disk { node, life });

@@ -5,11 +5,11 @@ use core::time::Duration;
 use diskeyval_core::host::NodeInfo;
 use diskeyval_core::{Address, Config, Limits, NodeId, Persistence, Settings};
 use diskeyval_host::SettingsExt;
-use diskeyval_host::simulation::HANDOVER_LIMIT;
 
 use super::clients;
 use crate::schedule::plan::Setting;
-use crate::schedule::steps::Variants;
+use crate::schedule::plan::extra::Scenario;
+use crate::schedule::steps::{HANDOVER, Variants};
 use crate::trace::notes::name;
 
 /// What a process is started with.
@@ -48,7 +48,7 @@ pub(crate) fn limits_of(setting: &Setting, variants: &Variants) -> Limits {
 
 /// Returns how long a node that is asked to stop may look for a successor.
 pub(super) fn handover(variants: &Variants) -> Duration {
-    variants.discovery.map_or(Duration::ZERO, |_| HANDOVER_LIMIT)
+    variants.discovery.map_or(Duration::ZERO, |_| HANDOVER)
 }
 
 /// The name that lists all replicas.
@@ -82,14 +82,25 @@ pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hos
     complete(config, setting, variants, node)
 }
 
-/// Returns the options of a replica with discovery. They are the same for all, and the id is what a process would draw or read.
-pub(super) fn of_replica(setting: &Setting, variants: &Variants, id: &NodeId) -> Options {
+/// Returns the options of a replica with discovery. They differ only in the zone, and the id is what a process would draw or read.
+pub(super) fn of_replica(
+    setting: &Setting,
+    variants: &Variants,
+    id: &NodeId,
+    host: &str,
+    zone: Option<usize>,
+) -> Options {
     let discovery = variants.discovery.expect("only such runs have replicas");
-    let mut config = Config::discover(&address_at(NAME).to_string()).expect("a name");
+    let name = if discovery.scenario == Scenario::Alone { host } else { NAME };
+    let mut config = Config::discover(&address_at(name).to_string()).expect("a name");
     config.node_id = id.clone();
     config.founding_grace = discovery.patience() / 10;
     config.rpc_timeout = (config.rpc_timeout / discovery.haste).max(Duration::from_secs(1));
-    config.discovery.iter_mut().for_each(|options| options.replace_after = discovery.patience());
+    if let Some(options) = &mut config.discovery {
+        (options.voters, options.temporary) = (discovery.voters(), discovery.temporary);
+        (options.replace_after, options.handover) = (discovery.patience(), HANDOVER);
+        options.zone = zone.map(|zone| format!("zone-{zone}"));
+    }
     complete(config, setting, variants, 0)
 }
 

@@ -14,7 +14,7 @@ use super::process_runs::Death;
 use super::{Due, Node, Time, Undo, Unhashed, World, options};
 use crate::env::dns::{BALANCER, Dns, Listing};
 use crate::schedule::plan::extra::Scenario;
-use crate::schedule::steps::Discovery;
+use crate::schedule::steps::{Discovery, MAX_MEMBERS};
 use crate::trace::notes::name;
 use crate::workload::program::BUDGET;
 
@@ -29,6 +29,8 @@ pub(crate) struct Fleet {
     pub(crate) is_founded: bool,
     /// What each replica has decided.
     pub(crate) decisions: Unhashed<Vec<(usize, String)>>,
+    /// How many connections all nodes have begun.
+    pub(crate) dials: Unhashed<u64>,
 }
 
 #[derive(Clone, Hash)]
@@ -36,6 +38,7 @@ struct Replica {
     /// The node that it is now.
     node: usize,
     environment: Environment,
+    zone: Option<usize>,
     /// The platform starts its process again if that ends.
     should_run: bool,
     is_deleted: bool,
@@ -67,16 +70,26 @@ impl World<'_> {
     /// Creates a replica with a new address and an empty volume, and does not start it. Its id may be lower than all drawn ones.
     pub(crate) fn create_replica(&mut self, environment: Environment, has_low_id: bool) -> usize {
         let id = self.draw_id(has_low_id);
-        self.create_replica_as(environment, id)
+        self.create_replica_as(environment, id, None)
     }
 
-    fn create_replica_as(&mut self, environment: Environment, id: NodeId) -> usize {
+    /// Creates a replica of the first environment in a zone, and does not start it.
+    pub(crate) fn create_replica_in(&mut self, zone: usize) -> usize {
+        let id = self.draw_id(false);
+        self.create_replica_as(Environment::default(), id, Some(zone))
+    }
+
+    /// If the platform has zones, and none is given, it draws one.
+    fn create_replica_as(&mut self, environment: Environment, id: NodeId, zone: Option<usize>) -> usize {
+        let zones = self.variants.discovery.map_or(0, |discovery| discovery.zones);
+        let zone = zone.or_else(|| (zones > 0).then(|| self.noise.place(zones)));
         let replica = self.fleet.replicas.len();
         let host = self.fleet.dns.add(self.now, environment.number).host.clone();
         let node = self.nodes.len();
         self.fleet.replicas.push(Replica {
             node,
             environment,
+            zone,
             should_run: false,
             is_deleted: false,
             resolved: None,
@@ -92,7 +105,7 @@ impl World<'_> {
 
     /// Makes a replica a new node.
     fn add_node_of(&mut self, replica: usize, id: NodeId, host: String) -> usize {
-        let options = options::of_replica(&self.setting, &self.variants, &id);
+        let options = options::of_replica(&self.setting, &self.variants, &id, &host, self.zone_of(replica));
         let node = self.add_node(id.clone(), options, host);
         (self.nodes[node].replica, self.fleet.replicas[replica].node) = (Some(replica), node);
         let cluster = match self.fleet.replicas[replica].environment.number {
@@ -107,7 +120,7 @@ impl World<'_> {
     /// Creates a replica with a copy of the volume of another one, and does not start it.
     pub(crate) fn copy_replica(&mut self, original: usize) -> usize {
         let (from, now) = (self.node_of(original), self.now);
-        let replica = self.create_replica_as(Environment::default(), self.id(from));
+        let replica = self.create_replica_as(Environment::default(), self.id(from), None);
         let to = self.node_of(replica);
         self.nodes[to].disk = self.nodes[from].disk.clone();
         self.nodes[to].disk.crash(now, false, &mut self.noise);
@@ -136,6 +149,12 @@ impl World<'_> {
     pub(crate) fn kill_replica(&mut self, replica: usize) {
         self.fleet.replicas[replica].should_run = false;
         self.kill(self.node_of(replica), Death::Process);
+    }
+
+    /// Lets the machine of a replica lose its power, so that its peers learn nothing, and does not start it again.
+    pub(crate) fn power_off(&mut self, replica: usize) {
+        self.fleet.replicas[replica].should_run = false;
+        self.kill(self.node_of(replica), Death::Vanish);
     }
 
     /// Takes a replica away. A process that the platform has asked to stop may finish.
@@ -232,7 +251,8 @@ impl World<'_> {
             let other = self.names.iter().position(|name| name == id);
             other.is_some_and(|other| self.environment_of(other) != Some(own))
         };
-        self.judge(self.conduct.replicas.check_members(members, is_foreign));
+        let voters = self.variants.discovery.map_or(0, Discovery::voters);
+        self.judge(self.conduct.replicas.check_members(members, voters, is_foreign));
     }
 
     /// Notes a decision of a replica, which may be the cue for the steps of the plan.
@@ -254,6 +274,15 @@ impl World<'_> {
     /// Returns the node that has the machine of this one now.
     pub(super) fn current(&self, node: usize) -> usize {
         self.nodes[node].replica.map_or(node, |replica| self.node_of(replica))
+    }
+
+    pub(crate) fn zone_of(&self, replica: usize) -> Option<usize> {
+        self.fleet.replicas[replica].zone
+    }
+
+    /// Returns whether a replica that is asked to stop leaves the cluster, since nothing of it comes back.
+    pub(crate) fn stops_for_good(&self) -> bool {
+        self.setting.memory || self.variants.discovery.is_some_and(|discovery| discovery.temporary)
     }
 
     pub(crate) fn host_of(&self, replica: usize) -> String {
@@ -292,7 +321,14 @@ impl World<'_> {
             None => (0..self.nodes.len()).collect(),
             Some(_) => {
                 let nodes = self.fleet.replicas.iter().map(|replica| replica.node);
-                nodes.filter(|node| self.is_present(*node) && self.is_ours(*node)).collect()
+                let mut places: Vec<usize> =
+                    nodes.filter(|node| self.is_present(*node) && self.is_ours(*node)).collect();
+                if places.len() > MAX_MEMBERS {
+                    // A plan names at most seven places, and the newest replicas are likely to be observers.
+                    let last = places.len() - 1;
+                    (0..3).for_each(|nth| places.swap(2 * nth + 1, last - nth));
+                }
+                places
             }
         }
     }

@@ -94,6 +94,7 @@ impl World<'_> {
         address: &Address,
         within: Duration,
     ) {
+        *self.fleet.dials += 1;
         let answered = self.node_at(address).and_then(|to| {
             let checked = self.conduct.pace.dials(node, self.nodes[node].clock.reckon(self.now), to, peer);
             self.judge(checked);

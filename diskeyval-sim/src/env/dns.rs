@@ -20,6 +20,8 @@ pub(crate) enum Listing {
     Partial,
     /// The replicas from this one on do not see the earlier ones.
     LaterOnesFrom(usize),
+    /// Each replica keeps an answer for so long. Their caches expire at different times.
+    Cached(Duration),
     /// Only the [`BALANCER`].
     Balanced,
 }
@@ -35,6 +37,8 @@ pub(crate) struct Record {
     pub(crate) is_listed: bool,
     /// Its last probe has succeeded.
     pub(crate) is_ready: bool,
+    /// The answers at this replica have only these records.
+    pub(crate) sees: Option<Vec<usize>>,
     created_at: Time,
     deleted_at: Option<Time>,
 }
@@ -65,6 +69,7 @@ impl Dns {
             is_shared,
             is_listed,
             is_ready,
+            sees: None,
             created_at: now,
             deleted_at: None,
         });
@@ -79,20 +84,37 @@ impl Dns {
         self.records[replica].deleted_at.get_or_insert(now);
     }
 
+    /// Returns how old an answer can be.
+    pub(crate) fn longest_lag(&self) -> Duration {
+        match self.listing {
+            Listing::Cached(ttl) => self.lag + ttl,
+            _ => self.lag,
+        }
+    }
+
+    /// Returns how old the answer at a replica is.
+    fn lag_at(&self, now: Time, asker: usize) -> Duration {
+        let Listing::Cached(ttl) = self.listing else { return self.lag };
+        let shifted = now.since(Time(0)) + Duration::from_millis(7_919 * asker as u64);
+        let age = u64::try_from(shifted.as_micros() % ttl.as_micros()).expect("short");
+        self.lag + Duration::from_micros(age)
+    }
+
     /// Returns the hosts that the name resolves to at a replica.
     pub(crate) fn resolve(&self, now: Time, asker: usize, noise: &mut Choices<'_>) -> Vec<&str> {
         if self.listing == Listing::Balanced {
             return vec![BALANCER];
         }
+        let (lag, sees) = (self.lag_at(now, asker), self.records[asker].sees.as_ref());
         let is_shown = |(at, record): &(usize, &Record)| {
-            let exists =
-                now >= record.created_at + self.lag && record.deleted_at.is_none_or(|at| now < at + self.lag);
+            let exists = now >= record.created_at + lag && record.deleted_at.is_none_or(|at| now < at + lag);
             let is_ours = record.environment == self.records[asker].environment || record.is_shared;
             exists
                 && is_ours
                 && record.is_listed
+                && sees.is_none_or(|sees| sees.contains(at))
                 && match self.listing {
-                    Listing::Complete => true,
+                    Listing::Complete | Listing::Cached(_) => true,
                     Listing::OnlyReady => record.is_ready,
                     Listing::Partial => noise.chance(2, 3),
                     Listing::LaterOnesFrom(first) => asker < first || *at >= first,
@@ -120,5 +142,17 @@ mod tests {
         assert_eq!(dns.resolve(Time(0) + second * 2, 0, noise), ["10.0.0.1"]);
         dns.record(2).is_shared = true;
         assert_eq!(dns.resolve(Time(0) + second * 2, 0, noise), ["10.0.0.1", "10.0.0.3"]);
+    }
+
+    #[test]
+    fn a_cached_answer_stays_until_it_expires() {
+        let (second, noise) = (Duration::from_secs(1), &mut Choices::from_seed(0));
+        let mut dns = Dns { listing: Listing::Cached(second * 30), ..Dns::default() };
+        dns.add(Time(0), 0);
+        dns.add(Time(0) + second, 0);
+        dns.delete(Time(0) + second, 0);
+        assert_eq!(dns.resolve(Time(0) + second * 29, 0, noise), ["10.0.0.1"]);
+        assert_eq!(dns.resolve(Time(0) + second * 29, 1, noise), ["10.0.0.2"]);
+        assert_eq!(dns.resolve(Time(0) + second * 30, 0, noise), ["10.0.0.2"]);
     }
 }

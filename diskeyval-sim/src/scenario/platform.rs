@@ -2,7 +2,11 @@
 //!
 //! Without faults, each wait has a time limit from its beginning. Once a fault has hit, the limit counts from the end of all faults.
 
+mod endings;
+mod fleets;
+mod names;
 mod scenarios;
+mod votes;
 
 use core::time::Duration;
 use std::collections::BTreeSet;
@@ -14,15 +18,12 @@ use diskeyval_host::simulation;
 use super::run::{RECONNECT, finish_replicas};
 use crate::cluster::{Environment, World};
 use crate::schedule::choice::Choices;
-use crate::schedule::steps::{Discovery, VOTERS};
+use crate::schedule::steps::{Discovery, HANDOVER, MAX_MEMBERS};
 use crate::trace::notes::name;
 use crate::trace::observe::{Time, Violation};
 
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
-
-/// The default of the replicas.
-const MAX_MEMBERS: usize = VOTERS + 7;
 
 /// How long the platform waits for the answer to a probe, and the time limit of a program's `wait_serving`.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -82,7 +83,7 @@ impl Platform<'_, '_> {
     /// Creates and starts replicas.
     fn add(&mut self, count: usize) -> Vec<usize> {
         let replicas: Vec<usize> = (0..count).map(|_| self.create()).collect();
-        replicas.iter().for_each(|replica| self.world.start_replica(*replica));
+        self.start_all(&replicas);
         replicas
     }
 
@@ -112,9 +113,22 @@ impl Platform<'_, '_> {
             self.world.stop_replica(*replica, request.clone());
             self.pause(apart)?;
         }
+        self.await_exits(replicas)
+    }
+
+    /// Waits until the processes of replicas that were asked to end have exited.
+    fn await_exits(&mut self, replicas: &[usize]) -> Checked {
         let have_exited =
             |platform: &mut Self| Ok(replicas.iter().all(|replica| platform.engine(*replica).is_none()));
-        self.wait(SECOND * 11, MS * 10, "replicas end within 11 s", have_exited)
+        self.wait(HANDOVER + SECOND, MS * 10, "replicas end within 11 s", have_exited)
+    }
+
+    fn delete_all(&mut self, replicas: &[usize]) {
+        replicas.iter().for_each(|replica| self.world.delete_replica(*replica));
+    }
+
+    fn start_all(&mut self, replicas: &[usize]) {
+        replicas.iter().for_each(|replica| self.world.start_replica(*replica));
     }
 
     fn engine(&self, replica: usize) -> Option<&Engine> {
@@ -165,8 +179,11 @@ impl Platform<'_, '_> {
         let end = self.world.now + span;
         loop {
             // Blank replicas may then found an empty cluster, which takes them at least a second.
-            if self.world.has_had_faults() && self.world.has_lost_all_data() {
-                return Err(Stop::LostMajority);
+            if self.world.has_lost_all_data() {
+                return Err(match self.world.has_had_faults() {
+                    true => Stop::LostMajority,
+                    false => Violation::new("A6", "no replica that has data is left").into(),
+                });
             }
             self.world.run(end.min(self.world.now + SECOND / 2), |_| false)?;
             if self.world.now >= end {
@@ -202,16 +219,36 @@ impl Platform<'_, '_> {
         limit: Duration,
         every: Duration,
         what: &str,
+        holds: impl FnMut(&mut Self) -> Checked<bool>,
+    ) -> Checked {
+        self.wait_by("A3", limit, every, what, holds)
+    }
+
+    /// Waits for a condition that another rule than A3 promises.
+    fn wait_by(
+        &mut self,
+        rule: &'static str,
+        limit: Duration,
+        every: Duration,
+        what: &str,
         mut holds: impl FnMut(&mut Self) -> Checked<bool>,
     ) -> Checked {
         let began = self.world.now;
         while !holds(self)? {
             if self.is_late(began, limit) {
-                return Err(self.stuck(what));
+                return Err(self.stuck_by(rule, what));
             }
             self.run_for(every)?;
         }
         Ok(())
+    }
+
+    /// Waits until these replicas are ready. An answer that comes after the time limit does not count.
+    fn await_ready(&mut self, replicas: &[usize], limit: Duration, what: &str) -> Checked {
+        let began = self.world.now;
+        self.wait(limit, MS * 50, what, |platform| {
+            Ok(platform.count_ready(replicas)? == replicas.len() && !platform.is_late(began, limit))
+        })
     }
 
     /// From now on, writes must not pause, unless there are faults.
@@ -231,22 +268,29 @@ impl Platform<'_, '_> {
             running.iter().copied().filter(|replica| all.contains(&self.id_of(*replica))).collect();
         let is_mended = all.len() == running.len().min(MAX_MEMBERS)
             && inside.len() == all.len()
-            && members(&status, |part| part == Part::Voter).len() == running.len().min(VOTERS);
+            && members(&status, |part| part == Part::Voter).len()
+                == running.len().min(self.discovery.voters());
         is_mended.then_some(inside)
     }
 
     /// Waits until the cluster of an environment is founded and mended, and all members are ready.
     fn mend(&mut self, environment: usize) -> Checked {
-        let limit = self.discovery.patience() * 4 + self.world.fleet.dns.lag + SECOND * 15;
+        let limit = self.discovery.patience() * 4 + self.world.fleet.dns.longest_lag() + SECOND * 15;
         self.wait(limit, SECOND / 4, "the members are the replicas that run", |platform| {
             let Some(members) = platform.mended_members(environment) else { return Ok(false) };
-            Ok(members.len() < VOTERS || platform.count_ready(&members)? == members.len())
+            Ok(members.len() < platform.discovery.voters()
+                || platform.count_ready(&members)? == members.len())
         })
     }
 
-    /// Says what all replicas see.
     fn stuck(&self, what: &str) -> Stop {
-        if self.world.has_had_faults() && !self.world.keeps_majority_of_replicas(None) {
+        self.stuck_by("A3", what)
+    }
+
+    /// Says what all replicas see. The rule is A6 if the majority is lost.
+    fn stuck_by(&self, rule: &'static str, what: &str) -> Stop {
+        let keeps_majority = self.world.keeps_majority_of_replicas(None);
+        if self.world.has_had_faults() && !keeps_majority {
             return Stop::LostMajority;
         }
         let describe = |node: usize| {
@@ -258,7 +302,11 @@ impl Platform<'_, '_> {
             Some(format!("{}: {role:?}, {standing:?}, knows {members:?}, {obstacles:?}", name(node)))
         };
         let all: Vec<String> = self.world.places().into_iter().filter_map(describe).collect();
-        Violation::new("A3", format!("in vain: {what}. {}", all.join("; "))).into()
+        Violation::new(
+            if keeps_majority { rule } else { "A6" },
+            format!("in vain: {what}. {}", all.join("; ")),
+        )
+        .into()
     }
 
     /// Checks that the cluster mends, is healthy, and then stays as it is for some time.
@@ -271,6 +319,7 @@ impl Platform<'_, '_> {
         // Connections that have broken meanwhile take their time.
         self.run_for(self.world.now.max(self.world.disturbed_until()).since(self.world.now) + SECOND * 5)?;
         self.mend(0)?;
+        self.await_spread()?;
         let decided = self.world.fleet.decisions.len();
         self.wait(SECOND * 10, SECOND / 4, "`health` says that the cluster serves", |platform| {
             let Some(leader) = platform.leader(0).map(|leader| platform.world.node_of(leader)) else {
@@ -280,7 +329,7 @@ impl Platform<'_, '_> {
             let verdict = platform.world.probe(&[leader], PROBE_TIMEOUT, health)?.pop().flatten();
             Ok(verdict.is_some_and(|verdict| !verdict.starts_with("unhealthy")))
         })?;
-        self.run_for(self.discovery.patience() + SECOND * 2)?;
+        self.stay_idle(self.discovery.patience() + SECOND * 2)?;
         if let Some((_, what)) = self.world.fleet.decisions.get(decided) {
             return Err(Violation::new("A4", format!("nothing has happened, and the leader {what}")).into());
         }

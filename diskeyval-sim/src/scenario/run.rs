@@ -309,7 +309,10 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             ExtraSetting::SmallChanges { writes } => {
                 small_changes::make_a_snapshot_due(world, core, bounds, writes)?
             }
-            ExtraSetting::Quota { .. } | ExtraSetting::NoLease { .. } | ExtraSetting::Discovery { .. } => {}
+            ExtraSetting::Quota { .. }
+            | ExtraSetting::NoLease { .. }
+            | ExtraSetting::Discovery { .. }
+            | ExtraSetting::Platform { .. } => {}
         }
     }
     quota::work_goes_on_at_the_quota(world, core, bounds)

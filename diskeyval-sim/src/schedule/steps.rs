@@ -298,26 +298,44 @@ fn extra_action(fault: ExtraFault) -> Action {
     }
 }
 
-/// The number of voters that replicas with discovery want.
+/// The number of voters that replicas with discovery want, unless there is only one replica.
 pub(crate) const VOTERS: usize = 3;
 
-/// How replicas with discovery run. [`ExtraSetting::Discovery`] describes the fields.
+/// The most replicas that are members. Further ones are observers.
+pub(crate) const MAX_MEMBERS: usize = VOTERS + 7;
+
+/// How long a replica that ends may wait for a successor.
+pub(crate) const HANDOVER: Duration = Duration::from_secs(10);
+
+/// How replicas with discovery run. [`ExtraSetting::Discovery`] and [`ExtraSetting::Platform`] describe the fields.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Discovery {
     pub(crate) scenario: Scenario,
     pub(crate) replicas: usize,
     pub(crate) haste: u32,
     pub(crate) after: u32,
+    pub(crate) zones: usize,
+    pub(crate) temporary: bool,
 }
 
 impl Discovery {
     pub(crate) fn of(plan: &Plan) -> Option<Discovery> {
+        let platform = ExtraSetting::all_of(&plan.deeds).find_map(|setting| match setting {
+            ExtraSetting::Platform { zones, temporary } => Some((zones as usize, temporary)),
+            _ => None,
+        });
+        let (zones, temporary) = platform.unwrap_or_default();
         ExtraSetting::all_of(&plan.deeds).find_map(|setting| match setting {
             ExtraSetting::Discovery { scenario, replicas, haste, after } => {
-                Some(Discovery { scenario, replicas: replicas as usize, haste, after })
+                Some(Discovery { scenario, replicas: replicas as usize, haste, after, zones, temporary })
             }
             _ => None,
         })
+    }
+
+    /// Returns the number of voters that the replicas want.
+    pub(crate) fn voters(self) -> usize {
+        if self.scenario == Scenario::Alone { 1 } else { VOTERS }
     }
 
     /// Returns both the grace period of a founding and the time after which a silent member is replaced.

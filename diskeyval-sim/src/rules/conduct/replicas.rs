@@ -6,7 +6,6 @@ use diskeyval_core::NodeId;
 use diskeyval_core::inspect::Members;
 
 use super::Checked;
-use crate::schedule::steps::VOTERS;
 use crate::trace::observe::{Time, Violation};
 
 /// The longest time between two acknowledged writes while replicas end in order.
@@ -20,6 +19,8 @@ pub(crate) struct Replicas {
     may_shrink: bool,
     /// The id of a directory that runs twice.
     copied: Option<NodeId>,
+    /// A leader cannot know that a blank replica is of another environment. So it may offer it a place, but the replica refuses.
+    may_invite_strangers: bool,
 }
 
 impl Replicas {
@@ -40,6 +41,10 @@ impl Replicas {
         self.copied = id;
     }
 
+    pub(crate) fn allow_invitations_of_strangers(&mut self) {
+        self.may_invite_strangers = true;
+    }
+
     pub(crate) fn check_pause(&self, now: Time) -> Checked {
         if self.last_write.is_some_and(|at| now.since(at) > MAX_PAUSE) {
             return Err(Violation::new(
@@ -51,15 +56,22 @@ impl Replicas {
     }
 
     /// Checks the members in the log of a replica. `is_foreign` says whether an id belongs to another environment.
-    pub(crate) fn check_members(&self, members: &Members, is_foreign: impl Fn(&NodeId) -> bool) -> Checked {
+    pub(crate) fn check_members(
+        &self,
+        members: &Members,
+        wanted: usize,
+        is_foreign: impl Fn(&NodeId) -> bool,
+    ) -> Checked {
         let voters: Vec<&NodeId> = members.seats.iter().map(|(id, _)| id).collect();
-        if voters.len() < VOTERS && !self.may_shrink {
+        if voters.len() < wanted && !self.may_shrink {
             return Err(Violation::new("A5", format!("the voters are {voters:?}, although nobody has left")));
         }
         if self.copied.as_ref().is_some_and(|copied| voters.contains(&copied)) {
             return Err(Violation::new("A4", "an id that two processes have is promoted"));
         }
-        match members.seats.iter().chain(&members.learners).find(|(id, _)| is_foreign(id)) {
+        let learners =
+            members.learners.iter().filter(|(_, bound)| bound.is_some() || !self.may_invite_strangers);
+        match members.seats.iter().chain(learners).find(|(id, _)| is_foreign(id)) {
             Some((id, _)) => Err(Violation::new("A4", format!("{id} of another environment is a member"))),
             None => Ok(()),
         }

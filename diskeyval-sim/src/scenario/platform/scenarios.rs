@@ -5,7 +5,8 @@ use core::time::Duration;
 
 use diskeyval_core::{Part, Request};
 
-use super::{Checked, MS, Platform, SECOND};
+use super::fleets::Rollout;
+use super::{Checked, MS, Platform, SECOND, endings, fleets, names, votes};
 use crate::cluster::Environment;
 use crate::env::dns::Listing;
 use crate::schedule::plan::extra::Scenario;
@@ -23,20 +24,30 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::RestartAll => restart_all(platform),
         Scenario::Partitions => partitions(platform),
         Scenario::CopiesAndEnvironments => copies_and_environments(platform),
+        Scenario::Eviction => endings::eviction(platform),
+        Scenario::ScaleDown => endings::scale_down(platform),
+        Scenario::BadRelease => votes::bad_release(platform),
+        Scenario::LostZones => votes::lost_zones(platform),
+        Scenario::BadDisks => votes::bad_disks(platform),
+        Scenario::RealNames => names::real_names(platform),
+        Scenario::RestoredCopy => names::restored_copy(platform),
+        Scenario::VanishedCluster => names::vanished_cluster(platform),
+        Scenario::LargeFleet => fleets::large_fleet(platform),
+        Scenario::Alone => fleets::alone(platform),
     }
 }
 
 impl Platform<'_, '_> {
     /// Returns the number of replicas in the plan, or `least` if the scenario needs more.
-    fn replicas(&self, least: usize) -> usize {
+    pub(super) fn replicas(&self, least: usize) -> usize {
         self.discovery.replicas.max(least)
     }
 
-    fn count(&mut self, from: usize, to: usize) -> usize {
+    pub(super) fn count(&mut self, from: usize, to: usize) -> usize {
         from + self.choices.place(to - from + 1)
     }
 
-    fn shuffled(&mut self, mut replicas: Vec<usize>) -> Vec<usize> {
+    pub(super) fn shuffled(&mut self, mut replicas: Vec<usize>) -> Vec<usize> {
         for last in (1..replicas.len()).rev() {
             replicas.swap(last, self.choices.place(last + 1));
         }
@@ -44,7 +55,7 @@ impl Platform<'_, '_> {
     }
 
     /// Runs for longer than a founding takes. Meanwhile the platform probes the replicas, if the name depends on that.
-    fn outlast(&mut self) -> Checked {
+    pub(super) fn outlast(&mut self) -> Checked {
         let end = self.world.now + self.discovery.patience() * 2;
         while self.world.now < end {
             if self.world.fleet.dns.listing == Listing::OnlyReady {
@@ -55,7 +66,7 @@ impl Platform<'_, '_> {
         Ok(())
     }
 
-    fn expect_no_cluster(&self, although: &str) -> Checked {
+    pub(super) fn expect_no_cluster(&self, although: &str) -> Checked {
         match self.world.fleet.is_founded {
             true => Err(Violation::new("A1", format!("a cluster is founded although {although}")).into()),
             false => Ok(()),
@@ -63,7 +74,7 @@ impl Platform<'_, '_> {
     }
 
     /// Waits until a replica decides to found the cluster, and returns it.
-    fn founder(&mut self) -> Checked<usize> {
+    pub(super) fn founder(&mut self) -> Checked<usize> {
         let find = |decisions: &[(usize, String)]| {
             decisions.iter().find(|(_, what)| what.starts_with("founds")).map(|(by, _)| *by)
         };
@@ -213,36 +224,12 @@ fn blank_replicas(platform: &mut Platform<'_, '_>) -> Checked {
 fn rollout(platform: &mut Platform<'_, '_>) -> Checked {
     let count = platform.replicas(VOTERS);
     let old = platform.found(count)?;
-    let mut old = platform.shuffled(old);
+    let old = platform.shuffled(old);
     let is_killed = platform.choices.chance(1, 3);
     // Two kills at once can take a majority, and so can two stops without a successor.
     let unavailable = platform.count(0, if is_killed { 1 } else { (count - VOTERS).max(1) });
     let surge = if is_killed { 1 - unavailable } else { platform.count(usize::from(unavailable == 0), 3) };
-    platform.world.say(&[], || format!("a rollout begins: maxSurge {surge}, maxUnavailable {unavailable}"));
-    if !is_killed {
-        platform.expect_no_pause();
-    }
-    platform.world.cue_steps();
-    let steps = u32::try_from(count.max(5) + 1).expect("few");
-    let limit = (platform.discovery.patience() + SECOND * 6) * steps;
-    platform.wait(limit, Duration::ZERO, "the rollout goes on", |platform| {
-        let running = platform.world.running(0);
-        if running.len() < count + surge && running.len() - old.len() < count {
-            platform.add(1);
-        } else if platform.count_ready(&running)? + unavailable > count
-            && let Some(next) = old.pop()
-        {
-            if !is_killed {
-                platform.world.stop_replica(next, Request::Stop);
-            }
-            platform.world.delete_replica(next);
-        }
-        platform.run_for(MS)?;
-        platform.pause(MS * 200)?;
-        Ok(old.is_empty())
-    })?;
-    platform.add(count - platform.world.running(0).len());
-    Ok(())
+    platform.roll_out(old, Rollout { surge, unavailable, is_killed })
 }
 
 /// 3 to 9 to 3, 3 to 1, 9 to 0 to 3, and beyond the capacity.

@@ -12,6 +12,7 @@ use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::extra::{ExtraFault, ExtraSetting, Scenario};
 use crate::schedule::plan::{Deed, Plan, Setting, What};
+use crate::schedule::steps::MAX_MEMBERS;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let (scenario, _) = *choices.pick(&Scenario::ALL);
@@ -19,18 +20,37 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         Scenario::Founding if choices.chance(1, 8) => choices.between(7, 12),
         Scenario::Founding => choices.between(1, 6),
         Scenario::BadName | Scenario::CopiesAndEnvironments => 4,
-        Scenario::BlankReplicas | Scenario::Scaling => 3,
+        Scenario::BlankReplicas | Scenario::Scaling | Scenario::VanishedCluster => 3,
+        Scenario::Alone => 1,
+        Scenario::Eviction => *choices.pick(&[3, 3, 3, 4]),
+        Scenario::BadRelease | Scenario::BadDisks => 5,
+        Scenario::LostZones => *choices.pick(&[3, 4, 5, 6, 6, 6, 9, 12]),
+        Scenario::RealNames | Scenario::ScaleDown => choices.between(4, 7),
+        Scenario::LargeFleet if choices.chance(1, 16) => choices.between(15, 40),
+        Scenario::LargeFleet => choices.between(11, 14),
+        Scenario::Steady if choices.chance(1, 3) => choices.between(11, 13),
         _ => choices.between(3, 5),
     };
     let replicas = wishes.nodes.unwrap_or(usize::try_from(drawn).expect("small"));
-    let setting = draw_setting(choices, wishes, replicas);
+    let mut setting = draw_setting(choices, wishes, replicas);
+    setting.memory &= scenario != Scenario::BadDisks;
     let (haste, after) = (*choices.pick(&[1, 3, 3, 3]), *choices.pick(&[0, 0, 1, 1, 2, 3]));
+    // A release crashes before its replicas are proven, and large fleets cost too much at the default times.
+    let haste = match scenario {
+        Scenario::BadRelease => 1,
+        _ if replicas > MAX_MEMBERS && !choices.chance(1, 8) => 3,
+        _ => haste,
+    };
+    let zones = if scenario == Scenario::LostZones { 3 } else { *choices.pick(&[0, 0, 0, 0, 2, 3]) };
+    let temporary = !setting.memory && choices.chance(1, 3);
     let may_found_twice = scenario.may_found_twice(setting.memory);
 
-    // Programs are busy on every replica for the whole run, so only short runs with few replicas have them.
+    // Programs are busy on every replica for the whole run, so only short runs have them, and few of those with observers.
     let is_short =
         matches!(scenario, Scenario::Steady | Scenario::Founding | Scenario::Rollout | Scenario::Partitions);
-    let has_programs = is_short && haste > 1 && replicas <= 4 && choices.chance(1, 8);
+    let has_observers = scenario == Scenario::Steady && replicas > MAX_MEMBERS;
+    let has_programs = haste > 1
+        && (is_short && replicas <= 4 && choices.chance(1, 8) || has_observers && choices.chance(1, 4));
     // The platform writes all the time, so a third of the runs need no further requests.
     let mut deeds = Vec::new();
     if !choices.chance(1, 3) {
@@ -50,6 +70,9 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     draw_faults(choices, wishes, &setting, &mut deeds);
     deeds.retain(|deed| deed.at < setting.hostile);
     let replicas = u32::try_from(replicas).expect("few");
+    if zones > 0 || temporary {
+        deeds.insert(0, ExtraSetting::Platform { zones, temporary }.deed());
+    }
     deeds.insert(0, ExtraSetting::Discovery { scenario, replicas, haste, after }.deed());
     deeds.sort_by_key(|deed| deed.at);
     let plan = Plan { setting, deeds };

@@ -15,11 +15,22 @@ pub(crate) enum Scenario {
     RestartAll,
     Partitions,
     CopiesAndEnvironments,
+    Eviction,
+    ScaleDown,
+    BadRelease,
+    LostZones,
+    BadDisks,
+    RealNames,
+    RestoredCopy,
+    VanishedCluster,
+    LargeFleet,
+    /// There is one voter, whose list of addresses has only its own.
+    Alone,
 }
 
 impl Scenario {
     /// All scenarios, with their names in schedules.
-    pub(crate) const ALL: [(Scenario, &'static str); 9] = [
+    pub(crate) const ALL: [(Scenario, &'static str); 19] = [
         (Scenario::Steady, "steady"),
         (Scenario::Founding, "founding"),
         (Scenario::BadName, "bad-name"),
@@ -29,6 +40,16 @@ impl Scenario {
         (Scenario::RestartAll, "restart-all"),
         (Scenario::Partitions, "partitions"),
         (Scenario::CopiesAndEnvironments, "copies-and-environments"),
+        (Scenario::Eviction, "eviction"),
+        (Scenario::ScaleDown, "scale-down"),
+        (Scenario::BadRelease, "bad-release"),
+        (Scenario::LostZones, "lost-zones"),
+        (Scenario::BadDisks, "bad-disks"),
+        (Scenario::RealNames, "real-names"),
+        (Scenario::RestoredCopy, "restored-copy"),
+        (Scenario::VanishedCluster, "vanished-cluster"),
+        (Scenario::LargeFleet, "large-fleet"),
+        (Scenario::Alone, "alone"),
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -37,7 +58,11 @@ impl Scenario {
 
     /// Returns whether the replicas may rightly found a second cluster. A program that runs all the time would see both.
     pub(crate) fn may_found_twice(self, is_in_memory: bool) -> bool {
-        self == Scenario::CopiesAndEnvironments || self == Scenario::RestartAll && is_in_memory
+        match self {
+            Scenario::CopiesAndEnvironments | Scenario::RestoredCopy => true,
+            Scenario::RestartAll | Scenario::VanishedCluster => is_in_memory,
+            _ => false,
+        }
     }
 }
 

@@ -1,0 +1,95 @@
+//! Several voters end at once. The cluster survives that, if they get their time.
+
+use core::time::Duration;
+
+use diskeyval_core::{Part, Request};
+
+use super::{Checked, MS, Platform, SECOND};
+use crate::schedule::steps::{HANDOVER, VOTERS};
+use crate::trace::observe::Violation;
+
+impl Platform<'_, '_> {
+    /// Asks replicas to stop, one after the other, within a time.
+    fn stop_within(&mut self, replicas: &[usize], longest: Duration) -> Checked {
+        let apart = longest / u32::try_from(replicas.len().max(1)).expect("few");
+        for replica in replicas {
+            self.world.stop_replica(*replica, Request::Stop);
+            self.pause(apart)?;
+        }
+        Ok(())
+    }
+}
+
+/// Machines are drained: two voters or all replicas end, and new ones with empty volumes start some seconds later.
+pub(super) fn eviction(platform: &mut Platform<'_, '_>) -> Checked {
+    let all = platform.found(platform.replicas(VOTERS))?;
+    let evicted = match platform.choices.chance(1, 2) {
+        true => platform.shuffled(all),
+        false => {
+            platform.expect_no_pause();
+            platform.shuffled(platform.in_role(Part::Voter)).into_iter().take(2).collect()
+        }
+    };
+    platform.world.cue_steps();
+    let within = *platform.choices.pick(&[Duration::ZERO, MS * 100, SECOND]);
+    platform.stop_within(&evicted, within)?;
+    // A platform may list a replica until its process has exited.
+    if platform.choices.chance(1, 2) {
+        platform.delete_all(&evicted);
+    }
+    platform.pause(HANDOVER / 2)?;
+    platform.add(evicted.len());
+    platform.await_exits(&evicted)?;
+    platform.delete_all(&evicted);
+    platform.mend(0)
+}
+
+pub(super) fn scale_down(platform: &mut Platform<'_, '_>) -> Checked {
+    match !platform.world.stops_for_good() && platform.choices.chance(2, 3) {
+        true => through_zero(platform),
+        false => with_a_hiccup(platform),
+    }
+}
+
+/// All but three replicas end, voters first, while the network drops out for up to 3 s.
+fn with_a_hiccup(platform: &mut Platform<'_, '_>) -> Checked {
+    let all = platform.found(platform.replicas(VOTERS + 2))?;
+    let (mut all, voters) = (platform.shuffled(all), platform.in_role(Part::Voter));
+    all.sort_by_key(|replica| voters.contains(replica));
+    platform.world.cue_steps();
+    let span = SECOND + platform.span(SECOND * 2);
+    all.iter().for_each(|replica| platform.cut(*replica, span));
+    platform.pause(MS * 500)?;
+    platform.end_all(&all[VOTERS..], &Request::Stop)?;
+    platform.delete_all(&all[VOTERS..]);
+    platform.mend(0)
+}
+
+/// 3 to 5 to 0 to 3, with volumes that stay. The former voters serve again. Other replicas name the hosts that have to start.
+fn through_zero(platform: &mut Platform<'_, '_>) -> Checked {
+    platform.found(VOTERS)?;
+    platform.add(platform.replicas(VOTERS + 2) - VOTERS);
+    platform.mend(0)?;
+    platform.await_spread()?;
+    let (voters, all) = (platform.in_role(Part::Voter), platform.shuffled(platform.world.running(0)));
+    let within = *platform.choices.pick(&[Duration::ZERO, MS * 100, SECOND]);
+    platform.stop_within(&all, within)?;
+    platform.await_exits(&all)?;
+    platform.set_listed(&all, false);
+    if platform.choices.chance(1, 3) {
+        let (_, others): (Vec<usize>, _) = all.iter().partition(|replica| voters[1..].contains(replica));
+        platform.set_listed(&others, true);
+        platform.start_all(&others);
+        platform.outlast()?;
+        let said = platform.engine(voters[0]).and_then(|engine| engine.status().discovery);
+        let said = said.map(|discovery| discovery.obstacles.join("; ")).unwrap_or_default();
+        if !voters[1..].iter().all(|voter| said.contains(&format!("{}:", platform.world.host_of(*voter)))) {
+            let what = format!("a voter without a majority does not name the hosts to start: {said:?}");
+            return Err(Violation::new("A3", what).into());
+        }
+    }
+    platform.world.cue_steps();
+    platform.set_listed(&voters, true);
+    platform.start_all(&voters);
+    platform.mend(0)
+}

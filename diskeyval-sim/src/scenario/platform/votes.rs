@@ -1,0 +1,167 @@
+//! A7: the votes go to replicas that are proven and fit, and spread over the zones.
+
+use std::collections::BTreeSet;
+
+use diskeyval_core::{Engine, Part, Request};
+
+use super::{Checked, MS, Platform, SECOND};
+use crate::cluster::Environment;
+use crate::schedule::steps::VOTERS;
+use crate::trace::observe::Violation;
+
+/// The size of the writes that fill the preallocated segments of a node.
+const LARGE: usize = 20 << 10;
+
+impl Platform<'_, '_> {
+    fn zones_of(&self, replicas: &[usize]) -> BTreeSet<usize> {
+        replicas.iter().filter_map(|replica| self.world.zone_of(*replica)).collect()
+    }
+
+    /// Waits until the voters are in as many zones as they can be.
+    pub(super) fn await_spread(&mut self) -> Checked {
+        let zones = self.zones_of(&self.world.running(0)).len().min(self.discovery.voters());
+        if zones < 2 {
+            return Ok(());
+        }
+        let limit = self.discovery.patience() * 4 + SECOND * 5;
+        let are_spread = |platform: &mut Self| {
+            let is_mended = platform.mended_members(0).is_some();
+            Ok(is_mended && platform.zones_of(&platform.in_role(Part::Voter)).len() == zones)
+        };
+        self.wait_by("A7", limit, SECOND / 4, "the voters spread over the zones", are_spread)?;
+        self.mend(0)
+    }
+
+    /// Creates and starts replicas in these zones.
+    fn add_in(&mut self, zones: impl Iterator<Item = usize>) {
+        let replicas: Vec<usize> = zones.map(|zone| self.world.create_replica_in(zone)).collect();
+        self.start_all(&replicas);
+    }
+}
+
+/// A rollout starts two replicas beside two proven learners, and stops two voters. Then the new ones crash, again and again.
+pub(super) fn bad_release(platform: &mut Platform<'_, '_>) -> Checked {
+    platform.found(platform.replicas(VOTERS + 2))?;
+    platform.await_spread()?;
+    platform.expect_no_pause();
+    platform.world.cue_steps();
+    let began = platform.world.now;
+    let new = [(); 2].map(|()| platform.world.create_replica(Environment::default(), true));
+    platform.start_all(&new);
+    platform.mend(0)?;
+    let old: Vec<usize> = platform.shuffled(platform.in_role(Part::Voter)).into_iter().take(2).collect();
+    platform.end_all(&old, &Request::Stop)?;
+    platform.delete_all(&old);
+    if platform.world.now >= began + platform.discovery.patience() {
+        // The new replicas are proven by now, so they may have a majority.
+        return Ok(());
+    }
+    if !platform.world.has_had_faults()
+        && platform.in_role(Part::Voter).iter().any(|voter| new.contains(voter))
+    {
+        return Err(Violation::new("A7", "a new replica has got a vote beside proven learners").into());
+    }
+    for _ in 0..platform.count(0, 2) {
+        new.iter().for_each(|replica| platform.world.kill_replica(*replica));
+        platform.pause(SECOND * 2)?;
+        platform.start_all(&new);
+        platform.pause(SECOND * 4)?;
+    }
+    platform.delete_all(&new);
+    platform.mend(0)
+}
+
+/// Each of three zones is lost in turn, once the votes have spread. The others go on before anything is replaced.
+pub(super) fn lost_zones(platform: &mut Platform<'_, '_>) -> Checked {
+    let (count, patience) = (platform.replicas(VOTERS), platform.discovery.patience());
+    // The last zone may come late, when the others have taken all places.
+    let late = if count > VOTERS && platform.choices.chance(1, 2) { (count / 6).max(1) } else { 0 };
+    platform.add_in((0..count - late).map(|nth| nth % if late > 0 { 2 } else { 3 }));
+    platform.mend(0)?;
+    platform.add_in((0..late).map(|_| 2));
+    platform.mend(0)?;
+    platform.world.cue_steps();
+    let rounds = platform.count(1, if count > 6 { 1 } else { 3 });
+    for zone in platform.shuffled(vec![0, 1, 2]).into_iter().take(rounds) {
+        platform.await_spread()?;
+        let is_in_zone = |replica: &usize| platform.world.zone_of(*replica) == Some(zone);
+        let (lost, others): (Vec<usize>, Vec<usize>) =
+            platform.world.running(0).into_iter().partition(is_in_zone);
+        let is_gone = platform.choices.chance(2, 3);
+        let span = SECOND * 8 + platform.span(patience);
+        for replica in &lost {
+            match is_gone {
+                true => platform.world.power_off(*replica),
+                false => platform.cut(*replica, span),
+            }
+        }
+        let back_at = platform.world.now + span;
+        platform.run_for(MS * 100)?;
+        platform.await_ready(&others, SECOND * 7, "the replicas of the other zones serve")?;
+        platform.run_for(back_at.max(platform.world.now).since(platform.world.now))?;
+        if is_gone && platform.world.stops_for_good() {
+            platform.delete_all(&lost);
+            platform.add_in(lost.iter().map(|_| zone));
+        } else {
+            platform.start_all(&lost);
+        }
+        platform.mend(0)?;
+    }
+    Ok(())
+}
+
+/// The disks of one or two voters are full, or that of one hangs. They lose their votes, so the cluster survives a crash after that.
+pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
+    platform.found(platform.replicas(VOTERS + 2))?;
+    platform.await_spread()?;
+    if platform.world.setting.memory {
+        return Ok(());
+    }
+    let (voters, patience) =
+        (platform.shuffled(platform.in_role(Part::Voter)), platform.discovery.patience());
+    let (hangs, limit) = (platform.choices.chance(1, 2), patience * 2 + SECOND * 10);
+    let bad = voters[..if hangs { 1 } else { platform.count(1, 2) }].to_vec();
+    for replica in &bad {
+        let node = platform.world.node_of(*replica);
+        if hangs {
+            platform.world.stall_disk(node, limit * 4);
+        } else {
+            platform.world.set_disk_full(node, true);
+        }
+    }
+    platform.world.cue_steps();
+    // The end of the faults of the plan also heals these disks.
+    let goes_on = |platform: &Platform<'_, '_>| !platform.world.has_had_faults();
+    let is_full = |platform: &Platform<'_, '_>, replica: &usize| {
+        platform.engine(*replica).map(Engine::burden).is_some_and(|burden| burden.disk_full)
+    };
+    let mut written = 0;
+    while !hangs && written < 80 && !bad.iter().all(|replica| is_full(platform, replica)) {
+        platform.world.write_value(platform.world.node_of(voters[2]), 0, LARGE);
+        platform.run_for(MS * 50)?;
+        written += 1;
+    }
+    let unfit: Vec<usize> =
+        bad.iter().copied().filter(|replica| hangs || is_full(platform, replica)).collect();
+    let are_replaced = |platform: &mut Platform<'_, '_>| {
+        let voters = platform.in_role(Part::Voter);
+        Ok(!goes_on(platform) || voters.len() == VOTERS && !voters.iter().any(|voter| unfit.contains(voter)))
+    };
+    platform.wait_by(
+        "A7",
+        limit,
+        SECOND / 4,
+        "voters with a full or hung disk are replaced",
+        are_replaced,
+    )?;
+    if goes_on(platform) && unfit == bad {
+        platform.run_for(SECOND)?;
+        let mut fit = platform.world.running(0);
+        fit.retain(|replica| !bad.contains(replica) && *replica != voters[2]);
+        platform.world.kill_replica(voters[2]);
+        platform.await_ready(&fit, SECOND * 5, "the cluster survives a crash beside the bad disks")?;
+        platform.world.start_replica(voters[2]);
+    }
+    bad.iter().for_each(|replica| platform.world.heal_machine(platform.world.node_of(*replica)));
+    platform.mend(0)
+}
