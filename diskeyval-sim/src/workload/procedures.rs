@@ -18,6 +18,8 @@ use diskeyval_core::{Answer, Ticket};
 
 use crate::schedule::draw::FIRST_WITH_PROGRAMS;
 use crate::schedule::plan::Plan;
+use crate::schedule::plan::extra::Scenario;
+use crate::schedule::steps::{Discovery, MAX_MEMBERS};
 use crate::trace::observe::Violation;
 use crate::workload::program::{Hands, Program};
 use crate::workload::tasks::{Place, Processes};
@@ -30,6 +32,8 @@ pub(crate) struct Procedures {
     processes: Processes,
     /// The clients outside the cluster.
     clients: Vec<u64>,
+    /// The nodes before this one run no programs.
+    first_node: usize,
     book: Rc<RefCell<Book>>,
 }
 
@@ -134,7 +138,9 @@ impl Procedures {
     pub(crate) fn new(plan: &Plan) -> Procedures {
         let book = Book { has_even_clocks: plan.has_even_clocks(), ..Book::default() };
         let clients = Plan::outside_clients(&plan.deeds);
-        Procedures { processes: Processes::default(), clients, book: Rc::new(RefCell::new(book)) }
+        let has_observers = Discovery::of(plan).is_some_and(|it| it.scenario == Scenario::Observers);
+        let first_node = if has_observers { MAX_MEMBERS } else { 0 };
+        Procedures { processes: Processes::default(), clients, first_node, book: Rc::new(RefCell::new(book)) }
     }
 
     fn begin_process(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
@@ -168,7 +174,9 @@ impl Program for Procedures {
     }
 
     fn up(&mut self, hands: &mut Hands<'_, '_>, node: usize) {
-        self.begin_process(hands, Place::Node(node));
+        if node >= self.first_node {
+            self.begin_process(hands, Place::Node(node));
+        }
     }
 
     fn down(&mut self, _: &mut Hands<'_, '_>, node: usize) {

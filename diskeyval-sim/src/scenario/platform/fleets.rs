@@ -2,7 +2,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::Request;
+use diskeyval_core::host::Handle;
+use diskeyval_core::{Part, Request};
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
@@ -96,6 +97,49 @@ pub(super) fn large_fleet(platform: &mut Platform<'_, '_>) -> Checked {
         }
     };
     platform.roll_out(old, Rollout { surge, unavailable, is_killed })
+}
+
+/// Replicas find all places taken, and serve through the members. Then learners are lost, and they inherit their places.
+pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
+    let members = platform.found(MAX_MEMBERS)?;
+    let observers = platform.add(platform.replicas(MAX_MEMBERS + 1) - MAX_MEMBERS);
+    platform.mend(0)?;
+    platform.expect_no_pause();
+    platform.world.cue_steps();
+    platform.pause(SECOND * 2)?;
+    let mut learners = platform.shuffled(platform.in_role(Part::Learner));
+    learners.retain(|learner| members.contains(learner));
+    learners.truncate(platform.count(0, observers.len()));
+    let lasting = if platform.choices.chance(1, 2) {
+        learners.iter().for_each(|learner| platform.world.stop_replica(*learner, Request::Stop));
+        SECOND * 4
+    } else {
+        platform.discovery.patience() + SECOND * 4
+    };
+    platform.delete_all(&learners);
+    let nodes: Vec<usize> = observers.iter().map(|observer| platform.world.node_of(*observer)).collect();
+    let kept = platform.world.probe(&nodes, lasting + SECOND * 5, |node| keeps_a_lock(node, lasting))?;
+    match kept.into_iter().find(|kept| !matches!(kept, Some(Ok(())))) {
+        Some(lost) if !platform.world.has_had_faults() => {
+            let why = lost.and_then(Result::err).unwrap_or_else(|| "it gets no answer".into());
+            Err(Violation::new("A9", format!("an observer does not keep its lock while learners end: {why}"))
+                .into())
+        }
+        _ => platform.mend(0),
+    }
+}
+
+/// Takes a lock that no other node wants, and holds it for a time.
+async fn keeps_a_lock(node: Handle, lasting: Duration) -> Result<(), String> {
+    let lock =
+        node.lock(format!("held-by-{}", node.id()), SECOND * 3).await.map_err(|error| error.to_string())?;
+    let is_lost = lock.lease().wait_lost(lasting).await;
+    let unlocked = lock.unlock().await;
+    if is_lost {
+        Err("its lease has ended".into())
+    } else {
+        unlocked.map(drop).map_err(|error| error.to_string())
+    }
 }
 
 /// One replica lists only its own address. It serves within a second, also after a restart.

@@ -33,6 +33,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::RestoredCopy => names::restored_copy(platform),
         Scenario::VanishedCluster => names::vanished_cluster(platform),
         Scenario::LargeFleet => fleets::large_fleet(platform),
+        Scenario::Observers => fleets::observers(platform),
         Scenario::Alone => fleets::alone(platform),
     }
 }

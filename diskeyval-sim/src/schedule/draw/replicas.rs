@@ -28,7 +28,7 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         Scenario::RealNames | Scenario::ScaleDown => choices.between(4, 7),
         Scenario::LargeFleet if choices.chance(1, 16) => choices.between(15, 40),
         Scenario::LargeFleet => choices.between(11, 14),
-        Scenario::Steady if choices.chance(1, 3) => choices.between(11, 13),
+        Scenario::Observers => choices.between(11, 13),
         _ => choices.between(3, 5),
     };
     let replicas = wishes.nodes.unwrap_or(usize::try_from(drawn).expect("small"));
@@ -45,10 +45,10 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let temporary = !setting.memory && choices.chance(1, 3);
     let may_found_twice = scenario.may_found_twice(setting.memory);
 
-    // Programs are busy on every replica for the whole run, so only short runs have them, and few of those with observers.
+    // Programs are busy on every replica for the whole run, so only short runs with few replicas have them, and observers.
     let is_short =
         matches!(scenario, Scenario::Steady | Scenario::Founding | Scenario::Rollout | Scenario::Partitions);
-    let has_observers = scenario == Scenario::Steady && replicas > MAX_MEMBERS;
+    let has_observers = scenario == Scenario::Observers;
     let has_programs = haste > 1
         && (is_short && replicas <= 4 && choices.chance(1, 8) || has_observers && choices.chance(1, 4));
     // The platform writes all the time, so a third of the runs need no further requests.

@@ -24,13 +24,15 @@ pub(crate) enum Scenario {
     RestoredCopy,
     VanishedCluster,
     LargeFleet,
+    /// Programs run only at the replicas that find no place at first.
+    Observers,
     /// There is one voter, whose list of addresses has only its own.
     Alone,
 }
 
 impl Scenario {
     /// All scenarios, with their names in schedules.
-    pub(crate) const ALL: [(Scenario, &'static str); 19] = [
+    pub(crate) const ALL: [(Scenario, &'static str); 20] = [
         (Scenario::Steady, "steady"),
         (Scenario::Founding, "founding"),
         (Scenario::BadName, "bad-name"),
@@ -49,6 +51,7 @@ impl Scenario {
         (Scenario::RestoredCopy, "restored-copy"),
         (Scenario::VanishedCluster, "vanished-cluster"),
         (Scenario::LargeFleet, "large-fleet"),
+        (Scenario::Observers, "observers"),
         (Scenario::Alone, "alone"),
     ];
 
