@@ -299,7 +299,7 @@ impl Invariants {
         let told = self.disks[turn.node].told;
         let may_be_said = |kind: &str| match kind {
             "goodbye" => true,
-            "hello" | "welcome" | "confirm" | "ping" | "probe" => told,
+            "hello" | "welcome" | "confirm" | "ping" | "probe" | "probe-details" => told,
             _ => false,
         };
         if let Some((to, word)) = turn.words.iter().find(|(_, word)| !may_be_said(word.kind())) {

@@ -266,7 +266,10 @@ impl Platform<'_, '_> {
         let all = members(&status, |part| part != Part::Stranger);
         let inside: Vec<usize> =
             running.iter().copied().filter(|replica| all.contains(&self.id_of(*replica))).collect();
-        let is_mended = all.len() == running.len().min(MAX_MEMBERS)
+        // With zones, a place is kept for each further zone that could have a voter.
+        let zones = self.zones_of(&inside).len();
+        let kept = if zones == 0 { 0 } else { self.discovery.voters().saturating_sub(zones) };
+        let is_mended = all.len() >= running.len().min(MAX_MEMBERS - kept)
             && inside.len() == all.len()
             && members(&status, |part| part == Part::Voter).len()
                 == running.len().min(self.discovery.voters());

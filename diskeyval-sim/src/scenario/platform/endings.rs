@@ -2,7 +2,9 @@
 
 use core::time::Duration;
 
+use diskeyval_core::host::Handle;
 use diskeyval_core::{Part, Request};
+use diskeyval_host::simulation;
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::schedule::steps::{HANDOVER, VOTERS};
@@ -45,10 +47,24 @@ pub(super) fn eviction(platform: &mut Platform<'_, '_>) -> Checked {
 }
 
 pub(super) fn scale_down(platform: &mut Platform<'_, '_>) -> Checked {
-    match !platform.world.stops_for_good() && platform.choices.chance(2, 3) {
-        true => through_zero(platform),
-        false => with_a_hiccup(platform),
+    match (platform.world.stops_for_good(), platform.choices.chance(1, 2)) {
+        (_, true) => with_a_hiccup(platform),
+        (true, false) => below_the_voters(platform),
+        (false, false) => through_zero(platform),
     }
+}
+
+/// One or two of three replicas end whose data goes with them. So they leave, and the rest serves.
+fn below_the_voters(platform: &mut Platform<'_, '_>) -> Checked {
+    let all = platform.found(VOTERS)?;
+    let ending = platform.shuffled(all).split_off(platform.count(1, 2));
+    platform.expect_no_pause();
+    platform.world.cue_steps();
+    platform.end_all(&ending, &Request::Stop)?;
+    platform.delete_all(&ending);
+    platform.mend(0)?;
+    platform.add(ending.len());
+    Ok(())
 }
 
 /// All but three replicas end, voters first, while the network drops out for up to 3 s.
@@ -81,8 +97,9 @@ fn through_zero(platform: &mut Platform<'_, '_>) -> Checked {
         platform.set_listed(&others, true);
         platform.start_all(&others);
         platform.outlast()?;
-        let said = platform.engine(voters[0]).and_then(|engine| engine.status().discovery);
-        let said = said.map(|discovery| discovery.obstacles.join("; ")).unwrap_or_default();
+        let health = |node: Handle| async move { simulation::health(&node).await };
+        let said = platform.world.probe(&[platform.world.node_of(voters[0])], HANDOVER, health)?;
+        let said = said.into_iter().flatten().collect::<String>();
         if !voters[1..].iter().all(|voter| said.contains(&format!("{}:", platform.world.host_of(*voter)))) {
             let what = format!("a voter without a majority does not name the hosts to start: {said:?}");
             return Err(Violation::new("A3", what).into());

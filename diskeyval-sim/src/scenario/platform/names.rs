@@ -115,8 +115,11 @@ pub(super) fn restored_copy(platform: &mut Platform<'_, '_>) -> Checked {
     let production = platform.found(platform.replicas(VOTERS))?;
     platform.mend(1)?;
     platform.set_shared(&production, true);
-    if platform.choices.chance(1, 2) {
+    if !platform.world.setting.memory && platform.choices.chance(2, 3) {
+        // Its processes have never known another name than that of production.
+        copies.iter().for_each(|replica| platform.world.kill_replica(*replica));
         platform.set_listed(&copies, false);
+        platform.start_all(&copies);
     } else {
         // The copy also has a name of its own, so only the new replicas can tell where they belong.
         platform.world.conduct.replicas.allow_invitations_of_strangers();
@@ -161,9 +164,9 @@ pub(super) fn vanished_cluster(platform: &mut Platform<'_, '_>) -> Checked {
     if is_in_memory {
         platform.delete_all(&members);
         platform.world.fleet.is_founded = false;
-        platform.run_for(FORGETS_AFTER / platform.discovery.haste / 2 + patience)?;
+        platform.run_for(FORGETS_AFTER)?;
         platform.expect_no_cluster("the replicas have just met one")?;
-        platform.await_cluster(FORGETS_AFTER + patience * 4, "the replicas have met one that is gone")?;
+        platform.await_cluster(patience * 4 + SECOND * 5, "the replicas have met one that is gone")?;
     } else {
         let are_restarted = platform.choices.chance(1, 2);
         if are_restarted {

@@ -13,7 +13,7 @@ use crate::trace::observe::Violation;
 const LARGE: usize = 20 << 10;
 
 impl Platform<'_, '_> {
-    fn zones_of(&self, replicas: &[usize]) -> BTreeSet<usize> {
+    pub(super) fn zones_of(&self, replicas: &[usize]) -> BTreeSet<usize> {
         replicas.iter().filter_map(|replica| self.world.zone_of(*replica)).collect()
     }
 
@@ -80,6 +80,9 @@ pub(super) fn lost_zones(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)?;
     platform.add_in((0..late).map(|_| 2));
     platform.mend(0)?;
+    if platform.choices.chance(1, 2) {
+        replace_within_its_zone(platform)?;
+    }
     platform.world.cue_steps();
     let rounds = platform.count(1, if count > 6 { 1 } else { 3 });
     for zone in platform.shuffled(vec![0, 1, 2]).into_iter().take(rounds) {
@@ -106,6 +109,26 @@ pub(super) fn lost_zones(platform: &mut Platform<'_, '_>) -> Checked {
             platform.start_all(&lost);
         }
         platform.mend(0)?;
+    }
+    Ok(())
+}
+
+/// A voter ends, and its zone has a proven learner. So the votes are spread at once.
+fn replace_within_its_zone(platform: &mut Platform<'_, '_>) -> Checked {
+    platform.await_spread()?;
+    platform.run_for(platform.discovery.patience())?;
+    let (voters, zones) =
+        (platform.in_role(Part::Voter), platform.zones_of(&platform.in_role(Part::Learner)));
+    let has_successor =
+        |voter: &usize| platform.world.zone_of(*voter).is_some_and(|zone| zones.contains(&zone));
+    let Some(voter) = voters.iter().copied().find(has_successor) else { return Ok(()) };
+    platform.end_all(&[voter], &Request::Stop)?;
+    platform.world.delete_replica(voter);
+    platform.mend(0)?;
+    if platform.zones_of(&platform.in_role(Part::Voter)) != platform.zones_of(&voters) {
+        return Err(
+            Violation::new("A7", "the successor of a voter is in a zone that has a vote already").into()
+        );
     }
     Ok(())
 }

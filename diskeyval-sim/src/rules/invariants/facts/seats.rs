@@ -168,10 +168,7 @@ impl Facts {
         let follows = match (before.outgoing.is_empty(), after.outgoing.is_empty()) {
             (true, true) => self.changes_seats(at, before, after, findings),
             (true, false) => begins(before, after),
-            (false, true) => {
-                let ends = Members { outgoing: &[], ..before } == after;
-                ends || is_undone(before, after)
-            }
+            (false, true) => ends(before, after) || is_undone(before, after),
             (false, false) => false,
         };
         if is_genesis || !follows {
@@ -325,6 +322,14 @@ fn begins(before: Members<'_>, after: Members<'_>) -> bool {
         && !after.seats.is_empty()
         && after.seats.iter().all(is_known)
         && after.learners.iter().eq(before.learners.iter().filter(learns))
+}
+
+/// Returns whether the incoming voters are in force. The learners stay, and a former voter may become one.
+fn ends(before: Members<'_>, after: Members<'_>) -> bool {
+    let is_demoted = |seat: &&(NodeId, Option<Incarnation>)| {
+        before.outgoing.contains(seat) && bound_of(before.seats, &seat.0).is_none()
+    };
+    after.seats == before.seats && after.learners.iter().filter(|seat| !is_demoted(seat)).eq(before.learners)
 }
 
 /// Returns whether the previous voters are restored. A node that was to become a voter may be a learner
