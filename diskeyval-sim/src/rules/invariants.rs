@@ -82,7 +82,7 @@ pub const RULES: &[(&str, &str)] = &[
     ("E1", "reads and writes are linearizable, with the log as the order"),
     ("E2", "a write takes effect at most once"),
     ("E3", "a write is answered with the result of its own entry, once that is committed"),
-    ("E4", "in the end, every member has everything that is committed"),
+    ("E4", "in the end, every member and observer has everything that is committed"),
     ("E5", "a write that was refused or did not match never has an effect"),
     ("E6", "a node reports every committed change, in order and once"),
     ("E7", "a node answers from its own state, which never returns to an older one"),
@@ -330,7 +330,13 @@ impl Invariants {
             }
         }
         let is_replaced = turn.records.iter().any(|record| matches!(record, Record::Base { .. }));
-        clients.applied(turn.node, turn.vitals.applied.0, is_replaced);
+        let copy = turn.engine.served_copy();
+        let served = copy.map_or(turn.vitals.applied, |(applied, _)| applied).0;
+        let has_new_copy = clients.observes(turn.node, (served, copy.is_some()), turn.events, findings);
+        if let Some((_, hash)) = copy.filter(|_| served > clients.served(turn.node)) {
+            facts.applied(turn.node, served, hash, findings);
+        }
+        clients.applied(turn.node, served, is_replaced || has_new_copy);
         for (ticket, answer) in turn.answers {
             clients.answered(turn.node, *ticket, answer, &mut facts.comparisons, findings);
         }
@@ -338,7 +344,7 @@ impl Invariants {
         if let Some(expiry) = expiry {
             expiry.check_leases(turn, clients, findings);
         }
-        let is_member = turn.engine.is_member();
+        let is_member = turn.engine.is_member() || copy.is_some();
         clients.reported(turn.node, is_member, turn.events, &mut facts.comparisons, findings);
     }
 
@@ -407,10 +413,12 @@ impl Checker for Invariants {
         }
         if self.clusters.of(turn.node).facts.is_up(turn.node) {
             let before = self.clusters.of(turn.node).facts.vitals(turn.node);
+            let served_before = self.clusters.of(turn.node).clients.served(turn.node);
             self.check_facts(turn);
             self.check_clients(turn);
-            let store = &self.clusters.of(turn.node).clients.store;
-            self.memory.check(turn, &before, store.sizes(), &self.caps.limits, &mut self.findings);
+            let clients = &self.clusters.of(turn.node).clients;
+            let (store, served) = (&clients.store, [served_before, clients.served(turn.node)]);
+            self.memory.check(turn, (&before, served), store.sizes(), &self.caps.limits, &mut self.findings);
             if self.quota.is_some()
                 && before.applied != turn.vitals.applied
                 && turn.vitals.applied.0 == store.applied()
@@ -567,8 +575,11 @@ impl Checker for Invariants {
             facts.finished(findings);
             clients.finished(&alone, findings);
             let committed = facts.committed_up_to();
-            for (node, engine) in alive.iter().filter(|(node, _)| facts.is_seated(*node)) {
-                let applied = engine.vitals().applied;
+            let serves = |node: usize, engine: &Engine| {
+                facts.is_seated(node) || facts.is_up(node) && engine.served_copy().is_some()
+            };
+            for (node, engine) in alive.iter().filter(|(node, engine)| serves(*node, engine)) {
+                let applied = engine.served_copy().map_or(engine.vitals().applied, |(applied, _)| applied);
                 if applied.0 < committed {
                     findings.broken("E4", || {
                         format!(

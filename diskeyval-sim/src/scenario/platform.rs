@@ -276,13 +276,15 @@ impl Platform<'_, '_> {
         is_mended.then_some(inside)
     }
 
-    /// Waits until the cluster of an environment is founded and mended, and all members are ready.
+    /// Waits until the cluster of an environment is founded and mended, and all replicas are ready.
     fn mend(&mut self, environment: usize) -> Checked {
         let limit = self.discovery.patience() * 4 + self.world.fleet.dns.longest_lag() + SECOND * 15;
         self.wait(limit, SECOND / 4, "the members are the replicas that run", |platform| {
-            let Some(members) = platform.mended_members(environment) else { return Ok(false) };
-            Ok(members.len() < platform.discovery.voters()
-                || platform.count_ready(&members)? == members.len())
+            let all = platform.world.running(environment);
+            if platform.mended_members(environment).is_none() {
+                return Ok(false);
+            }
+            Ok(all.len() < platform.discovery.voters() || platform.count_ready(&all)? == all.len())
         })
     }
 
@@ -336,8 +338,9 @@ impl Platform<'_, '_> {
         if let Some((_, what)) = self.world.fleet.decisions.get(decided) {
             return Err(Violation::new("A4", format!("nothing has happened, and the leader {what}")).into());
         }
-        let members = self.mended_members(0).ok_or_else(|| self.stuck("the cluster stays mended"))?;
-        let nodes: Vec<usize> = members.into_iter().map(|replica| self.world.node_of(replica)).collect();
+        self.mended_members(0).ok_or_else(|| self.stuck("the cluster stays mended"))?;
+        let nodes: Vec<usize> =
+            self.world.running(0).into_iter().map(|replica| self.world.node_of(replica)).collect();
         Ok(finish_replicas(self.world, &nodes)?)
     }
 }

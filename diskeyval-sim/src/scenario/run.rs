@@ -263,7 +263,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     world.finish(&core)
 }
 
-/// Runs the recovery phase of replicas that have mended their cluster.
+/// Runs the recovery phase of replicas that have mended their cluster. Observers count as members.
 pub(super) fn finish_replicas(world: &mut World<'_>, members: &[usize]) -> Result<(), Violation> {
     let bounds = Bounds::new(&world.setting, false);
     world.end_fault_phase();
@@ -431,7 +431,9 @@ fn converge(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<()
         })
     };
     let result = within(world);
-    let has_followed = |node: &usize| world.vitals(*node).is_some_and(|vitals| Some(vitals.applied) >= last);
+    let served =
+        |engine: &Engine| engine.served_copy().map_or(engine.vitals().applied, |(applied, _)| applied);
+    let has_followed = |node: &usize| world.engine(*node).is_some_and(|engine| Some(served(engine)) >= last);
     if result.is_ok() || !core.iter().all(has_followed) {
         return result;
     }
@@ -448,7 +450,8 @@ fn converged(world: &World<'_>, core: &[usize]) -> bool {
     let state = |node: &usize| {
         let engine = world.engine(*node)?;
         let vitals = engine.vitals();
-        (vitals.applied == vitals.last.index).then(|| (vitals.last, engine.state_hash()))
+        let own = || (vitals.applied == vitals.last.index).then(|| (vitals.applied, engine.state_hash()));
+        engine.served_copy().or_else(own)
     };
     let first = state(&core[0]);
     first.is_some() && core.iter().all(|node| state(node) == first)

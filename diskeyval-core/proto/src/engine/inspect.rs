@@ -82,6 +82,12 @@ impl Engine {
         self.state.kv.hash()
     }
 
+    /// Returns the last entry and the hash of the copy that an observer serves in place of its own state.
+    pub fn served_copy(&self) -> Option<(crate::Index, u128)> {
+        let kv = &self.observer.as_ref()?.copy.state.kv;
+        Some((kv.applied(), kv.hash()))
+    }
+
     /// Returns the records that the last turn has written, and the number of the last one. The numbers
     /// start at 1 for each opening. The first record is the incarnation, which is written only at the first
     /// start.

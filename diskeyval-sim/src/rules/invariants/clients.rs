@@ -3,6 +3,7 @@
 //! The order of the log decides: an answer is correct if it fits the state at some index between what had
 //! been seen before the request and what is committed now.
 
+mod observers;
 mod outside;
 mod reads;
 #[cfg(test)]
@@ -104,6 +105,8 @@ struct Life {
     /// How many turns it has taken, and the last one in which its state was replaced.
     turns: u64,
     replaced: u64,
+    /// It has served a copy of the state, as an observer.
+    has_observed: bool,
 }
 
 impl Clients {
@@ -507,13 +510,16 @@ impl Clients {
                 )
             });
         }
+        let is_of_observer = self.lives[node].has_observed && self.is_write_of_observer(sent, told);
         let owner = &self.names[node];
         let Some(decision) = self.store.decision(revision) else {
             return findings.broken("E3", || {
                 format!("{} answers a write with revision {revision}, which is no write", name(node))
             });
         };
-        if decision.sent != *sent || decision.owner != *owner || !decision.outcome.is(told, revision) {
+        let is_own =
+            decision.sent == *sent && decision.owner == *owner && decision.outcome.is(told, revision);
+        if !is_own && !is_of_observer {
             let rule = if matches!(sent, Sent::Batch { .. }) { "B1" } else { "E3" };
             findings.broken(rule, || {
                 let (node, expected) = (name(node), (&decision.owner, &decision.sent, &decision.outcome));
@@ -556,7 +562,7 @@ impl Clients {
         }
     }
 
-    /// Checks that a node reports every change, in order, from the first that it reports.
+    /// Checks that a node reports every change, in order, from the first that it reports. An observer counts as a member.
     pub(crate) fn reported(
         &mut self,
         node: usize,

@@ -106,6 +106,8 @@ impl Told {
 pub(crate) struct Decision {
     /// The owner of its session.
     pub(crate) owner: NodeId,
+    /// That node has passed it on for a client or an observer.
+    pub(crate) is_of_client: bool,
     pub(crate) sent: Sent,
     pub(crate) outcome: Decided,
     /// Whether a client got this outcome.
@@ -205,7 +207,8 @@ impl Store {
         session_of.applied = session_of.applied.split_off(&session_of.floor);
         let is_new = !session_of.applied.contains(&seq);
         let sent = sent();
-        if seq < session_of.floor {
+        // A client may still wait for a write that its node has given up.
+        if seq < session_of.floor && client.is_none() {
             self.ended = value_of(&sent).cloned();
         }
         if seq < session_of.floor || seq - session_of.floor >= WINDOW || !is_new {
@@ -217,7 +220,7 @@ impl Store {
             Sent::Command(command) => Decided::Command(self.execute(command)),
             Sent::Batch { batch, .. } => Decided::Batch(self.execute_once(client, batch)?),
         };
-        Some(Decision { owner, sent, outcome, told: false })
+        Some(Decision { owner, is_of_client: client.is_some(), sent, outcome, told: false })
     }
 
     fn execute(&mut self, command: &Command) -> Outcome {
@@ -285,11 +288,12 @@ impl Store {
     }
 
     /// Returns the index, after `from` and up to `to`, at which the write of a value was applied; values are
-    /// unique.
+    /// unique. The result of a write of an observer comes from its member, so that does not count.
     pub(crate) fn decided_at(&self, value: &Bytes, from: u64, to: u64) -> Option<u64> {
         let mut between = self.decisions.range(from + 1..=to.max(from + 1));
-        let is_it =
-            |(index, decision): &(&u64, &Decision)| **index <= to && value_of(&decision.sent) == Some(value);
+        let is_it = |(index, decision): &(&u64, &Decision)| {
+            **index <= to && !decision.is_of_client && value_of(&decision.sent) == Some(value)
+        };
         between.find(is_it).map(|(index, _)| *index)
     }
 

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use diskeyval_core::inspect::OfClient;
-use diskeyval_core::{Batch, OpResult};
+use diskeyval_core::{Batch, Command, Expect, OpResult, Outcome};
 
-use super::Store;
+use super::{Sent, Store, value_of};
 
 /// The largest difference between the number of a write and the low-water mark of its session.
 const WINDOW: u64 = 8192;
@@ -28,6 +28,37 @@ impl Written {
 }
 
 impl Store {
+    /// Returns whether the entry that an outcome names has done just what a command does. An observer sends commands as batches.
+    pub(crate) fn is_outcome_of(&self, command: &Command, outcome: &Outcome) -> bool {
+        let (key, revision) = (command.key(), outcome.revision());
+        let before =
+            self.found_all(revision.saturating_sub(1), |other| other == key).next().map(|(_, found)| found);
+        let (expected, change) = match command {
+            Command::Set { value, .. } => (Outcome::Set { revision }, Some(Some(value))),
+            Command::CompareAndSet { expect, value, .. } => {
+                let is_as_expected = match expect {
+                    Expect::Absent => before.is_none(),
+                    Expect::Value(expected) => before.as_ref().is_some_and(|it| it.value == *expected),
+                    Expect::Revision(expected) => before.as_ref().is_some_and(|it| it.revision == *expected),
+                };
+                match is_as_expected {
+                    true => (Outcome::Swapped { revision }, Some(Some(value))),
+                    false => {
+                        (Outcome::Mismatch { revision, actual: before.map_or(0, |it| it.revision) }, None)
+                    }
+                }
+            }
+            _ => (Outcome::Deleted { revision, found: before.is_some() }, before.map(|_| None)),
+        };
+        let changes = &self.changes[self.changes.partition_point(|it| it.revision < revision)..];
+        let changes =
+            changes.iter().take_while(|it| it.revision == revision).map(|it| (&it.key, it.value.as_ref()));
+        let has_value = |sent: &Sent| value_of(sent) == value_of(&Sent::Command(command.clone()));
+        *outcome == expected
+            && changes.eq(change.map(|value| (key, value)))
+            && self.decisions.get(&revision).is_some_and(|decision| has_value(&decision.sent))
+    }
+
     /// Carries out a batch. Returns `None` if a client has sent it by another node before, or in a session that has ended.
     pub(super) fn execute_once(&mut self, client: Option<OfClient>, batch: &Batch) -> Option<Vec<OpResult>> {
         let key = client.map(|client| client.key);
