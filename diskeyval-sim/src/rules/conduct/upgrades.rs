@@ -43,7 +43,9 @@ impl Upgrades {
 
     /// Checks that the program of the release before gets no log entry that it does not understand, from its peers or its disk,
     /// and that no node writes one unasked.
-    pub(super) fn turn(&self, turn: &Turn<'_>, has_led: bool, names: &[NodeId]) -> Checked {
+    pub(super) fn turn(&mut self, turn: &Turn<'_>, has_led: bool, names: &[NodeId]) -> Checked {
+        // An observer sends each write as a batch.
+        self.was_asked = self.was_asked || turn.engine.served_copy().is_some();
         let (rule, what) = match () {
             () if turn.engine.level() < 2 => return Ok(()),
             () if !self.was_asked => ("U2", "has a new kind of log entry, but there was no batch"),
