@@ -139,8 +139,8 @@ impl Engine {
             let signs = seen.members.entry(seat.id.clone()).or_insert(new);
             signs.heard_at = contact.map_or(signs.heard_at, |contact| contact.max(signs.heard_at));
             let has_moved = core::mem::replace(&mut signs.stored, stored) != stored || stored.0 >= last;
-            // The time of an absence is not the fault of a disk.
-            let is_away = now.since(signs.heard_at) >= self.settings.election_timeout * NEAR;
+            // The time of an absence is not the fault of a disk. A member that cannot store the term sends only pings.
+            let is_away = seat.id != self.own.id && !self.transport.is_linked(&seat.id);
             let has_room = || !self.raft.is_disk_full(&seat.id) || is(Mutant::FullVoterStays);
             if is_away || has_room() && (has_moved || is(Mutant::HungVoterStays)) {
                 signs.worked_at = now;
