@@ -50,7 +50,7 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         matches!(scenario, Scenario::Steady | Scenario::Founding | Scenario::Rollout | Scenario::Partitions);
     let has_observers = scenario == Scenario::Observers;
     let has_programs = haste > 1
-        && (is_short && replicas <= 4 && choices.chance(1, 8) || has_observers && choices.chance(1, 4));
+        && (is_short && replicas <= 4 && choices.chance(1, 8) || has_observers && choices.chance(1, 8));
     // The platform writes all the time, so a third of the runs need no further requests.
     let mut deeds = Vec::new();
     if !choices.chance(1, 3) {
