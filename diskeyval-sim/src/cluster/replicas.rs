@@ -130,6 +130,15 @@ impl World<'_> {
         replica
     }
 
+    /// Lets a replica that has not started yet speak only the protocol of release 0.1.3, as long as it keeps its id. It serves no
+    /// remote clients.
+    pub(crate) fn downgrade_replica(&mut self, replica: usize) {
+        let node = self.node_of(replica);
+        self.say(&[node], || format!("{} speaks the protocol of release 0.1.3", name(node)));
+        self.nodes[node].settings.set_highest_protocol(4);
+        self.nodes[node].is_downgraded = true;
+    }
+
     /// Starts the process of a replica, and again whenever it ends.
     pub(crate) fn start_replica(&mut self, replica: usize) {
         self.fleet.replicas[replica].should_run = true;

@@ -202,7 +202,10 @@ impl World<'_> {
     /// Closes a connection, as the engine at an end has asked.
     pub(super) fn close(&mut self, end: End, why: &CloseReason) {
         let peer = |end: End| match self.network.party(end)? {
-            Party::Node(node) => Some(Peer::Node { node, was_old: self.nodes[node].old_until > Time(0) }),
+            Party::Node(node) => {
+                let this = &self.nodes[node];
+                Some(Peer::Node { node, was_old: this.old_until > Time(0) || this.is_downgraded })
+            }
             Party::Client(client) => Some(Peer::Client(self.clients[client].number)),
             Party::Byzantine(_) => None,
         };

@@ -2,12 +2,17 @@
 
 use core::time::Duration;
 
-use diskeyval_core::host::Handle;
-use diskeyval_core::{Part, Request};
+use diskeyval_core::{Answer, Part, Request, Ticket};
 
-use super::{Checked, MS, Platform, SECOND};
+use super::{Checked, MS, Platform, SECOND, members};
+use crate::cluster::{Environment, World};
+use crate::env::dns::Listing;
 use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
+use crate::trace::notes::name;
 use crate::trace::observe::Violation;
+
+/// No program has a lease with this number.
+const OWN_LEASE: u64 = 1 << 40;
 
 /// How a Deployment replaces replicas.
 #[derive(Clone, Copy)]
@@ -88,11 +93,22 @@ pub(super) fn large_fleet(platform: &mut Platform<'_, '_>) -> Checked {
             platform.world.cue_steps();
             if kind == 4 {
                 // The replicas that stay are observers, as far as there are some.
-                let members = platform.mended_members(0).unwrap_or_default();
-                old.sort_by_key(|replica| members.contains(replica));
+                let inside = platform.mended_members(0).unwrap_or_default();
+                old.sort_by_key(|replica| inside.contains(replica));
             }
             platform.end_all(&old[VOTERS..], &Request::Stop)?;
             platform.delete_all(&old[VOTERS..]);
+            let has_gaps = platform.status_of_leader(0).is_some_and(|status| {
+                let voters = members(&status, |part| part == Part::Voter);
+                old[VOTERS..].iter().any(|replica| voters.contains(&platform.id_of(*replica)))
+            });
+            if has_gaps && !platform.world.has_had_faults() {
+                return Err(Violation::new(
+                    "A2",
+                    "a voter has stopped without a successor, although three replicas stay",
+                )
+                .into());
+            }
             return platform.run_for(SECOND * 3);
         }
     };
@@ -101,14 +117,19 @@ pub(super) fn large_fleet(platform: &mut Platform<'_, '_>) -> Checked {
 
 /// Replicas find all places taken, and serve through the members. Then learners are lost, and they inherit their places.
 pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
-    let members = platform.found(MAX_MEMBERS)?;
-    let observers = platform.add(platform.replicas(MAX_MEMBERS + 1) - MAX_MEMBERS);
+    let first = platform.found(MAX_MEMBERS)?;
+    platform.add(platform.replicas(MAX_MEMBERS + 1) - MAX_MEMBERS);
     platform.mend(0)?;
+    if platform.world.running(0).len() > MAX_MEMBERS + 1 && platform.choices.chance(1, 3) {
+        heir_dies(platform, &first)?;
+    }
+    let mut observers = platform.world.running(0);
+    observers.retain(|replica| !first.contains(replica));
     platform.expect_no_pause();
     platform.world.cue_steps();
     platform.pause(SECOND * 2)?;
     let mut learners = platform.shuffled(platform.in_role(Part::Learner));
-    learners.retain(|learner| members.contains(learner));
+    learners.retain(|learner| first.contains(learner));
     learners.truncate(platform.count(0, observers.len()));
     let lasting = if platform.choices.chance(1, 2) {
         learners.iter().for_each(|learner| platform.world.stop_replica(*learner, Request::Stop));
@@ -118,28 +139,63 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
     };
     platform.delete_all(&learners);
     let nodes: Vec<usize> = observers.iter().map(|observer| platform.world.node_of(*observer)).collect();
-    let kept = platform.world.probe(&nodes, lasting + SECOND * 5, |node| keeps_a_lock(node, lasting))?;
-    match kept.into_iter().find(|kept| !matches!(kept, Some(Ok(())))) {
-        Some(lost) if !platform.world.has_had_faults() => {
-            let why = lost.and_then(Result::err).unwrap_or_else(|| "it gets no answer".into());
-            Err(Violation::new("A9", format!("an observer does not keep its lock while learners end: {why}"))
-                .into())
+    let ask_all = |platform: &mut Platform<'_, '_>, request: Request| -> Vec<Ticket> {
+        nodes.iter().map(|node| platform.world.ask(*node, request.clone(), SECOND * 2)).collect()
+    };
+    let leases = ask_all(platform, Request::Lease { handle: OWN_LEASE, ttl: SECOND * 3 });
+    platform.run_for(lasting)?;
+    for (node, ticket) in nodes.iter().zip(leases) {
+        let is_kept = matches!(platform.world.own_answer(ticket), Some(Answer::Leased(Ok(_))))
+            && platform.world.engine(*node).is_some_and(|engine| engine.leases().contains(&OWN_LEASE));
+        if !is_kept && !platform.world.has_had_faults() {
+            let what = format!("{} does not keep a lease while learners end", name(*node));
+            return Err(Violation::new("A9", what).into());
         }
-        _ => platform.mend(0),
     }
+    ask_all(platform, Request::EndLease { handle: OWN_LEASE });
+    platform.mend(0)
 }
 
-/// Takes a lock that no other node wants, and holds it for a time.
-async fn keeps_a_lock(node: Handle, lasting: Duration) -> Result<(), String> {
-    let lock =
-        node.lock(format!("held-by-{}", node.id()), SECOND * 3).await.map_err(|error| error.to_string())?;
-    let is_lost = lock.lease().wait_lost(lasting).await;
-    let unlocked = lock.unlock().await;
-    if is_lost {
-        Err("its lease has ended".into())
-    } else {
-        unlocked.map(drop).map_err(|error| error.to_string())
+/// A learner ends, and the observer that gets its place dies before it has joined. Another one need not wait until that is silent.
+fn heir_dies(platform: &mut Platform<'_, '_>, first: &[usize]) -> Checked {
+    let learner = platform.in_role(Part::Learner).into_iter().find(|learner| first.contains(learner));
+    let Some(learner) = learner.filter(|_| platform.discovery.zones == 0) else { return Ok(()) };
+    let (decided, until) = (platform.world.fleet.decisions.len(), platform.world.now + SECOND * 5);
+    platform.world.stop_replica(learner, Request::Stop);
+    platform.world.delete_replica(learner);
+    let admission = |world: &World<'_>| {
+        let mut decisions = world.fleet.decisions[decided..].iter();
+        decisions.find_map(|(_, what)| Some(what.strip_prefix("admits ")?.split(' ').next()?.to_owned()))
+    };
+    platform.world.run(until, |world| admission(world).is_some())?;
+    let is_admitted =
+        |replica: &usize| Some(platform.id_of(*replica).to_string()) == admission(platform.world);
+    let heir = platform.world.running(0).into_iter().find(is_admitted);
+    platform.world.delete_replica(heir.ok_or_else(|| platform.stuck("an observer gets a free place"))?);
+    let limit = platform.discovery.patience() * 3 / 4;
+    platform.run_for(MS * 100)?;
+    let is_mended = |platform: &mut Platform<'_, '_>| Ok(platform.mended_members(0).is_some());
+    platform.wait(limit, MS * 50, "a learner that has never joined gives its place up", is_mended)?;
+    platform.mend(0)
+}
+
+/// Replicas that speak the protocol of release 0.1.3 found a cluster, and are rolled out. Their probes report no addresses.
+pub(super) fn upgrade(platform: &mut Platform<'_, '_>) -> Checked {
+    let are_halves = platform.choices.chance(1, 3);
+    let count = if are_halves { 2 * VOTERS } else { platform.replicas(VOTERS).min(MAX_MEMBERS - 1) };
+    // Each half could found a cluster. Only the one with the lower ids sees the other.
+    let old: Vec<usize> =
+        (0..count).map(|nth| platform.world.create_replica(Environment::default(), nth < VOTERS)).collect();
+    old.iter().for_each(|replica| platform.world.downgrade_replica(*replica));
+    platform.start_all(&old);
+    if are_halves {
+        platform.world.fleet.dns.listing = Listing::LaterOnesFrom(VOTERS);
+        platform.outlast()?;
+        platform.world.fleet.dns.listing = Listing::Complete;
     }
+    platform.mend(0)?;
+    let (old, is_killed) = (platform.shuffled(old), platform.choices.chance(1, 3));
+    platform.roll_out(old, Rollout { surge: 1, unavailable: 0, is_killed })
 }
 
 /// One replica lists only its own address. It serves within a second, also after a restart.

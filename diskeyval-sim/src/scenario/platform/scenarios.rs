@@ -34,6 +34,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::VanishedCluster => names::vanished_cluster(platform),
         Scenario::LargeFleet => fleets::large_fleet(platform),
         Scenario::Observers => fleets::observers(platform),
+        Scenario::Upgrade => fleets::upgrade(platform),
         Scenario::Alone => fleets::alone(platform),
     }
 }

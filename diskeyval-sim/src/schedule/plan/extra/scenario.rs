@@ -28,11 +28,12 @@ pub(crate) enum Scenario {
     Observers,
     /// There is one voter, whose list of addresses has only its own.
     Alone,
+    Upgrade,
 }
 
 impl Scenario {
     /// All scenarios, with their names in schedules.
-    pub(crate) const ALL: [(Scenario, &'static str); 20] = [
+    pub(crate) const ALL: [(Scenario, &'static str); 21] = [
         (Scenario::Steady, "steady"),
         (Scenario::Founding, "founding"),
         (Scenario::BadName, "bad-name"),
@@ -53,6 +54,7 @@ impl Scenario {
         (Scenario::LargeFleet, "large-fleet"),
         (Scenario::Observers, "observers"),
         (Scenario::Alone, "alone"),
+        (Scenario::Upgrade, "upgrade"),
     ];
 
     pub(crate) fn name(self) -> &'static str {
