@@ -6,7 +6,7 @@ use diskeyval_core::host::Handle;
 use diskeyval_core::{Part, Request};
 use diskeyval_host::simulation;
 
-use super::{Checked, MS, Platform, SECOND};
+use super::{Checked, MS, Platform, SECOND, members};
 use crate::schedule::steps::{HANDOVER, VOTERS};
 use crate::trace::observe::Violation;
 
@@ -20,11 +20,28 @@ impl Platform<'_, '_> {
         }
         Ok(())
     }
+
+    /// Checks that none of these replicas, which have ended in order, is still a voter.
+    pub(super) fn expect_successors(&self, ended: &[usize]) -> Checked {
+        let is_voter = |replica: &usize| {
+            let status = self.status_of_leader(0);
+            status.is_some_and(|it| members(&it, |part| part == Part::Voter).contains(&self.id_of(*replica)))
+        };
+        if !self.world.has_had_faults() && ended.iter().any(is_voter) {
+            return Err(
+                Violation::new("A2", "a voter has stopped without a successor, although one runs").into()
+            );
+        }
+        Ok(())
+    }
 }
 
 /// Machines are drained: two voters or all replicas end, and new ones with empty volumes start some seconds later.
 pub(super) fn eviction(platform: &mut Platform<'_, '_>) -> Checked {
     let all = platform.found(platform.replicas(VOTERS))?;
+    if !platform.world.stops_for_good() && platform.choices.chance(1, 4) {
+        return successor_starts_just_in_time(platform);
+    }
     let evicted = match platform.choices.chance(1, 2) {
         true => platform.shuffled(all),
         false => {
@@ -43,6 +60,23 @@ pub(super) fn eviction(platform: &mut Platform<'_, '_>) -> Checked {
     platform.add(evicted.len());
     platform.await_exits(&evicted)?;
     platform.delete_all(&evicted);
+    platform.mend(0)
+}
+
+/// A voter ends just after a listed replica has started. The leader has not probed that yet, and must do so first.
+fn successor_starts_just_in_time(platform: &mut Platform<'_, '_>) -> Checked {
+    let (voters, new) = (platform.shuffled(platform.in_role(Part::Voter)), platform.create());
+    let &[voter, ..] = &voters[..] else { return Err(platform.stuck("the leader stays")) };
+    platform.run_for(SECOND * 2)?;
+    platform.pause(SECOND)?;
+    platform.world.start_replica(new);
+    let is_open =
+        |platform: &mut Platform<'_, '_>| Ok(platform.engine(new).is_some_and(|it| it.found().is_some()));
+    platform.wait(SECOND, MS, "a replica opens its directory", is_open)?;
+    platform.end_all(&[voter], &Request::Stop)?;
+    platform.world.delete_replica(voter);
+    platform.expect_successors(&[voter])?;
+    platform.world.cue_steps();
     platform.mend(0)
 }
 

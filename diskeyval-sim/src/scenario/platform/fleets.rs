@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use diskeyval_core::{Answer, Part, Request, Ticket};
 
-use super::{Checked, MS, Platform, SECOND, members};
+use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
 use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
@@ -98,17 +98,7 @@ pub(super) fn large_fleet(platform: &mut Platform<'_, '_>) -> Checked {
             }
             platform.end_all(&old[VOTERS..], &Request::Stop)?;
             platform.delete_all(&old[VOTERS..]);
-            let has_gaps = platform.status_of_leader(0).is_some_and(|status| {
-                let voters = members(&status, |part| part == Part::Voter);
-                old[VOTERS..].iter().any(|replica| voters.contains(&platform.id_of(*replica)))
-            });
-            if has_gaps && !platform.world.has_had_faults() {
-                return Err(Violation::new(
-                    "A2",
-                    "a voter has stopped without a successor, although three replicas stay",
-                )
-                .into());
-            }
+            platform.expect_successors(&old[VOTERS..])?;
             return platform.run_for(SECOND * 3);
         }
     };
