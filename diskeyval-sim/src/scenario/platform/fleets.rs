@@ -5,7 +5,7 @@ use core::time::Duration;
 use diskeyval_core::{Answer, Part, Request, Ticket};
 
 use super::{Checked, MS, Platform, SECOND};
-use crate::cluster::{Environment, World};
+use crate::cluster::Environment;
 use crate::env::dns::Listing;
 use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
 use crate::trace::notes::name;
@@ -150,18 +150,10 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
 fn heir_dies(platform: &mut Platform<'_, '_>, first: &[usize]) -> Checked {
     let learner = platform.in_role(Part::Learner).into_iter().find(|learner| first.contains(learner));
     let Some(learner) = learner.filter(|_| platform.discovery.zones == 0) else { return Ok(()) };
-    let (decided, until) = (platform.world.fleet.decisions.len(), platform.world.now + SECOND * 5);
     platform.world.stop_replica(learner, Request::Stop);
     platform.world.delete_replica(learner);
-    let admission = |world: &World<'_>| {
-        let mut decisions = world.fleet.decisions[decided..].iter();
-        decisions.find_map(|(_, what)| Some(what.strip_prefix("admits ")?.split(' ').next()?.to_owned()))
-    };
-    platform.world.run(until, |world| admission(world).is_some())?;
-    let is_admitted =
-        |replica: &usize| Some(platform.id_of(*replica).to_string()) == admission(platform.world);
-    let heir = platform.world.running(0).into_iter().find(is_admitted);
-    platform.world.delete_replica(heir.ok_or_else(|| platform.stuck("an observer gets a free place"))?);
+    let heir = platform.next_admission()?;
+    platform.world.delete_replica(heir);
     let limit = platform.discovery.patience() * 3 / 4;
     platform.run_for(MS * 100)?;
     let is_mended = |platform: &mut Platform<'_, '_>| Ok(platform.mended_members(0).is_some());

@@ -7,7 +7,7 @@ use diskeyval_core::{Part, Request};
 
 use super::fleets::Rollout;
 use super::{Checked, MS, Platform, SECOND, endings, fleets, names, votes};
-use crate::cluster::Environment;
+use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
 use crate::schedule::plan::extra::Scenario;
 use crate::schedule::steps::VOTERS;
@@ -86,6 +86,18 @@ impl Platform<'_, '_> {
             Ok(platform.world.run(until, |world| find(&world.fleet.decisions).is_some())?)
         })?;
         Ok(find(&self.world.fleet.decisions).expect("it has waited for that"))
+    }
+
+    /// Runs up to the moment at which the leader decides to admit a replica, and returns that replica.
+    pub(super) fn next_admission(&mut self) -> Checked<usize> {
+        let (decided, until) = (self.world.fleet.decisions.len(), self.world.now + SECOND * 5);
+        let admitted = |world: &World<'_>| {
+            let mut decisions = world.fleet.decisions[decided..].iter();
+            let id = decisions.find_map(|(_, what)| what.strip_prefix("admits ")?.split(' ').next())?;
+            world.running(0).into_iter().find(|replica| world.id(world.node_of(*replica)).as_str() == id)
+        };
+        self.world.run(until, |world| admitted(world).is_some())?;
+        admitted(self.world).ok_or_else(|| self.stuck("a replica gets a free place"))
     }
 }
 
@@ -303,6 +315,9 @@ fn restart_all(platform: &mut Platform<'_, '_>) -> Checked {
 /// Partitions heal about when a member is replaced, removed replicas return, and voters are lost for good.
 fn partitions(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(platform.replicas(VOTERS))?;
+    if !platform.world.setting.memory && platform.choices.chance(1, 5) {
+        return admission_is_lost(platform);
+    }
     platform.world.cue_steps();
     for _ in 0..platform.count(1, 3) {
         let (running, voters) = (platform.world.running(0), platform.in_role(Part::Voter));
@@ -318,6 +333,25 @@ fn partitions(platform: &mut Platform<'_, '_>) -> Checked {
         platform.mend(0)?;
     }
     Ok(())
+}
+
+/// The entry that admits a replica reaches only that replica. It links to the next leader, which has to admit it again.
+fn admission_is_lost(platform: &mut Platform<'_, '_>) -> Checked {
+    let mut others = platform.world.running(0);
+    let leader = platform.leader(0).ok_or_else(|| platform.stuck("the leader stays"))?;
+    others.retain(|replica| *replica != leader);
+    platform.add(1);
+    platform.next_admission()?;
+    others.iter().for_each(|replica| platform.world.kill_replica(*replica));
+    platform.run_for(SECOND)?;
+    platform.world.delete_replica(leader);
+    // The first to return has probed the replica long before there is a majority.
+    for replica in platform.shuffled(others) {
+        platform.world.start_replica(replica);
+        platform.run_for(platform.discovery.patience() * 2 / 3)?;
+    }
+    platform.world.cue_steps();
+    platform.mend(0)
 }
 
 /// A directory is copied, or the name lists replicas of another environment, with the same secret or another one.
