@@ -166,6 +166,12 @@ impl World<'_> {
         self.kill(self.node_of(replica), Death::Vanish);
     }
 
+    /// Restarts a replica with an empty volume.
+    pub(crate) fn empty_replica(&mut self, replica: usize) {
+        self.kill(self.node_of(replica), Death::Wipe);
+        self.start_replica(replica);
+    }
+
     /// Takes a replica away. A process that the platform has asked to stop may finish.
     pub(crate) fn delete_replica(&mut self, replica: usize) {
         let node = self.node_of(replica);

@@ -2,10 +2,10 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Part, Request, Ticket};
+use diskeyval_core::{Answer, Engine, Error, Part, Refusal, Request, Ticket};
 
 use super::{Checked, MS, Platform, SECOND};
-use crate::cluster::Environment;
+use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
 use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
 use crate::trace::notes::name;
@@ -118,6 +118,12 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
     platform.expect_no_pause();
     platform.world.cue_steps();
     platform.pause(SECOND * 2)?;
+    let nodes: Vec<usize> = observers.iter().map(|observer| platform.world.node_of(*observer)).collect();
+    let ask_all = |platform: &mut Platform<'_, '_>, request: Request| -> Vec<Ticket> {
+        nodes.iter().map(|node| platform.world.ask(*node, request.clone(), SECOND * 2)).collect()
+    };
+    let leases = ask_all(platform, Request::Lease { handle: OWN_LEASE, ttl: SECOND * 3 });
+    platform.run_for(MS * 300)?;
     let mut learners = platform.shuffled(platform.in_role(Part::Learner));
     learners.retain(|learner| first.contains(learner));
     learners.truncate(platform.count(0, observers.len()));
@@ -128,16 +134,16 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
         platform.discovery.patience() + SECOND * 4
     };
     platform.delete_all(&learners);
-    let nodes: Vec<usize> = observers.iter().map(|observer| platform.world.node_of(*observer)).collect();
-    let ask_all = |platform: &mut Platform<'_, '_>, request: Request| -> Vec<Ticket> {
-        nodes.iter().map(|node| platform.world.ask(*node, request.clone(), SECOND * 2)).collect()
-    };
-    let leases = ask_all(platform, Request::Lease { handle: OWN_LEASE, ttl: SECOND * 3 });
     platform.run_for(lasting)?;
     for (node, ticket) in nodes.iter().zip(leases) {
         let is_kept = matches!(platform.world.own_answer(ticket), Some(Answer::Leased(Ok(_))))
             && platform.world.engine(*node).is_some_and(|engine| engine.leases().contains(&OWN_LEASE));
-        if !is_kept && !platform.world.has_had_faults() {
+        // The first lease of a cluster is refused while its members change.
+        let is_early = matches!(
+            platform.world.own_answer(ticket),
+            Some(Answer::Leased(Err(Error::Refused(Refusal::NotYet { .. }))))
+        );
+        if !is_kept && !is_early && !platform.world.has_had_faults() {
             let what = format!("{} does not keep a lease while learners end", name(*node));
             return Err(Violation::new("A9", what).into());
         }
@@ -153,6 +159,20 @@ fn heir_dies(platform: &mut Platform<'_, '_>, first: &[usize]) -> Checked {
     platform.world.stop_replica(learner, Request::Stop);
     platform.world.delete_replica(learner);
     let heir = platform.next_admission()?;
+    if !platform.world.setting.memory && platform.choices.chance(1, 2) {
+        // It has stored its admission, and returns when another one has the place.
+        let node = platform.world.node_of(heir);
+        let has_stored = |world: &World<'_>| {
+            let is_durable = |engine: &&Engine| engine.journal().1 == engine.journal_durable();
+            let members = world.engine(node).filter(is_durable).and_then(Engine::members);
+            members.is_some_and(|members| members.learners.iter().any(|(id, _)| *id == world.id(node)))
+        };
+        platform.world.run(platform.world.now + SECOND, has_stored)?;
+        platform.world.kill_replica(heir);
+        platform.mend(0)?;
+        platform.world.start_replica(heir);
+        return platform.mend(0);
+    }
     platform.world.delete_replica(heir);
     let limit = platform.discovery.patience() * 3 / 4;
     platform.run_for(MS * 100)?;
