@@ -211,7 +211,7 @@ impl Engine {
             answer.is_some_and(|one| self.now.since(one.since) < replicas.interval() * PATIENCE);
         let has_yielded =
             replicas.yielded_at.is_some_and(|at| self.now.since(at) < replicas.interval() * PATIENCE);
-        let is_outside = !self.is_named() && (replicas.met.is_some() || self.raft.is_bootstrapped());
+        let is_outside = !self.has_place() && (replicas.met.is_some() || self.raft.is_bootstrapped());
         let pace = if self.raft.has_living_leader() || is_outside && has_just_found {
             Pace::Calm
         } else if is_outside && (member.is_some() || !self.may_forget_cluster()) || has_yielded {

@@ -31,7 +31,8 @@ use crate::transport::client_wire::CLIENT_VERSIONS;
 use crate::transport::{ClientMessage, ClientQuestion, Replica};
 use crate::types::entry::read_batch;
 use crate::types::{
-    Address, CloseReason, ClusterId, ConnId, Deadline, Index, Membership, NodeId, Seat, Term, Timer,
+    Address, CloseReason, ClusterId, Configuration, ConnId, Deadline, Index, Membership, NodeId, Seat, Term,
+    Timer,
 };
 use copy::Copy;
 pub(super) use feeds::Feeds;
@@ -116,12 +117,22 @@ impl Engine {
                 self.transport.redirect_clients(copy.state.kv.members());
             }
             (None, Some(cluster))
-                if !self.is_named() && self.autopilot.handover.is_none() && !is(Mutant::NobodyObserves) =>
+                if !self.has_place() && self.autopilot.handover.is_none() && !is(Mutant::NobodyObserves) =>
             {
                 self.begin_observing(cluster, members_of(cluster));
             }
             (None, _) => {}
         }
+    }
+
+    /// Returns `true` if this replica is a member, or about to become one. A learner that was removed before its seat was bound is
+    /// never told so: its log still names it, but no leader calls.
+    pub(super) fn has_place(&self) -> bool {
+        let is_bound = match self.raft.configuration() {
+            Configuration::Seats(_, members) => members.names(&self.own.id, self.own.incarnation),
+            Configuration::ByName(_) => true,
+        };
+        self.is_named() && (self.is_member() || is_bound || self.raft.has_living_leader())
     }
 
     fn begin_observing(&mut self, cluster: ClusterId, addresses: Vec<Address>) {
