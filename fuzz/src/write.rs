@@ -48,7 +48,7 @@ pub fn frame(scene: &Scene, chance: &mut Unstructured<'_>) -> Result<Vec<u8>> {
         8 | 9 => writer.pledge()?,
         10 => writer.service()?,
         _ if writer.chance.ratio(1, 2)? => writer.client()?,
-        _ if writer.chance.ratio(1, 2)? => writer.probe()?,
+        _ if writer.chance.ratio(1, 2)? => writer.of_replicas()?,
         _ => {
             writer.kind(8);
             writer.index()?;
@@ -299,6 +299,27 @@ impl Writer<'_, '_, '_> {
     /// Encodes fields one after the other.
     fn fields<const N: usize>(&mut self, fields: [fn(&mut Self) -> Result<()>; N]) -> Result<()> {
         fields.into_iter().try_for_each(|field| field(self))
+    }
+
+    /// A message that only replicas with discovery send.
+    fn of_replicas(&mut self) -> Result<()> {
+        let introduction = |writer: &mut Self| writer.option(Self::text).and_then(|()| writer.number());
+        match self.chance.int_in_range(0..=4u8)? {
+            0 | 1 => self.probe(),
+            2 => {
+                self.kind(11);
+                introduction(self)?;
+                self.list(|writer| writer.fields([Self::address, Self::number]))
+            }
+            3 => {
+                self.out.extend([7, 22]);
+                introduction(self)
+            }
+            _ => {
+                self.out.extend([9, 12, 1, 5]);
+                self.fields([Self::cluster, Self::index])
+            }
+        }
     }
 
     fn probe(&mut self) -> Result<()> {

@@ -42,6 +42,9 @@ pub const ALONE: &[(&str, &str, &str)] = &[
     ("mio", "Driver::timeout", "as `Driver::turn`"),
 ];
 
+/// Methods that would change how the process of this suite handles signals. Tests with processes of their own call them.
+const OF_A_PROCESS: [&str; 3] = ["Node::end_on_signals", "Client::end_on_signals", "SignalGuard::wait"];
+
 /// Returns exactly the methods that a product must have.
 pub(super) fn wanted(product: &str) -> BTreeSet<String> {
     let has = |method: &str| {
@@ -58,6 +61,7 @@ pub(super) fn found(product: &dyn Product) -> BTreeSet<String> {
     for path in product.sources() {
         walk(&path, &mut found);
     }
+    found.retain(|method| !OF_A_PROCESS.contains(&method.as_str()));
     found
 }
 
