@@ -126,6 +126,8 @@ pub(crate) struct Roles {
     pub(crate) proven_after: Duration,
     /// The members have not changed for `replaceAfter`.
     pub(crate) is_calm: bool,
+    /// The leader was elected within the last election timeout, so the best successor may not have answered yet.
+    pub(crate) is_newly_led: bool,
 }
 
 impl Roles {
@@ -170,6 +172,9 @@ impl Roles {
     }
 
     fn change_voters(&self) -> Option<Choice> {
+        if self.is_newly_led && self.successors(Health::Near).any(|learner| learner.health == Health::Near) {
+            return None;
+        }
         let voters = || self.present_voters();
         let mut failed: Vec<&Observed> =
             voters().filter(|voter| voter.is_going() && voter.departure.is_none()).collect();

@@ -40,6 +40,7 @@ fn roles(text: &str) -> Roles {
         promotes: true,
         proven_after: PROVEN,
         is_calm: true,
+        is_newly_led: false,
     }
 }
 
@@ -83,6 +84,12 @@ fn successors_are_ranked_by_proof_then_zone_then_priority() {
         ("A B C? d e^", "replaces the voter C (it is silent) by e"),
         ("A1 B2. C3. d2 e2 f3", "replaces the voter B (it is ending), C (it is ending) by d, f"),
     ]);
+}
+
+#[test]
+fn a_new_leader_waits_for_the_answers_of_all_successors() {
+    let chooses = |members| Roles { is_newly_led: true, ..roles(members) }.next_change().is_some();
+    assert_eq!(["A B C! d* e~", "A B C! d* e"].map(chooses), [false, true]);
 }
 
 #[test]

@@ -96,7 +96,10 @@ fn below_the_voters(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.cue_steps();
     platform.end_all(&ending, &Request::Stop)?;
     platform.delete_all(&ending);
-    platform.mend(0)?;
+    // A fault can keep the leader from removing a voter in time. That one stays a silent voter until it has a successor.
+    platform.wait(SECOND * 15, MS * 50, "the voters that have left are removed", |platform| {
+        Ok(platform.world.has_had_faults() || platform.mended_members(0).is_some())
+    })?;
     platform.add(ending.len());
     Ok(())
 }

@@ -100,7 +100,13 @@ pub(super) fn lost_zones(platform: &mut Platform<'_, '_>) -> Checked {
         }
         let back_at = platform.world.now + span;
         platform.run_for(MS * 100)?;
-        platform.await_ready(&others, SECOND * 7, "the replicas of the other zones serve")?;
+        let (began, limit, what) = (platform.world.now, SECOND * 7, "the replicas of the other zones serve");
+        platform.wait(limit, MS * 50, what, |platform| {
+            let are_ready = platform.count_ready(&others)? == others.len() && !platform.is_late(began, limit);
+            Ok(are_ready || platform.world.has_had_faults())
+        })?;
+        // A replica that a fault has restarted is new, and so is ready only once the lost voter is replaced.
+        platform.await_ready(&others, limit + patience * 2, what)?;
         platform.run_for(back_at.max(platform.world.now).since(platform.world.now))?;
         if is_gone && platform.world.stops_for_good() {
             platform.delete_all(&lost);

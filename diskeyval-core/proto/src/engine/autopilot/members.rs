@@ -28,6 +28,7 @@ const STOP_TOGETHER: Duration = Duration::from_millis(1500);
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Observations {
     term: Term,
+    began: Instant,
     members: BTreeMap<NodeId, Signs>,
     /// The entry of the members, and since when this leader has seen it.
     calm: (EntryId, Instant),
@@ -98,6 +99,7 @@ impl Engine {
             newcomers: self.newcomers(members),
             promotes: discovery.is_some(),
             proven_after: replace_after,
+            is_newly_led: self.now.since(self.autopilot.observations.began) < self.settings.election_timeout,
             is_calm: self.now.since(self.autopilot.observations.calm.1) >= replace_after,
         }
     }
@@ -118,7 +120,7 @@ impl Engine {
     fn note_signs(&mut self, members: &Membership) {
         let (seen, now) = (&mut self.autopilot.observations, self.now);
         if seen.term != self.raft.term() {
-            *seen = Observations { term: self.raft.term(), ..Observations::default() };
+            *seen = Observations { term: self.raft.term(), began: now, ..Observations::default() };
         }
         let entry = self.raft.configuration().entry();
         if seen.calm.0 != entry {
