@@ -146,7 +146,13 @@ impl ClientEngine {
             Request::Write(command) => self.requests.write(ticket, command, deadline),
             Request::Batch(batch) => self.requests.batch(ticket, batch, deadline),
             Request::Lease { handle, ttl } => self.requests.lease(ticket, handle, ttl, deadline),
-            Request::EndLease { handle } => self.requests.end_lease(ticket, handle, deadline),
+            Request::EndLease { handle } => self.requests.end_lease(ticket, handle, None, deadline),
+            Request::Lock(entry) => {
+                self.requests.lock(ticket, *entry, Some(self.uplink.session_ttl()), deadline)
+            }
+            Request::Unlock(handle, key, revision) => {
+                self.requests.end_lease(ticket, handle, Some((key, revision)), deadline);
+            }
             Request::RenewLinks => {
                 self.uplink.renew(&mut self.requests);
                 self.requests.answer(ticket, Answer::LinksRenewed);

@@ -314,13 +314,10 @@ impl Engine {
             }
             return;
         }
-        let input = match self.observer.is_some() {
-            true => match self.offer_to_observer(input) {
-                Some(input) => input,
-                None => return,
-            },
-            false => input,
-        };
+        if self.observer.is_some() && self.concerns_observer(&input) {
+            self.pass_to_observer(input);
+            return;
+        }
         let is_damaged = self.is_damaged();
         match input {
             Input::Ask { ticket, request, budget } => self.ask(ticket.into(), request, budget),

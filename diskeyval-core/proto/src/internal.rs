@@ -21,6 +21,7 @@ pub use self::shared_map::SharedMap;
 use crate::engine::Engine;
 pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader};
 pub use crate::explain::problems::{Problem, ProblemKind, problems, tolerated_failures};
+pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
 pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage, is_lock_key};
@@ -30,12 +31,13 @@ pub use crate::store::superblock::node_of_superblock;
 pub use crate::tls::provider;
 pub use crate::types::config::{MIN_MEMORY, without_cluster};
 pub use crate::types::{
-    Action, Age, BUCKETS, Begun, Condition, Kept, Latencies, Lookup, Lookups, Measured, Patch, TOUCHED, TTLS,
-    compact, counter, millis, whole,
+    Action, Age, BUCKETS, Begun, ChainLink, Condition, Kept, Latencies, Lookup, Lookups, Measured, Patch,
+    TOUCHED, TTLS, compact, counter, key_in_queue, millis, whole,
 };
 use crate::types::{
     Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange,
-    LeaseAction, LeaseId, Limits, Op, Position, Redis, Refusal, Settings, Status, Update, Versioned,
+    LeaseAction, LeaseId, Limits, Op, Placeholder, Position, Redis, Refusal, Settings, Status, Update,
+    Versioned,
 };
 
 #[cfg(feature = "tls")]
@@ -78,6 +80,7 @@ extend!(BackupExt for Backup {
 
 extend!(BatchExt for Batch {
     fn operations(&self) -> Vec<Op> { self.operations().collect() }
+    fn linked(self, link: ChainLink) -> Batch { self.with_placeholder(Placeholder::Predecessor(link)) }
 });
 
 extend!(BatchResultExt for BatchResult {

@@ -237,6 +237,28 @@ pub enum Request {
     /// Reads several keys from one state, for the transactions of remote clients.
     #[doc(hidden)]
     LookUp(Vec<Bytes>, Read),
+    /// As [`Request::Lease`], and enters the queue of a lock with the lease if that is possible by the same write. Answered by
+    /// [`Answer::Batched`], whose revision is the id of the lease. If the last result is not `Set`, the queue was not entered.
+    #[doc(hidden)]
+    Lock(Box<LockEntry>),
+    /// As [`Request::EndLease`] with this number. It also reports a loss if the key no longer has the revision.
+    #[doc(hidden)]
+    Unlock(u64, Bytes, u64),
+}
+
+/// How a process enters the queue of a lock.
+#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
+pub struct LockEntry {
+    /// Number of the lease.
+    pub handle: u64,
+    /// Time to live of the lease.
+    pub ttl: Duration,
+    /// The prefix of the keys in the queue.
+    pub queue: Bytes,
+    /// The name of the process, which is the value of its key.
+    pub name: Bytes,
+    /// Whether nothing is done unless the queue is empty.
+    pub only_if_free: bool,
 }
 
 /// What a request needs. A node that no longer has it refuses the request.

@@ -163,6 +163,9 @@ mutants! {
     ReadBeforeOwnCommit, "read-before-own-commit", "24", "A leader answers reads before an entry of its own term is committed.";
     OldRoundConfirms, "old-round-confirms", "25", "The confirmation of the former round also confirms the current one.";
     JoinsRoundUnderWay, "joins-round-under-way", "25", "A read uses a round that started before the read.";
+    QuestionOfLaterTermCounts, "question-of-later-term-counts", "23b", "A follower also asks leaders of earlier terms for a read index, and they take the question as a confirmation.";
+    LearnersQuestionCounts, "learners-question-counts", "23c", "A leader takes the question of a learner as the confirmation of a voter.";
+    QuestionBeforeOwnCommit, "question-before-own-commit", "24b", "A leader answers a follower's read at once, before an entry of its own term is committed.";
     ReadsWithOneTooFew, "reads-with-one-too-few", "18b", "A round is confirmed by one voter less than a majority.";
     ReadBeforeApplied, "read-before-applied", "26", "A read is answered before its index is applied.";
     ReadsForgotten, "reads-forgotten", "26", "Reads that were sent to a former leader are lost.";
@@ -292,6 +295,9 @@ mutants! {
     LossUnnoticed, "loss-unnoticed", "90a", "A process takes a lock though its lease was lost meanwhile.";
     QueueIsIgnored, "queue-is-ignored", "90b", "A process takes a lock though others are before it in the queue.";
     DeletedLockIsKept, "deleted-lock-is-kept", "90h", "The holder of a lock does not notice that its key was deleted.";
+    LinkFollowsAnyWriter, "link-follows-any-writer", "90l", "A leader lets a chained update follow one of another process.";
+    StaleResultIsReturned, "stale-result-is-returned", "90m", "A transaction without changes returns the result of its first, local read.";
+    UnknownEntryStays, "unknown-entry-stays", "90n", "A process that does not learn in time whether it has entered the queue of a lock leaves its key there.";
     UpdateOverwrites, "update-overwrites", "90c", "An update or transaction replaces what others have written since it has read the keys.";
     GapKeepsCopy, "gap-keeps-copy", "90d", "A watch with the present keys does not report them again after a gap.";
     DroppedLockIsKept, "dropped-lock-is-kept", "90i", "A call that is dropped while it waits for a lock keeps its lease.";

@@ -9,6 +9,7 @@ mod clients;
 mod ending;
 mod kept_results;
 mod leases;
+mod locks;
 mod observers;
 mod overload;
 mod reads;
@@ -126,7 +127,7 @@ impl Purpose {
     fn is_limited(&self) -> bool {
         match self {
             Purpose::Asked(_) => true,
-            Purpose::Lease(write) => matches!(**write, LeaseWrite::Grant { .. }),
+            Purpose::Lease(write) => matches!(**write, LeaseWrite::Grant { .. } | LeaseWrite::Enter(_)),
         }
     }
 }
@@ -413,7 +414,9 @@ impl PendingRequests {
         let error = match refusal {
             Some(refusal) if !write.in_doubt => Error::Refused(refusal),
             // It must not wait while later writes are taken: they would run out of sequence numbers.
-            Some(refusal) if refusal.concerns_one_write() && !is(Mutant::RefusedRetryWaits) => {
+            Some(refusal)
+                if write.is_abandoned() || refusal.concerns_one_write() && !is(Mutant::RefusedRetryWaits) =>
+            {
                 Error::Unknown(Doubt::RetryRefused { why: refusal.to_string() })
             }
             refusal => {

@@ -16,6 +16,7 @@ use std::vec::Vec;
 
 pub(crate) use self::world::World;
 use crate::io::Read;
+use crate::types::ChainLink;
 
 #[test]
 fn scripts_give_the_recorded_conversations() {
@@ -192,6 +193,16 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
             world.lease(node, number.parse().expect("a number"), parse_span(ttl));
         }
         ["endlease", node, number] => world.end_lease(node, number.parse().expect("a number")),
+        // Enters the queue of the lock `l` with a new lease, or leaves it.
+        ["lock", node, number, ttl] => world.lock(node, number.parse().expect("a number"), parse_span(ttl)),
+        ["unlock", node, number, token] => {
+            world.unlock(node, number.parse().expect("a number"), token.parse().expect("a revision"));
+        }
+        // Sends an update at a position of a chain. The first one expects its key to be absent.
+        ["chain", node, chain, position, key, value] => {
+            let (chain, position) = (chain.parse().expect("a number"), position.parse().expect("a number"));
+            world.chain(node, ChainLink { chain, position }, key, value);
+        }
         // Prints how long a key still lives, as a node knows it.
         ["ttl", node, key] => world.ttl(node, key),
         ["get", node, key] => world.get(node, key, Read::Linearizable),

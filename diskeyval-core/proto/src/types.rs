@@ -25,8 +25,12 @@ mod update;
 
 #[cfg(any(test, feature = "record"))]
 pub(crate) use batch::BatchParts;
-pub use batch::{Action, Batch, BatchResult, Condition, Kept, MAX_OPERATIONS, Op, OpResult, Patch};
-pub(crate) use batch::{ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, WriteResult};
+pub use batch::{
+    Action, Batch, BatchResult, ChainLink, Condition, Kept, MAX_OPERATIONS, Op, OpResult, Patch, key_in_queue,
+};
+pub(crate) use batch::{
+    ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, Placeholder, WriteResult,
+};
 pub use command::{Command, Expect, Outcome, Versioned, counter};
 pub use compact::{TOUCHED, compact};
 pub(crate) use compact::{make_room, touch};

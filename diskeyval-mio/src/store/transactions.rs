@@ -11,6 +11,9 @@ impl<K> Store<K> {
     /// `body` sees one state of the store. If it returns `Ok`, its changes are committed, provided that no key that it has read has
     /// changed meanwhile. Otherwise it is called again, so it must have no other effects. If it returns `Err`, nothing is written.
     ///
+    /// **The first call may see an outdated state**, so `body` must not panic on a missing key. Its result counts only once the commit, or a
+    /// linearizable read, has confirmed what it has read.
+    ///
     /// ```no_run
     /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {
     /// let was_moved = node.transaction(|tx| {
@@ -67,6 +70,9 @@ impl<K> Store<K> {
 
     /// Replaces the value of a key by what `change` makes of it. If another write comes in between, `change` is called again with
     /// the new value. `None` means that there is no such key. The key keeps the time at which it expires.
+    ///
+    /// The updates that wait for one key in this process travel together. So `change` may also see a value that is never stored; its result
+    /// then does not count.
     ///
     /// ```no_run
     /// # fn example(node: &diskeyval_mio::Node) -> Result<(), diskeyval_mio::Error> {

@@ -151,7 +151,7 @@ impl World<'_> {
         if is_write(request) && !self.own_answers.contains_key(&ticket) {
             self.aim_at_write(place, budget);
         }
-        if matches!(request, Request::Lease { .. }) {
+        if matches!(request, Request::Lease { .. } | Request::Lock(_)) {
             self.count_during_change([
                 Some("during a founding: a program asks for a lock or lease"),
                 Some("during a replacement: a program asks for a lock or lease"),
@@ -161,7 +161,7 @@ impl World<'_> {
         let Place::Node(node) = place else {
             return self.see_client_request(place.number(), ticket, request);
         };
-        if matches!(request, Request::Batch(_) | Request::Lease { .. }) {
+        if matches!(request, Request::Batch(_) | Request::Lease { .. } | Request::Lock(_)) {
             self.conduct.upgrades.needs_new_entries();
         }
         self.check(|checker| checker.asked(now, node, ticket, request));

@@ -458,6 +458,10 @@ pub(crate) fn describe(request: &Request) -> String {
         Request::Batch(batch) => format!("batch of {} operations", batch.len()),
         Request::Lease { handle, ttl } => format!("lease {handle} for {ttl:?}"),
         Request::EndLease { handle } => format!("end lease {handle}"),
+        Request::Lock(entry) => {
+            format!("enter {} with lease {} for {:?}", entry.queue.escape_ascii(), entry.handle, entry.ttl)
+        }
+        Request::Unlock(handle, key, _) => format!("leave {} and end lease {handle}", key.escape_ascii()),
         Request::Get { key, read: Read::Lease } => format!("get {} by lease", text(key)),
         Request::Get { key, read: Read::Local } => format!("get {} locally", text(key)),
         Request::Get { key, .. } => format!("get {}", text(key)),

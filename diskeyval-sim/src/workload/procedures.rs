@@ -118,6 +118,11 @@ impl Book {
         self.complete(what);
     }
 
+    /// Returns the highest number that an acknowledged change has made.
+    fn highest(&self, what: &'static str) -> u64 {
+        self.counted.range((what, 0)..=(what, u64::MAX)).next_back().map_or(0, |(_, number)| *number)
+    }
+
     /// A copy has all keys up to a revision.
     fn copied(&mut self, place: Place, copy: &BTreeMap<Vec<u8>, u64>, revision: u64) {
         for (key, written) in &self.written {

@@ -18,6 +18,7 @@ mod oracle;
 mod picture;
 mod planted;
 mod recordings;
+mod round_trips;
 mod rules;
 mod schedules;
 mod strategies;

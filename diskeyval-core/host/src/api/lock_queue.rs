@@ -7,6 +7,7 @@
 //! 4. Any change of a key gives it another revision, and so takes the place in the queue from its process.
 
 use bytes::Bytes;
+use diskeyval_proto::internal::key_in_queue;
 use diskeyval_proto::{Batch, Error, KeyRange, LeaseId, NodeId, Op, OpResult, Read, Refusal, Request, View};
 
 /// The prefix of the queues of all locks.
@@ -33,7 +34,7 @@ impl LockPlace {
     /// Returns the place of the process that has this lease.
     pub fn new(name: &[u8], lease: LeaseId) -> LockPlace {
         let queue = queue_prefix(name);
-        LockPlace { key: key_in(&queue, lease.0), queue: KeyRange::prefix(queue), lease }
+        LockPlace { key: key_in_queue(&queue, lease), queue: KeyRange::prefix(queue), lease }
     }
 
     pub(crate) fn queue(&self) -> &KeyRange {
@@ -50,7 +51,7 @@ impl LockPlace {
 
     /// Returns the key that a process with another lease has in this queue.
     pub(crate) fn key_of(&self, lease: u64) -> Bytes {
-        key_in(self.queue.start(), lease)
+        key_in_queue(self.queue.start(), LeaseId(lease))
     }
 
     /// Returns the write that enters the queue. With `only_if_free`, the write fails unless the queue is empty.
@@ -102,11 +103,7 @@ pub(crate) fn parse_queue_key(key: &[u8]) -> Option<(&[u8], LeaseId)> {
     let lease = u64::from_str_radix(str::from_utf8(lease).ok()?, 16).ok()?;
     let counted = queue.strip_prefix(QUEUES.as_bytes())?.strip_suffix(b"/")?;
     let name = counted.splitn(2, |byte| *byte == b'/').nth(1)?;
-    (key_in(&queue_prefix(name), lease) == key).then_some((name, LeaseId(lease)))
-}
-
-fn key_in(queue: &[u8], lease: u64) -> Bytes {
-    [queue, format!("{lease:016x}").as_bytes()].concat().into()
+    (key_in_queue(&queue_prefix(name), LeaseId(lease)) == key).then_some((name, LeaseId(lease)))
 }
 
 #[cfg(test)]

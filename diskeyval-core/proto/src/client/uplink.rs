@@ -122,6 +122,10 @@ impl Uplink {
         self.session.open.map(|open| open.id)
     }
 
+    pub(crate) fn session_ttl(&self) -> Duration {
+        self.session_ttl
+    }
+
     /// Says why there is no progress.
     pub(crate) fn obstacles(&self) -> String {
         let present = match &self.connection {

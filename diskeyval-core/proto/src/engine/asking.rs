@@ -7,6 +7,7 @@ use super::Engine;
 use super::lifecycle::Phase;
 use super::standing::refusal;
 use super::state::State;
+use crate::client::Uplink;
 use crate::io::{Answer, Needs, Read, Request};
 use crate::kv::BackupStream;
 use crate::requests::{AdminAction, PendingRequests, PendingWatch, Wanted, check_part};
@@ -26,7 +27,13 @@ impl Engine {
             Request::Write(command) => self.requests.write(ticket, command, deadline),
             Request::Batch(batch) => self.requests.batch(ticket, batch, deadline),
             Request::Lease { handle, ttl } => self.requests.lease(ticket, handle, ttl, deadline),
-            Request::EndLease { handle } => self.requests.end_lease(ticket, handle, deadline),
+            Request::EndLease { handle } => self.requests.end_lease(ticket, handle, None, deadline),
+            Request::Lock(entry) => {
+                self.requests.lock(ticket, *entry, self.uplink().map(Uplink::session_ttl), deadline)
+            }
+            Request::Unlock(handle, key, revision) => {
+                self.requests.end_lease(ticket, handle, Some((key, revision)), deadline);
+            }
             Request::Get { key, read } => self.read(ticket, Wanted::Key(key), read, deadline),
             Request::LookUp(keys, read) => self.read(ticket, Wanted::Keys(keys), read, deadline),
             Request::View => self.requests.answer(ticket, Answer::View(self.served().view())),

@@ -217,7 +217,7 @@ impl Clients {
                 let number = ClientNumber { session: LeaseId(session), seq, floor };
                 let client = Box::new(ClientWrite { client, number: Some(number) });
                 let operations = without_lease(operations, number.session);
-                let operations = Operations { time: 0, client: Some(client), ..operations };
+                let operations = Operations { client: Some(client), ..operations };
                 let begun = Measured::Write.begin(operations.first_key(), server.now);
                 let ticket = self.ticket(conn, Asked::Write { seq, attempt, begun });
                 let deadline = server.now + Duration::from_millis(within).min(MOST_TIME);

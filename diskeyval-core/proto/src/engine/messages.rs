@@ -24,6 +24,9 @@ use crate::types::{
 /// The longest reason that a leader can give, in characters.
 const MAX_REASON: usize = 2000;
 
+/// From this protocol version on, a leader fills in placeholders.
+const PLACEHOLDERS: u16 = 5;
+
 /// Why a leader has not appended a write.
 enum NotAppended {
     Rejected(WriteRejection),
@@ -93,6 +96,11 @@ impl Engine {
                 self.transport.send_service(from, refused, &[]);
             }
             Service::ReadAt { question, index } if is_armed(Mutant::AnyAnswerToAnyQuestion) => {
+                self.requests.question_answered(question, Some(index));
+            }
+            Service::ReadAt { question, index }
+                if self.raft.leader() != Some(from) && is(Mutant::QuestionOfLaterTermCounts) =>
+            {
                 self.requests.question_answered(question, Some(index));
             }
             // Only the node that was asked may answer.
@@ -225,7 +233,10 @@ impl Engine {
         if foreign || check_size(&write.content, &self.settings.limits).is_err() {
             return Err(WriteRejection::Invalid.into());
         }
+        let mut placeholder = None;
         if let Content::Batch(operations) = &mut write.content {
+            placeholder =
+                operations.placeholder().filter(|_| self.transport.highest_version() >= PLACEHOLDERS);
             operations.time =
                 self.state.clock.stamp(&self.raft, &self.state.kv).ok_or(WriteRejection::NotLeader)?;
         }
@@ -246,6 +257,9 @@ impl Engine {
         }
         self.raft.check_level(level).map_err(|why| NotAppended::TooNew(TooNew::Members(why)))?;
         self.state.clock.note_write(&write.content);
+        if let (Some(placeholder), Content::Batch(operations)) = (placeholder, &mut write.content) {
+            self.raft.fill_in(placeholder, write.session, operations);
+        }
         self.raft.propose(Payload::Write(write)).map(drop).map_err(|_| WriteRejection::NotLeader.into())
     }
 
@@ -319,7 +333,16 @@ impl Engine {
             let asked = match &route {
                 Route::Here(_) => self.raft.ask_read(Requester::Own(question), by_lease).is_ok(),
                 Route::There(leader, _) => {
-                    self.transport.send_service(leader, Service::Read { question, by_lease }, &[])
+                    let read = Service::Read { question, by_lease };
+                    if is_armed(Mutant::QuestionOfLaterTermCounts) {
+                        let members =
+                            self.state.kv.members().into_iter().flat_map(|members| members.members());
+                        for other in members.filter(|seat| seat.id != *leader) {
+                            self.transport.send_service(&other.id, read.clone(), &[]);
+                        }
+                    }
+                    // Only the leader of the present term may be asked: it may take the question as a confirmation.
+                    self.transport.send_service(leader, read, &[])
                 }
             };
             if !asked {

@@ -202,13 +202,11 @@ impl Engine {
         self.close_uplink(&CloseReason::Replaced);
     }
 
-    /// Takes an input if it concerns a connection of the observer. Returns any other.
+    /// Returns `true` if an input concerns a connection of the observer.
     #[cold]
-    pub(super) fn offer_to_observer(&mut self, input: Input) -> Option<Input> {
-        let Some(Observer { copy, uplink: Some(uplink), .. }) = self.observer.as_deref_mut() else {
-            return Some(input);
-        };
-        let is_its = match &input {
+    pub(super) fn concerns_observer(&mut self, input: &Input) -> bool {
+        let Some(Observer { uplink: Some(uplink), .. }) = self.observer.as_deref_mut() else { return false };
+        match input {
             Input::Opened { origin: Origin::Dialled(dial), .. } | Input::DialFailed { dial, .. } => {
                 dial.0 >= FIRST_DIAL
             }
@@ -216,20 +214,25 @@ impl Engine {
                 uplink.owns(*conn)
             }
             _ => false,
-        };
-        if !is_its {
-            return Some(input);
         }
+    }
+
+    /// Takes such an input, and all messages that it completes.
+    #[cold]
+    pub(super) fn pass_to_observer(&mut self, input: Input) {
+        let Some(Observer { copy, uplink: Some(uplink), .. }) = self.observer.as_deref_mut() else { return };
         let hello = || ClientMessage::Observe {
             versions: CLIENT_VERSIONS,
             cluster: copy.cluster,
             after: copy.applied(),
         };
-        let conn = uplink.take_input(input, hello, &mut self.requests)?;
-        loop {
-            let message = self.observer.as_mut()?.uplink.as_mut()?.next_message(conn)?;
-            if let Err(why) = message.and_then(|message| self.receive_as_observer(conn, message)) {
-                self.observer.as_mut()?.uplink.as_mut()?.disconnect(conn, why, &mut self.requests);
+        let Some(conn) = uplink.take_input(input, hello, &mut self.requests) else { return };
+        while let Some(message) = self.observer.as_mut().and_then(|it| it.uplink.as_mut()?.next_message(conn))
+        {
+            if let Err(why) = message.and_then(|message| self.receive_as_observer(conn, message))
+                && let Some(uplink) = self.observer.as_mut().and_then(|it| it.uplink.as_mut())
+            {
+                uplink.disconnect(conn, why, &mut self.requests);
             }
         }
     }

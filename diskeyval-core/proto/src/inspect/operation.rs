@@ -82,6 +82,12 @@ pub fn level_three(batch: &Batch) -> impl Iterator<Item = LevelThree> {
     })
 }
 
+/// Returns `true` if a batch is a chained update with a predecessor: it expects revision 0, which the leader may replace.
+#[doc(hidden)]
+pub fn has_predecessor(batch: &Batch) -> bool {
+    batch.link().is_some_and(|link| link.position > 0)
+}
+
 /// Returns the operations of a batch, in order. A patch of a Redis client appears as [`Effect::Set`] of an empty value.
 pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
     batch.operations().map(|op| Operation {

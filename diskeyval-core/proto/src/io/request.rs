@@ -36,6 +36,8 @@ impl Request {
             | Request::Batch(_)
             | Request::Lease { .. }
             | Request::EndLease { .. }
+            | Request::Lock(_)
+            | Request::Unlock(..)
             | Request::Get { .. }
             | Request::ViewWith { .. }
             | Request::ViewOf { .. }
@@ -59,6 +61,8 @@ impl Request {
             | Request::Batch(_)
             | Request::Lease { .. }
             | Request::EndLease { .. }
+            | Request::Lock(_)
+            | Request::Unlock(..)
             | Request::TransferLeadership { .. }
             | Request::ChangeMembers { .. }
             | Request::Recover
@@ -86,9 +90,9 @@ impl Request {
         let why = why.into();
         match self {
             Request::Write(_) => Answer::Written(Err(why)),
-            Request::Batch(_) => Answer::Batched(Err(why)),
+            Request::Batch(_) | Request::Lock(_) => Answer::Batched(Err(why)),
             Request::Lease { .. } => Answer::Leased(Err(why)),
-            Request::EndLease { .. } => Answer::LeaseEnded(Err(why)),
+            Request::EndLease { .. } | Request::Unlock(..) => Answer::LeaseEnded(Err(why)),
             Request::Get { .. } => Answer::Read(Err(why)),
             Request::View => Answer::View(View::of([], 0.into())),
             Request::ViewWith { .. } | Request::ViewOf { .. } => Answer::Viewed(Err(why)),

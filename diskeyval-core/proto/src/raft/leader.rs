@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use crate::mutants::{Mutant, is, mutate, want_small_batches};
 use crate::raft::NotNow;
+use crate::raft::chains::Chains;
 use crate::raft::change::PendingChange;
 use crate::raft::check_quorum::KnownQuorum;
 use crate::raft::commit_message::{CommitMessages, is_awaited};
@@ -46,6 +47,7 @@ pub(super) struct Leader {
     pub(super) replaced_last_contact: BTreeMap<NodeId, Instant>,
     pub(super) known_quorum: Option<KnownQuorum>,
     pub(super) rounds: Rounds,
+    pub(super) chains: Chains,
     pub(super) lease: Lease,
     pub(super) commit_messages: CommitMessages,
     pub(super) pacing: Pacing,
@@ -89,6 +91,7 @@ impl Leader {
             replaced_last_contact: BTreeMap::new(),
             known_quorum: None,
             rounds: Rounds::default(),
+            chains: Chains::default(),
             lease: Lease::new(common.settings.lease),
             commit_messages: CommitMessages::default(),
             pacing: Pacing::default(),
@@ -555,7 +558,23 @@ impl Leader {
             common.asked.reads.push((requester, Some(common.commit)));
             return Ok(());
         }
+        if matches!(&requester, Requester::Peer(peer, _) if self.is_confirmed_by(common, peer)) {
+            common.asked.reads.push((requester, Some(common.commit)));
+            return Ok(());
+        }
         self.rounds.ask(requester)
+    }
+
+    /// Returns `true` if the question of a peer makes a round needless (`read_index.rs`).
+    fn is_confirmed_by(&self, common: &Common, peer: &NodeId) -> bool {
+        let asker = self.each(|_| ()).filter(|(id, ..)| *id == peer);
+        let pair = asker.chain([(&common.id, common.own, ())]);
+        let halves = || common.configuration().halves();
+        let is_majority = reached(halves(), pair.clone()).is_some()
+            || nearly_reached(halves(), pair).is_some()
+                && common.configuration().has_learners()
+                && is(Mutant::LearnersQuestionCounts);
+        is_majority && (self.is_established(common) || is(Mutant::QuestionBeforeOwnCommit))
     }
 
     fn replicate(&mut self, common: &mut Common) {

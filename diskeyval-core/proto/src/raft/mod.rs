@@ -6,6 +6,7 @@
 
 mod accepted_senders;
 mod candidate;
+mod chains;
 mod change;
 mod check_quorum;
 mod commit_message;

@@ -5,6 +5,8 @@
 //! 2. A round starts after the reads that it serves were requested, and after an entry of the leader's term
 //!    is committed. Its index is the commit index at that time.
 //! 3. A confirmation counts only in the term and on the link of its round. It counts for all earlier rounds, too.
+//! 4. If the leader and the follower that asks are a majority, the question is the confirmation, and there is no round. A follower asks
+//!    only the leader of its present term, and after its reads were requested. So neither of the two had a later term by then.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

@@ -16,11 +16,12 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::digest::Digest;
 use crate::identity::Identity;
-use crate::io::{DiskDone, DiskError, Input, Origin, Read, Request};
+use crate::io::{DiskDone, DiskError, Input, LockEntry, Origin, Read, Request};
 use crate::kv::{BackupReader, BackupStream, JournalScope, Scan};
 use crate::types::{
-    Address, Batch, BatchParts, ClientAccess, CloseReason, ClusterId, Command, ConnId, DialError, DialId,
-    KeyRange, Limits, MemberChange, NodeId, OpId, Position, Settings, StorageKind, Ticket,
+    Address, Batch, BatchParts, ChainLink, ClientAccess, CloseReason, ClusterId, Command, ConnId, DialError,
+    DialId, KeyRange, Limits, MemberChange, NodeId, OpId, Placeholder, Position, Settings, StorageKind,
+    Ticket,
 };
 
 /// One record. For writing, it borrows from the input.
@@ -75,6 +76,14 @@ pub(super) enum RecordedRequest<'i> {
     Discovered(Vec<crate::types::Address>, Option<alloc::string::String>),
     /// Since version 3.
     LookUp(Vec<Bytes>, Read),
+    Lock(LockEntry),
+    Unlock(u64, Bytes, u64),
+    /// A batch, with its chain and its position there.
+    Chained(
+        #[serde(serialize_with = "write_batch", deserialize_with = "read_batch")] Cow<'i, Batch>,
+        u64,
+        u8,
+    ),
 }
 
 fn write_batch<S: Serializer>(batch: &Batch, serializer: S) -> Result<S::Ok, S::Error> {
@@ -127,7 +136,14 @@ impl<'i> RecordedRequest<'i> {
     fn of(request: &'i Request) -> RecordedRequest<'i> {
         match request {
             Request::Write(command) => RecordedRequest::Write(Cow::Borrowed(command)),
-            Request::Batch(batch) => RecordedRequest::Batch(Cow::Borrowed(batch)),
+            Request::Batch(batch) => match batch.link() {
+                None => RecordedRequest::Batch(Cow::Borrowed(batch)),
+                Some(link) => RecordedRequest::Chained(Cow::Borrowed(batch), link.chain, link.position),
+            },
+            Request::Lock(entry) => RecordedRequest::Lock((**entry).clone()),
+            Request::Unlock(handle, key, revision) => {
+                RecordedRequest::Unlock(*handle, key.clone(), *revision)
+            }
             Request::Lease { handle, ttl } => RecordedRequest::Lease(*handle, *ttl),
             Request::EndLease { handle } => RecordedRequest::EndLease(*handle),
             Request::Get { key, read } => RecordedRequest::Get(Cow::Borrowed(key), *read),
@@ -168,6 +184,12 @@ impl<'i> RecordedRequest<'i> {
         Some(match self {
             RecordedRequest::Write(command) => Request::Write(command.into_owned()),
             RecordedRequest::Batch(batch) => Request::Batch(batch.into_owned()),
+            RecordedRequest::Chained(batch, chain, position) => {
+                let placeholder = Placeholder::Predecessor(ChainLink { chain, position });
+                Request::Batch(batch.into_owned().with_placeholder(placeholder))
+            }
+            RecordedRequest::Lock(entry) => Request::Lock(Box::new(entry)),
+            RecordedRequest::Unlock(handle, key, revision) => Request::Unlock(handle, key, revision),
             RecordedRequest::Lease(handle, ttl) => Request::Lease { handle, ttl },
             RecordedRequest::EndLease(handle) => Request::EndLease { handle },
             RecordedRequest::Get(key, read) => Request::Get { key: key.into_owned(), read },

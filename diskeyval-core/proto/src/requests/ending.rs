@@ -1,5 +1,6 @@
 //! Ends requests that get no answer: their time is over, or the node stops.
 
+use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::PendingRequests;
@@ -16,6 +17,7 @@ impl PendingRequests {
     pub(crate) fn expire(&mut self, refusal: &Refusal) {
         let now = self.now;
         self.extend_waiting_releases();
+        self.abandon_late_entries(refusal);
         if let Some(overloaded) = self.queue_refusal() {
             for seq in self.sequence_numbers() {
                 if self
@@ -28,13 +30,7 @@ impl PendingRequests {
         }
         self.end_where(
             |deadline| deadline <= now,
-            |in_doubt| match (in_doubt, refusal.clone()) {
-                (false, refusal) => Error::Refused(refusal),
-                (true, Refusal::NoQuorum { why } | Refusal::NotAdmitted { why }) => {
-                    Error::Unknown(Doubt::Deadline { why })
-                }
-                (true, other) => Error::Unknown(Doubt::Deadline { why: alloc::format!("{other}") }),
-            },
+            |in_doubt| if in_doubt { Error::Unknown(too_late(refusal)) } else { refusal.clone().into() },
         );
         let writes = self.writes.iter().flatten().map(|write| write.deadline);
         self.earliest = writes.chain(self.reads.earliest()).min();
@@ -70,5 +66,13 @@ impl PendingRequests {
             self.metrics.read_barriers_failed += 1;
             self.answer(ticket, what.failed(error(false)));
         }
+    }
+}
+
+/// Returns why a write that was sent has no result in time.
+pub(super) fn too_late(refusal: &Refusal) -> Doubt {
+    match refusal {
+        Refusal::NoQuorum { why } | Refusal::NotAdmitted { why } => Doubt::Deadline { why: why.clone() },
+        other => Doubt::Deadline { why: other.to_string() },
     }
 }

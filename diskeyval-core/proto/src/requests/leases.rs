@@ -6,6 +6,7 @@
 //! 3. The end of a lease is repeated until the cluster has answered it. An outage hardly ages a lease, so its time to live is no limit.
 //! 4. A node that stops ends the leases of its program, as far as it can in its last moments.
 //! 5. While the end of a lease waits for unsettled writes, the lease is renewed. Otherwise it could expire before them.
+//! 6. The release of a lock checks its key by the same write. If the key has changed, another write ends the lease.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -13,13 +14,16 @@ use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
+use bytes::Bytes;
+
 use super::kept_results::{FOR_LEASES, window};
+use super::locks::Entering;
 use super::{PendingRequests, PendingWrite, Purpose};
 use crate::io::Answer;
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    Asker, Batch, Content, Doubt, Error, Instant, LeaseAction, LeaseId, MAX_OPERATIONS, Op, OpResult,
-    Refusal, WriteResult, earlier, whole,
+    Asker, Batch, BatchResult, Content, Doubt, Error, Expect, Instant, LeaseAction, LeaseId, MAX_OPERATIONS,
+    Op, OpResult, Refusal, WriteResult, earlier, whole,
 };
 
 /// The leases of this node, by the numbers that the program has given them.
@@ -37,8 +41,8 @@ pub(super) struct Leases {
     releasing: BTreeSet<u64>,
     /// Leases that have to be ended as soon as there is a number for that write.
     ended: Vec<Ended>,
-    /// The program ends, so nothing is repeated any more.
-    is_stopping: bool,
+    /// The program ends by this time, so nothing is repeated any more.
+    stops_at: Option<Instant>,
     /// Until when leases are valid, as far as the program does not know it yet.
     reports: Vec<(u64, Option<Instant>)>,
 }
@@ -55,13 +59,23 @@ pub(super) struct Ended {
     id: LeaseId,
     handle: u64,
     asker: Option<Asker>,
+    /// The key in the queue of a lock, and the revision that it must still have.
+    key: Option<(Bytes, u64)>,
     deadline: Instant,
+}
+
+impl Ended {
+    /// Returns a lease for whose end the program does not wait.
+    fn unasked(id: LeaseId, handle: u64, deadline: Instant) -> Ended {
+        Ended { id, handle, asker: None, key: None, deadline }
+    }
 }
 
 /// A write that concerns leases.
 #[derive(Clone, Debug, Hash)]
 pub(super) enum LeaseWrite {
     Grant { ticket: Asker, handle: u64, ttl: Duration, asked: Instant },
+    Enter(Entering),
     Renew { handles: Vec<u64>, asked: Instant },
     Revoke { ended: Vec<Ended> },
 }
@@ -77,6 +91,14 @@ impl Kept {
 impl Leases {
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.next
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        self.stops_at.is_some()
+    }
+
+    pub(super) fn request(&mut self, handle: u64) {
+        self.set(handle, Some(Kept::Requested));
     }
 
     fn put(&mut self, handle: u64, id: LeaseId, ttl: Duration, asked: Instant) {
@@ -103,7 +125,7 @@ impl Leases {
     }
 
     /// Removes a lease, and returns its id if it was held.
-    fn remove(&mut self, handle: u64) -> Option<LeaseId> {
+    pub(super) fn remove(&mut self, handle: u64) -> Option<LeaseId> {
         match self.set(handle, None)? {
             Kept::Requested => None,
             Kept::Held { .. } if self.releasing.remove(&handle) => None,
@@ -141,13 +163,19 @@ impl PendingRequests {
         let Some(ttl) = whole(ttl) else {
             return self.answer(ticket, Answer::Leased(Err(Refusal::BadTtl { given: ttl }.into())));
         };
-        self.leases.set(handle, Some(Kept::Requested));
+        self.leases.request(handle);
         let write = LeaseWrite::Grant { ticket, handle, ttl, asked: self.now };
-        self.write_leases(write, [LeaseAction::Grant(ttl)], deadline);
+        self.write_leases(write, [Op::lease(LeaseAction::Grant(ttl))].into(), deadline);
     }
 
-    /// Ends a lease for the program.
-    pub(crate) fn end_lease(&mut self, ticket: impl Into<Asker>, handle: u64, deadline: Instant) {
+    /// Ends a lease for the program. That of a lock has a key, with the revision that the key must still have.
+    pub(crate) fn end_lease(
+        &mut self,
+        ticket: impl Into<Asker>,
+        handle: u64,
+        key: Option<(Bytes, u64)>,
+        deadline: Instant,
+    ) {
         let kept =
             self.leases.kept.get(&handle).filter(|_| !self.leases.releasing.contains(&handle)).cloned();
         if kept.is_none() {
@@ -159,9 +187,8 @@ impl PendingRequests {
                     self.leases.set(handle, kept);
                     self.leases.releasing.insert(handle);
                 }
-                self.revoke([Ended { id, handle, asker: Some(ticket.into()), deadline }]);
+                self.revoke([Ended { id, handle, asker: Some(ticket.into()), key, deadline }]);
             }
-
             None => self.answer(ticket, Answer::LeaseEnded(Ok(()))),
         }
     }
@@ -190,15 +217,15 @@ impl PendingRequests {
         let (mut due, mut first_end) = (Vec::new(), None);
         for handle in handles_until(&self.leases.renewals, now, MAX_OPERATIONS) {
             if let Some(&Kept::Held { id, valid_until, .. }) = self.leases.kept.get(&handle) {
-                due.push((handle, LeaseAction::Renew(id)));
+                due.push((handle, Op::lease(LeaseAction::Renew(id))));
                 first_end = earlier(first_end, Some(valid_until));
             }
         }
         if let Some(deadline) = first_end.filter(|_| !self.leases.is_renewing && self.has_number_for_leases())
         {
             self.leases.is_renewing = true;
-            let (handles, actions): (Vec<u64>, Vec<LeaseAction>) = due.into_iter().unzip();
-            self.write_leases(LeaseWrite::Renew { handles, asked: now }, actions, deadline);
+            let (handles, ops) = due.into_iter().unzip();
+            self.write_leases(LeaseWrite::Renew { handles, asked: now }, ops, deadline);
         }
         let again_at = now + self.to_send.pause;
         self.leases.plan(again_at);
@@ -208,7 +235,7 @@ impl PendingRequests {
 
     fn lose(&mut self, handle: u64) {
         if let Some(id) = self.leases.remove(handle) {
-            self.revoke([Ended { id, handle, asker: None, deadline: self.now + ONE_ATTEMPT }]);
+            self.revoke([Ended::unasked(id, handle, self.leases.stops_at.unwrap_or(self.now + ONE_ATTEMPT))]);
         }
     }
 
@@ -216,11 +243,16 @@ impl PendingRequests {
     fn revoke(&mut self, ended: impl IntoIterator<Item = Ended>) {
         self.leases.ended.extend(ended);
         while !self.leases.ended.is_empty() && self.has_number_for_leases() {
-            let len = self.leases.ended.len().min(MAX_OPERATIONS);
+            // A check that fails ends its batch, so it has one of its own.
+            let unchecked = self.leases.ended.iter().take(MAX_OPERATIONS).take_while(|it| it.key.is_none());
+            let len = unchecked.count().max(1);
             let ended: Vec<Ended> = self.leases.ended.drain(..len).collect();
             let deadline = ended.iter().map(|ended| ended.deadline).max().unwrap_or(self.now);
-            let actions: Vec<LeaseAction> = ended.iter().map(|ended| LeaseAction::Revoke(ended.id)).collect();
-            self.write_leases(LeaseWrite::Revoke { ended }, actions, deadline);
+            let check =
+                ended[0].key.clone().map(|(key, revision)| Op::check(key, Expect::Revision(revision)));
+            let revoke = ended.iter().map(|ended| Op::lease(LeaseAction::Revoke(ended.id)));
+            let ops = check.into_iter().chain(revoke).collect();
+            self.write_leases(LeaseWrite::Revoke { ended }, ops, deadline);
         }
         if !self.leases.ended.is_empty() {
             self.leases.plan(self.now + self.to_send.pause);
@@ -234,7 +266,7 @@ impl PendingRequests {
             self.writes.iter_mut().flatten().filter(|write| write.deadline <= self.now && write.attempt == 0)
         {
             if is_moving(write)
-                && !self.leases.is_stopping
+                && !self.leases.is_stopping()
                 && let Purpose::Lease(lease_write) = &mut write.purpose
                 && let LeaseWrite::Revoke { ended } = &mut **lease_write
             {
@@ -255,19 +287,19 @@ impl PendingRequests {
     /// Ends all leases, since the program ends, and those that it has ended itself, until this time. Returns `false` if there
     /// are none.
     pub(crate) fn end_leases(&mut self, until: Instant) -> bool {
-        self.leases.is_stopping = true;
+        self.leases.stops_at = Some(until);
         let handles: Vec<u64> = self.leases.kept.keys().copied().collect();
         for handle in handles {
-            // One that is still being granted has no keys yet. It is ended when it is granted.
+            // One that is still being granted is ended when it is granted.
             if let Some(id) = self.leases.remove(handle)
                 && !is(Mutant::LeasesOutliveAStop)
             {
-                self.leases.ended.push(Ended { id, handle, asker: None, deadline: until });
+                self.leases.ended.push(Ended::unasked(id, handle, until));
             }
         }
         self.revoke([]);
         let mut are_ending = false;
-        for write in self.writes.iter_mut().flatten().filter(|write| write.ends_leases()) {
+        for write in self.writes.iter_mut().flatten().filter(|write| write.delays_stop()) {
             write.deadline = write.deadline.min(until);
             are_ending = true;
         }
@@ -279,7 +311,7 @@ impl PendingRequests {
 
     /// Returns `true` as long as leases are being ended.
     pub(crate) fn are_leases_ending(&self) -> bool {
-        self.writes.iter().flatten().any(PendingWrite::ends_leases)
+        self.writes.iter().flatten().any(PendingWrite::delays_stop)
     }
 
     /// Gives up the leases that wait for a number to be ended.
@@ -289,13 +321,7 @@ impl PendingRequests {
         }
     }
 
-    fn write_leases(
-        &mut self,
-        write: LeaseWrite,
-        actions: impl IntoIterator<Item = LeaseAction>,
-        deadline: Instant,
-    ) {
-        let ops: Vec<Op> = actions.into_iter().map(Op::lease).collect();
+    fn write_leases(&mut self, write: LeaseWrite, ops: Vec<Op>, deadline: Instant) {
         // One lease that has ended is no reason not to renew the others.
         match Batch::from(ops).independent().into_operations() {
             Ok(operations) => {
@@ -305,33 +331,44 @@ impl PendingRequests {
         }
     }
 
+    /// Notes the lease that a request has got, if any. It is ended at once if the program no longer wants it.
+    pub(super) fn lease_was_granted(
+        &mut self,
+        handle: u64,
+        id: Option<LeaseId>,
+        ttl: Duration,
+        asked: Instant,
+    ) {
+        let is_wanted = self.leases.kept.contains_key(&handle);
+        match id {
+            Some(id) => self.leases.put(handle, id, ttl, asked),
+            None => _ = self.leases.set(handle, None),
+        }
+        if !is_wanted {
+            self.lose(handle);
+        }
+    }
+
     /// Handles the end of a write that concerns leases.
     pub(super) fn lease_write_ended(&mut self, write: LeaseWrite, result: Result<WriteResult, Error>) {
-        let result = result.map(|result| match result {
-            WriteResult::OneSet(revision) => (LeaseId(revision), Vec::new()),
-            WriteResult::Batch(result) => (LeaseId(result.revision), result.results),
-            WriteResult::Command(outcome) => (LeaseId(outcome.revision()), Vec::new()),
+        let result = result.map(|result| {
+            result
+                .into_batch()
+                .unwrap_or_else(|outcome| BatchResult::new(outcome.revision(), false, Vec::new()))
         });
         match write {
             LeaseWrite::Grant { ticket, handle, ttl, asked } => {
-                let is_wanted = self.leases.kept.contains_key(&handle);
-                let granted = match result {
-                    Ok((id, results)) if results == [OpResult::Matched] => Ok(id),
-                    Ok(_) => Err(Refusal::LeaseFull.into()),
-                    Err(error) => Err(error),
-                };
-                match &granted {
-                    Ok(id) => self.leases.put(handle, *id, ttl, asked),
-                    Err(_) => _ = self.leases.set(handle, None),
-                }
-                if !is_wanted {
-                    self.lose(handle);
-                }
+                let granted = result.and_then(|result| match result.results[..] {
+                    [OpResult::Matched] => Ok(LeaseId(result.revision)),
+                    _ => Err(Refusal::LeaseFull.into()),
+                });
+                self.lease_was_granted(handle, granted.as_ref().ok().copied(), ttl, asked);
                 self.answer(ticket, Answer::Leased(granted));
             }
+            LeaseWrite::Enter(entering) => self.entered(entering, result),
             LeaseWrite::Renew { handles, asked } => {
                 self.leases.is_renewing = false;
-                let results = result.map(|(_, results)| results);
+                let results = result.map(|result| result.results);
                 for (place, handle) in handles.into_iter().enumerate() {
                     let Some(&Kept::Held { id, ttl, valid_until, .. }) = self.leases.kept.get(&handle) else {
                         continue;
@@ -347,18 +384,24 @@ impl PendingRequests {
                 }
             }
             LeaseWrite::Revoke { ended } => {
-                let results = result.map(|(_, results)| results);
+                let results = result.map(|result| result.results);
                 let is_repeated = results.as_ref().is_err_and(is_temporary)
-                    && !self.leases.is_stopping
+                    && !self.leases.is_stopping()
                     && !is(Mutant::ReleaseIsGivenUp);
-                for (place, Ended { id, handle, asker, .. }) in ended.into_iter().enumerate() {
+                for (place, Ended { id, handle, asker, key, deadline }) in ended.into_iter().enumerate() {
                     self.leases.remove(handle);
+                    let place = place + usize::from(key.is_some());
+                    let result = results.as_ref().map(|results| results.get(place));
                     if is_repeated {
                         let deadline = self.now + self.to_send.pause + ONE_ATTEMPT;
-                        self.leases.ended.push(Ended { id, handle, asker: None, deadline });
+                        self.leases.ended.push(Ended::unasked(id, handle, deadline));
+                    } else if result == Ok(Some(&OpResult::Skipped)) {
+                        self.revoke([Ended::unasked(id, handle, deadline)]);
                     }
-                    let ended = match results.as_ref().map(|results| results.get(place)) {
-                        Ok(Some(OpResult::Deleted { found: false })) => Err(Refusal::LeaseEnded.into()),
+                    let ended = match result {
+                        Ok(Some(OpResult::Deleted { found: false } | OpResult::Skipped)) => {
+                            Err(Refusal::LeaseEnded.into())
+                        }
                         Ok(_) => Ok(()),
                         Err(error) => Err(error.clone()),
                     };
@@ -388,17 +431,22 @@ impl PendingWrite {
     pub(super) fn ends_leases(&self) -> bool {
         matches!(&self.purpose, Purpose::Lease(write) if matches!(**write, LeaseWrite::Revoke { .. }))
     }
+
+    /// Returns `true` if keys would outlive a stop that does not wait for this write.
+    fn delays_stop(&self) -> bool {
+        self.ends_leases() || self.entering().is_some()
+    }
 }
 
 /// The time limit of an attempt to end a lease for which the program does not wait.
-const ONE_ATTEMPT: Duration = Duration::from_secs(1);
+pub(super) const ONE_ATTEMPT: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::kv::Decision;
     use crate::requests::tests::{at, requests};
-    use crate::types::{BatchResult, Ticket};
+    use crate::types::Ticket;
 
     const TTL: Duration = Duration::from_secs(9);
 
@@ -459,7 +507,7 @@ mod tests {
         assert_eq!(sent(&mut requests).1, [LeaseAction::Revoke(LeaseId(5))]);
         end(&mut requests, renewal, 9, OpResult::Matched);
         assert_eq!((requests.take_lease_reports(), requests.leases.kept.len()), (Vec::new(), 0));
-        requests.end_lease(Ticket(2), 7, at(11));
+        requests.end_lease(Ticket(2), 7, None, at(11));
         assert!(is_told_of_the_loss(requests.next_answer()));
     }
 
@@ -473,7 +521,7 @@ mod tests {
     fn the_end_of_a_lease_that_the_cluster_had_ended_before_is_refused() {
         for (found, is_lost) in [(true, false), (false, true)] {
             let mut requests = granted();
-            requests.end_lease(Ticket(2), 7, at(3));
+            requests.end_lease(Ticket(2), 7, None, at(3));
             let (seq, actions) = sent(&mut requests);
             assert_eq!(actions, [LeaseAction::Revoke(LeaseId(5))]);
             end(&mut requests, seq, 9, OpResult::Deleted { found });
@@ -486,7 +534,7 @@ mod tests {
         let mut requests = requests();
         requests.lease(Ticket(1), 7, TTL, at(2));
         let (seq, _) = sent(&mut requests);
-        requests.end_lease(Ticket(2), 7, at(2));
+        requests.end_lease(Ticket(2), 7, None, at(2));
         assert!(matches!(
             requests.next_answer(),
             Some((Asker::Program(Ticket(2)), Answer::LeaseEnded(Ok(()))))
@@ -498,7 +546,7 @@ mod tests {
     #[test]
     fn the_end_of_a_lease_is_repeated_until_it_is_answered() {
         let mut requests = granted();
-        requests.end_lease(Ticket(2), 7, at(3));
+        requests.end_lease(Ticket(2), 7, None, at(3));
         for second in [3, 6, 60] {
             assert_eq!(sent(&mut requests).1, [LeaseAction::Revoke(LeaseId(5))]);
             requests.wake(at(second));
@@ -519,7 +567,7 @@ mod tests {
         requests.write(Ticket(1), crate::types::Command::set("k", "v"), at(99));
         requests.was_sent();
         requests.dropped(Ticket(1));
-        requests.end_lease(Ticket(2), 1, at(99));
+        requests.end_lease(Ticket(2), 1, None, at(99));
         requests.wake(at(0) + TTL / 2);
         assert_eq!(sent(&mut requests), (3, [LeaseAction::Renew(LeaseId(7))].into()));
         end(&mut requests, 3, 8, OpResult::Matched);
@@ -539,7 +587,7 @@ mod tests {
             requests.was_sent();
             requests.dropped(ticket);
         }
-        requests.end_lease(Ticket(3), 1, at(1));
+        requests.end_lease(Ticket(3), 1, None, at(1));
         requests.wake(at(1));
         end(&mut requests, 1, 8, OpResult::Set);
         requests.expire(&Refusal::Stopped);
@@ -558,7 +606,7 @@ mod tests {
         // As many as there can be beside an old write that is still pending.
         requests.writes.resize(window(&requests.limits), None);
         requests.to_send.clear();
-        (0..ended).for_each(|handle| requests.end_lease(Ticket(handle), handle, at(2)));
+        (0..ended).for_each(|handle| requests.end_lease(Ticket(handle), handle, None, at(2)));
         assert_eq!(requests.writes.len(), window(&requests.limits) + FOR_LEASES);
         requests.writes.clear();
         requests.wake(at(1));

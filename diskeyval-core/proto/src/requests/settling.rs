@@ -22,7 +22,9 @@ impl PendingWrite {
 
     /// Returns `true` if no earlier unsettled write may take effect after this one.
     fn settles(&self) -> bool {
-        self.is_of_program() || self.ends_leases() && !is(Mutant::ReleaseOvertakes)
+        self.is_of_program()
+            || self.entering().is_some()
+            || self.ends_leases() && !is(Mutant::ReleaseOvertakes)
     }
 }
 

@@ -6,6 +6,7 @@
 mod client;
 mod encoding;
 mod patch;
+mod placeholder;
 mod result;
 
 use alloc::collections::BTreeMap;
@@ -16,12 +17,14 @@ use core::fmt;
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 
 use super::{Expect, Expiry, IntoBytes, LeaseId, Level, Versioned};
 pub(crate) use client::{ClientKey, ClientNumber, ClientWrite};
 pub(crate) use encoding::Operations;
 pub use patch::{Kept, Patch};
+pub(crate) use placeholder::Placeholder;
+pub use placeholder::{ChainLink, key_in_queue};
 pub(crate) use result::WriteResult;
 pub use result::{BatchResult, OpResult};
 
@@ -274,8 +277,6 @@ impl From<Vec<Op>> for Batch {
 
 impl Batch {
     fn of(ops: &[Op]) -> Batch {
-        let mut bytes = BytesMut::with_capacity(ops.iter().map(encoding::size).sum());
-        ops.iter().for_each(|op| encoding::write(op, &mut bytes));
         let count = u32::try_from(ops.len()).unwrap_or(u32::MAX);
         Batch {
             operations: Operations {
@@ -284,7 +285,7 @@ impl Batch {
                 level: ops.iter().map(Op::level).fold(Level::Two, Level::max),
                 time: 0,
                 client: None,
-                bytes: bytes.freeze(),
+                bytes: encoding::encode(ops),
             },
             mistake: mistake(ops),
         }

@@ -296,8 +296,8 @@ impl fmt::Display for Refusal {
             ),
             Refusal::Contended { attempts } => write!(
                 f,
-                "other writes to the same keys came first until the time was up ({attempts} conflicts): try again, or spread the \
-                 writes over more keys"
+                "other writes to the same keys came first until the time was up ({attempts} conflicts): try again, spread the \
+                 writes over more keys, or count by `add`"
             ),
             Refusal::NotFetched => f.write_str("the key is not fetched yet: return this error, and the transaction runs again"),
             Refusal::Codec { why } => write!(f, "the value does not fit its type: {why}"),

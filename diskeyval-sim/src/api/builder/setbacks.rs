@@ -52,7 +52,10 @@ impl Setbacks {
     fn request(&mut self, place: Place, ticket: Ticket, request: &Request) {
         match request {
             Request::Lease { handle, ttl } => _ = self.leases.insert((place, *handle), (*ttl, None)),
-            Request::EndLease { handle } => _ = self.leases.remove(&(place, *handle)),
+            Request::Lock(entry) => _ = self.leases.insert((place, entry.handle), (entry.ttl, None)),
+            Request::EndLease { handle } | Request::Unlock(handle, ..) => {
+                _ = self.leases.remove(&(place, *handle))
+            }
             Request::Stop => self.process_ended(place),
             request if is_write(request) => _ = self.writes.insert(ticket, request.clone()),
             _ => {}

@@ -80,7 +80,8 @@ Examples:
   sim explore                                  all ready-made scopes, with one move
   sim explore election --moves 2
   sim explore mine.schedule --out found.schedule
-Scopes: election, leader-change, failover, membership, lease-read, expiring-lock, moving-client, upgrade, reset-node, snapshot.
+Scopes: election, leader-change, failover, membership, lease-read, follower-read, expiring-lock, moving-client,
+upgrade, reset-node, snapshot.
 A move changes one step: a message is late or lost, a disk or a timer is late, a node crashes.
 Exit code 3: no violation was found, but a budget was used up.";
 

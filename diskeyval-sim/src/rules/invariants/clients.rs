@@ -517,8 +517,9 @@ impl Clients {
                 format!("{} answers a write with revision {revision}, which is no write", name(node))
             });
         };
-        let is_own =
-            decision.sent == *sent && decision.owner == *owner && decision.outcome.is(told, revision);
+        let is_own = sent.is_logged_as(&decision.sent)
+            && decision.owner == *owner
+            && decision.outcome.is(told, revision);
         if !is_own && !is_of_observer {
             let rule = if matches!(sent, Sent::Batch { .. }) { "B1" } else { "E3" };
             findings.broken(rule, || {

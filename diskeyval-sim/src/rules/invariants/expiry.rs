@@ -107,14 +107,18 @@ impl Expiry {
 
 impl Leases {
     fn asked(&mut self, ticket: Ticket, request: &Request) {
-        if let Request::Lease { handle, .. } = request {
-            self.asked.insert(ticket, *handle);
+        match request {
+            Request::Lease { handle, .. } => _ = self.asked.insert(ticket, *handle),
+            Request::Lock(entry) => _ = self.asked.insert(ticket, entry.handle),
+            _ => {}
         }
     }
 
     fn answered(&mut self, ticket: Ticket, answer: &Answer) {
-        if let (Some(handle), Answer::Leased(Ok(id))) = (self.asked.remove(&ticket), answer) {
-            self.ids.insert(handle, *id);
+        match (self.asked.remove(&ticket), answer) {
+            (Some(handle), Answer::Leased(Ok(id))) => _ = self.ids.insert(handle, *id),
+            (Some(handle), Answer::Batched(Ok(lock))) => _ = self.ids.insert(handle, LeaseId(lock.revision)),
+            _ => {}
         }
     }
 

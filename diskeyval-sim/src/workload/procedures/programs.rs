@@ -1,5 +1,7 @@
 //! What the programs do.
 
+use core::future::poll_fn;
+use core::task::Poll;
 use core::time::Duration;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -9,6 +11,7 @@ use diskeyval_core::host::{Handle, Lock, WatchEvent};
 use diskeyval_core::{Error, Refusal};
 
 use super::Book;
+use super::dropping::interrupt;
 use crate::schedule::choice::Choices;
 use crate::workload::tasks::{Place, Process};
 
@@ -38,7 +41,7 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     let handle = &process.handle.clone();
     let choices = |program: u64| Choices::from_seed(seed.wrapping_add(program));
     process.spawn(take_locks(handle.clone(), place, choices(1), book.clone()));
-    process.spawn(count(handle.clone(), choices(2), book.clone()));
+    process.spawn(count(handle.clone(), place, choices(2), book.clone()));
     process.spawn(keep_copy(handle.clone(), place, book.clone()));
     process.spawn(write(handle.clone(), choices(3), book.clone()));
     process.spawn(lose_locks(handle.clone(), place, choices(5), book.clone()));
@@ -105,18 +108,68 @@ async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
     }
 }
 
-/// Counts by updates.
-async fn count(handle: Handle, mut choices: Choices<'static>, book: Shared) {
+/// Counts by updates, often several at once, so that they travel as a chain. Some are dropped, and some only look at the number.
+async fn count(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     loop {
-        let mut next = 0;
-        let counted = handle.update("count", |found| {
-            next = number(found.unwrap_or_default()) + 1;
-            format!("{next} {}", book.borrow_mut().unique())
-        });
-        if counted.await.is_ok() {
-            book.borrow_mut().counted("update", next);
+        let at_once = *choices.pick(&[1, 1, 2, 5]);
+        let update = |_| {
+            let (handle, book, kind) = (&handle, &book, choices.below(8));
+            let mut choices = Choices::from_seed(choices.below(u64::MAX));
+            Box::pin(async move {
+                match kind {
+                    0 => drop(interrupt(handle, &mut choices, count_once(handle, book)).await),
+                    1 => look_at_count(handle, place, choices.chance(1, 2), book).await,
+                    _ => count_once(handle, book).await,
+                }
+            })
+        };
+        let mut updates: Vec<_> = (0..at_once).map(update).collect();
+        poll_fn(|context| {
+            updates.retain_mut(|update| update.as_mut().poll(context).is_pending());
+            if updates.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
+        handle.sleep(span(&mut choices, 600)).await;
+    }
+}
+
+async fn count_once(handle: &Handle, book: &Shared) {
+    let mut next = 0;
+    let counted = handle.update("count", |found| {
+        next = number(found.unwrap_or_default()) + 1;
+        format!("{next} {}", book.borrow_mut().unique())
+    });
+    if counted.await.is_ok() {
+        book.borrow_mut().counted("update", next);
+    }
+}
+
+/// Reads the number by an update that fails, or by a transaction without changes. It has all updates that were acknowledged before.
+async fn look_at_count(handle: &Handle, place: Place, by_update: bool, book: &Shared) {
+    /// The error of the update: the number, or `None` if the call has failed.
+    struct Seen(Option<u64>);
+    impl From<Error> for Seen {
+        fn from(_: Error) -> Seen {
+            Seen(None)
         }
-        handle.sleep(span(&mut choices, 500)).await;
+    }
+    let acknowledged = book.borrow().highest("update");
+    let seen = if by_update {
+        let refuse =
+            |found: Option<&[u8]>| Err::<(String, ()), _>(Seen(Some(number(found.unwrap_or_default()))));
+        handle.try_update("count", refuse).await.err().and_then(|Seen(number)| number)
+    } else {
+        handle
+            .transaction(|keys| keys.get("count"))
+            .await
+            .ok()
+            .map(|found| number(&found.unwrap_or_default()))
+    };
+    if let Some(seen) = seen.filter(|seen| *seen < acknowledged) {
+        let what = format!(
+            "a transaction of {place} returns the number {seen}, after {acknowledged} was acknowledged"
+        );
+        book.borrow_mut().blame("H3", what);
     }
 }
 

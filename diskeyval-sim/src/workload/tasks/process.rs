@@ -149,7 +149,8 @@ impl Process {
         let (place, ticket, request) = (self.place, call.ticket, call.request.clone());
         match request {
             Request::Lease { handle, ttl } => _ = self.leases.insert(handle, (ttl, 0)),
-            Request::EndLease { handle } => _ = self.leases.remove(&handle),
+            Request::Lock(ref entry) => _ = self.leases.insert(entry.handle, (entry.ttl, 0)),
+            Request::EndLease { handle } | Request::Unlock(handle, ..) => _ = self.leases.remove(&handle),
             _ => {}
         }
         if let Some(log) = &self.executor.log {

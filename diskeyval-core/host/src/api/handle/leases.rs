@@ -4,11 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Mutant, is};
-use diskeyval_proto::{Error, Expiry, LeaseId, Read, Refusal, Request};
+use diskeyval_proto::internal::{LockEntry, Mutant, is};
+use diskeyval_proto::{Error, Expiry, LeaseId, OpResult, Refusal, Request};
 
 use super::key_watches::KeyWatch;
 use super::{Handle, Pending, answered, lock};
+use crate::LockPlace;
+use crate::api::lock_queue::queue_prefix;
 
 /// A lease. The node renews it until this value is dropped.
 #[derive(Debug)]
@@ -50,15 +52,38 @@ impl Drop for Guard {
 impl Handle {
     /// Grants a lease that lives for `ttl`, and keeps it alive until it is dropped.
     pub async fn lease(&self, ttl: Duration) -> Result<Lease, Error> {
-        self.grant(ttl).await.map(Lease::held)
+        let guard = self.next_guard();
+        let id = self.ask(Request::Lease { handle: guard.number, ttl }, answered!(Leased)).await?;
+        Ok(Lease { guard, id, key: None }.held())
     }
 
-    /// Grants a lease that the program does not have yet.
-    pub(super) async fn grant(&self, ttl: Duration) -> Result<Lease, Error> {
-        let number = self.link.inbox.next_lease();
-        let guard = Guard { handle: self.clone(), number };
-        let id = self.ask(Request::Lease { handle: number, ttl }, answered!(Leased)).await?;
-        Ok(Lease { guard, id, key: None })
+    fn next_guard(&self) -> Guard {
+        Guard { handle: self.clone(), number: self.link.inbox.next_lease() }
+    }
+
+    /// Enters the queue of a lock with a new lease, which the program does not have yet. Returns the revision of the key, too, or
+    /// `None` if the queue had to be empty and was not.
+    pub(super) async fn enter_queue(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        only_if_free: bool,
+    ) -> Result<Option<(Lease, LockPlace, u64)>, Error> {
+        let (guard, end) = (self.next_guard(), self.deadline());
+        let (queue, own_name) = (queue_prefix(name).into(), self.id().as_str().to_owned().into());
+        let entry = LockEntry { handle: guard.number, ttl, queue, name: own_name, only_if_free };
+        let mut written = self.ask(Request::Lock(Box::new(entry)), answered!(Batched)).await?;
+        let id = LeaseId(written.revision);
+        let place = LockPlace::new(name, id);
+        match written.results[..] {
+            [OpResult::Mismatch { .. }, ..] => return Ok(None),
+            [.., OpResult::Set] => {}
+            _ if written.results.contains(&OpResult::LeaseFull) => return Err(Refusal::LeaseFull.into()),
+            // The write has only granted the lease, as it does with an older leader.
+            _ => written = self.until(end).batch(place.enter(self.id(), only_if_free)).await?,
+        }
+        let has_entered = LockPlace::has_entered(&written.results)?;
+        Ok(has_entered.then(|| (Lease { guard, id, key: None }, place, written.revision)))
     }
 
     /// Ends the lease that was requested with this number.
@@ -120,17 +145,7 @@ impl Lease {
         let Guard { handle, number } = &self.guard;
         let Some(QueueKey { key, revision, .. }) = &self.key else { return handle.end_lease(*number).await };
         // The watch may not have reported a deletion yet, and cannot tell one from the deletion by this call.
-        let end = handle.now() + handle.budget;
-        let within = self.remaining().min(handle.budget / 4);
-        let is_changed = if within.is_zero() {
-            self.has_lost_key()
-        } else {
-            let found = handle.with_timeout(within).get_with(key.clone(), Read::Linearizable).await;
-            found.is_ok_and(|found| found.is_none_or(|found| found.revision != *revision))
-        };
-        let ended =
-            handle.with_timeout(end.since(handle.now()).max(handle.budget / 2)).end_lease(*number).await;
-        if is_changed { Err(Refusal::LeaseEnded.into()) } else { ended }
+        handle.ask(Request::Unlock(*number, key.clone(), *revision), answered!(LeaseEnded)).await
     }
 
     /// Marks the lease as lost as soon as this key is deleted or overwritten. The key has just been set with the lease.

@@ -64,7 +64,7 @@ impl Handle {
             _ => self.within(timeout, self.lock(name, ttl)).await.transpose(),
         };
         taken.map_err(|error| match error {
-            // The attempt has ended its lease, so nothing of it stays.
+            // The attempt ends its lease, so nothing of it stays.
             Error::Unknown(Doubt::Stopped) => Refusal::Stopped.into(),
             Error::Unknown(Doubt::Halted(fault)) => Refusal::Halted(fault).into(),
             Error::Unknown(doubt) => Refusal::NoQuorum { why: doubt.to_string() }.into(),
@@ -74,18 +74,15 @@ impl Handle {
 
     /// Takes a lock if no process holds it or waits for it.
     pub async fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
-        let (name, end) = (name.into_bytes(), self.deadline());
-        let mut lease = self.grant(ttl).await?;
-        let place = LockPlace::new(&name, lease.id());
-        let result = self.until(end).batch(place.enter(self.id(), true)).await?;
-        match LockPlace::has_entered(&result.results)? {
-            true if lease.is_lost() && !is(Mutant::LossUnnoticed) => Err(Refusal::LeaseEnded.into()),
-            true => {
-                lease.depend_on(place.key(), result.revision);
-                Ok(Some(Lock::new(lease, result.revision)))
-            }
-            false => Ok(None),
+        let Some((mut lease, place, revision)) = self.enter_queue(&name.into_bytes(), ttl, true).await?
+        else {
+            return Ok(None);
+        };
+        if lease.is_lost() && !is(Mutant::LossUnnoticed) {
+            return Err(Refusal::LeaseEnded.into());
         }
+        lease.depend_on(place.key(), revision);
+        Ok(Some(Lock::new(lease, revision)))
     }
 
     /// Waits for a lock until `end`. If the caller has left by its turn, the lock passes to the next process.
@@ -103,12 +100,11 @@ impl Handle {
 
     async fn enqueue(&self, name: &[u8], ttl: Duration, limit: WaitLimit<'_>) -> Result<Option<Lock>, Error> {
         for _ in 0..MAX_REQUEUES {
-            let mut lease = self.grant(ttl).await?;
-            let place = LockPlace::new(name, lease.id());
-            let entered = self.batch(place.enter(self.id(), false)).await?;
-            LockPlace::has_entered(&entered.results)?;
-            match self.wait_in_queue(&mut lease, &place, entered.revision, limit).await {
-                Ok(holds) => return Ok(holds.then(|| Lock::new(lease, entered.revision))),
+            let Some((mut lease, place, revision)) = self.enter_queue(name, ttl, false).await? else {
+                continue;
+            };
+            match self.wait_in_queue(&mut lease, &place, revision, limit).await {
+                Ok(holds) => return Ok(holds.then(|| Lock::new(lease, revision))),
                 Err(Error::Refused(Refusal::LeaseEnded)) => {}
                 Err(error) => return Err(error),
             }

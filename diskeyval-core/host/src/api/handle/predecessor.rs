@@ -1,7 +1,7 @@
 //! Finds a predecessor of a process in the queue of a lock, without reading the whole queue.
 //!
-//! 1. The queue is ordered by revisions, and the keys are named after leases. A process enters right after it got its lease, so
-//!    both orders differ only among processes that enter at the same time.
+//! 1. The queue is ordered by revisions, and the keys are named after leases. A process enters with its lease, or right after it
+//!    got it, so both orders differ only among processes that enter at the same time.
 //! 2. So the search begins at the key of the process, and goes down through ranges with few keys, which it finds by counting. A scan with a
 //!    limit would make the node of a client keep its state for the next page.
 //! 3. No key can enter ahead of that key. So a range without a predecessor is never read again.

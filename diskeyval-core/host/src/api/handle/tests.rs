@@ -1,6 +1,7 @@
 //! Procedures of many handles against one engine, on simulated time, with their costs counted.
 
 mod locks;
+mod updates;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -67,9 +68,16 @@ type Output<T> = Rc<RefCell<Option<T>>>;
 
 impl World {
     fn new(adjust: impl FnOnce(&mut Limits)) -> World {
+        World::of_protocol(None, adjust)
+    }
+
+    /// Returns a world whose node knows no later version of the protocol.
+    fn of_protocol(version: Option<u16>, adjust: impl FnOnce(&mut Limits)) -> World {
         let mut config = Config::new("n1").expect("a good name");
         adjust(&mut config.limits);
-        let engine = Engine::open(config.validate().expect("a good configuration"), Seed::from_u64(1));
+        let mut settings = config.validate().expect("a good configuration");
+        version.into_iter().for_each(|version| settings.set_highest_protocol(version));
+        let engine = Engine::open(settings, Seed::from_u64(1));
         let mut world = World {
             engine,
             time: Arc::default(),
@@ -151,10 +159,16 @@ impl World {
         let mut inputs = Vec::new();
         for (process, handle) in self.processes.iter().enumerate() {
             for (mut request, budget, promise) in handle.link.take_requests() {
-                if let Request::Lease { handle, .. } = &request {
-                    self.leases.push((process, *handle));
-                }
-                if let Request::Lease { handle, .. } | Request::EndLease { handle } = &mut request {
+                let is_new = matches!(request, Request::Lease { .. } | Request::Lock(_));
+                let lease = match &mut request {
+                    Request::Lease { handle, .. }
+                    | Request::EndLease { handle }
+                    | Request::Unlock(handle, ..) => Some(handle),
+                    Request::Lock(entry) => Some(&mut entry.handle),
+                    _ => None,
+                };
+                if let Some(handle) = lease {
+                    self.leases.extend(is_new.then_some((process, *handle)));
                     let number = self.leases.iter().position(|lease| *lease == (process, *handle));
                     *handle = number.expect("it was requested") as u64;
                 }

@@ -2,7 +2,9 @@
 //!
 //! 1. The function sees one state of the store, with its own changes on top. It never waits, so it is the same in both adapters.
 //! 2. Its changes are one batch, which expects the revisions of all keys that it has read. After a conflict, the function runs again.
-//! 3. A result without changes needs no commit: the state was read linearizably.
+//! 3. So a node reads its own state first, however old that is. An error, or a result without changes, has no commit that would check
+//!    the reads: it counts only once a linearizable read has confirmed them.
+//! 4. An update may start from the value of the one before it in this process, while that is still on its way (`update_queues.rs`).
 
 mod state;
 
@@ -11,7 +13,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Access, Change, Mutant, contended, is, whole};
-use diskeyval_proto::{Error, Expiry, Instant, IntoBytes, Op, OpResult, Refusal, Versioned};
+use diskeyval_proto::{Command, Error, Expect, Expiry, Instant, IntoBytes, Op, OpResult, Refusal, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -99,6 +101,17 @@ impl Encoding {
 enum Attempt<T> {
     Fetch(State, Vec<Bytes>),
     Commit(T, Accesses),
+    /// It has changed nothing.
+    Done(T, Accesses),
+    /// It has failed, in a state that may be outdated or may never exist.
+    Repeat,
+}
+
+/// How a commit has ended.
+enum Committed {
+    At(u64),
+    /// With the revision that the first key without a match had.
+    Conflict(Option<u64>),
 }
 
 /// # Transactions
@@ -169,7 +182,7 @@ impl Handle {
         key: Bytes,
         mut change: impl FnMut(&mut Transaction, Bytes) -> Result<(V, T), E>,
     ) -> Result<(T, u64), E> {
-        let reader = Reader::of_one_key(key.clone());
+        let reader = Reader::of_one_key(self, key.clone());
         let body = move |transaction: &mut Transaction| {
             let (next, value) = change(transaction, key.clone())?;
             transaction.set_with(key.clone(), next, Expiry::Keep);
@@ -187,42 +200,67 @@ impl Handle {
         let end = self.deadline();
         // A commit that begins later would too often end as unknown.
         let last_commit = self.now() + (self.budget - self.budget / 4);
-        let (mut places, mut conflicts) = (None, 0);
+        let (mut places, mut conflicts) = (None::<Places<'_>>, 0);
         let mut state = reader.read(self, end).await?;
         loop {
-            let attempt = attempt(state, &mut body)?;
+            let is_chained = places.as_ref().is_some_and(Places::has_predecessor);
+            let is_final = !is_chained && (reader.is_current() || is(Mutant::StaleResultIsReturned));
+            let attempt = attempt(state, &mut body, is_final)?;
             let (value, accesses) = match attempt {
+                Attempt::Commit(value, accesses) => (value, accesses),
                 Attempt::Fetch(known, missing) => {
                     state = reader.extend(self, known, missing, end).await?;
                     continue;
                 }
-                Attempt::Commit(value, accesses)
-                    if accesses.values().all(|access| access.change.is_none()) =>
-                {
-                    return Ok((value, 0));
+                Attempt::Done(value, _) if is_final => return Ok((value, 0)),
+                Attempt::Done(value, accesses) => {
+                    state = reader.read_current(self, end).await?;
+                    if state.agrees_with(&accesses) {
+                        return Ok((value, 0));
+                    }
+                    continue;
                 }
-                Attempt::Commit(value, accesses) => (value, accesses),
+                Attempt::Repeat => {
+                    // Its turn passes on: the caller may not need it any more.
+                    places = None;
+                    state = reader.read_current(self, end).await?;
+                    continue;
+                }
             };
             let updated = accesses.iter().filter(|(_, access)| access.change.is_some());
             let updated: Vec<_> =
                 updated.filter_map(|(key, access)| Some((key.clone(), access.read?))).collect();
             let is_first = places.is_none();
-            let places: &Places<'_> = match &places {
+            let places = match &mut places {
                 Some(places) => places,
                 None => {
-                    places.insert(self.queue_up(&updated, last_commit).await.ok_or_else(|| contended(0))?)
+                    let queued = self.queue_up(&updated, reader.only_key().cloned(), last_commit).await;
+                    places.insert(queued.ok_or_else(|| contended(conflicts))?)
                 }
             };
             if !(is_first && places.is_stale(&updated)) {
                 let began = self.now();
-                if let Some(revision) = self.until(end).commit(accesses).await? {
-                    places.committed(&updated, revision, began, conflicts > 0);
-                    return Ok((value, revision));
+                match self.until(end).commit(accesses, places).await {
+                    Ok(Committed::At(revision)) => {
+                        places.committed(&updated, revision, began, conflicts > 0);
+                        return Ok((value, revision));
+                    }
+                    Ok(Committed::Conflict(actual)) => {
+                        conflicts += 1;
+                        reader.note_conflict();
+                        places.failed(actual);
+                    }
+                    // The refusal may concern a value that the update would never have made by itself.
+                    Err(Error::Refused(_)) if is_chained && self.now() < last_commit => places.failed(None),
+                    Err(error) => return Err(error.into()),
                 }
-                conflicts += 1;
                 self.check_time(last_commit, conflicts)?;
+                places.wait_again(last_commit).await.ok_or_else(|| contended(conflicts))?;
             }
-            state = reader.read(self, end).await?;
+            state = match places.expected() {
+                Some((key, value)) => State::of_one_key(key, Some(Versioned { value, revision: 0 })),
+                None => reader.read(self, end).await?,
+            };
         }
     }
 
@@ -230,43 +268,65 @@ impl Handle {
         if self.now() < last_commit { Ok(()) } else { Err(contended(conflicts)) }
     }
 
-    /// Returns the revision of the commit, or `None` after a conflict.
-    async fn commit(&self, mut accesses: Accesses) -> Result<Option<u64>, Error> {
+    async fn commit(&self, mut accesses: Accesses, places: &mut Places<'_>) -> Result<Committed, Error> {
         if is(Mutant::UpdateOverwrites) {
             accesses.retain(|_, access| access.change.is_some());
             accesses.values_mut().for_each(|access| access.read = None);
         }
-        if let (1, Some((key, access))) = (accesses.len(), accesses.first_key_value())
-            && let (Some(expect), Some(Change::Set(value, Expiry::Keep))) = (access.expect(), &access.change)
-        {
-            // This also works before the cluster takes batches.
-            let swap = self.compare_and_set(key.clone(), expect, value.clone()).await?;
-            return Ok(if let Swap::Swapped { revision } = swap { Some(revision) } else { None });
-        }
+        let (swap, end) = (as_swap(&accesses), self.deadline());
         let operations: Vec<Op> =
             accesses.into_iter().map(|(key, access)| access.into_operation(key)).collect();
-        let result = self.batch(operations).await?;
+        let value = swap.as_ref().map(|(.., value)| value);
+        let written = places.send(operations.into(), value, |batch| self.batch(batch)).await;
+        let result = match (written, swap) {
+            // Before all members are upgraded to batches, no key expires.
+            (Err(Error::Refused(Refusal::NotYet { .. })), Some((key, expect, value)))
+                if !places.has_predecessor() =>
+            {
+                let swap = self.until(end).submit(Command::compare_and_set(key, expect, value)).await?;
+                return Ok(match Swap::from(swap) {
+                    Swap::Swapped { revision } => Committed::At(revision),
+                    _ => Committed::Conflict(None),
+                });
+            }
+            (written, _) => written?,
+        };
         match result.results.iter().find(|result| !result.is_applied() && **result != OpResult::Skipped) {
-            None => Ok(Some(result.revision)),
+            None => Ok(Committed::At(result.revision)),
             Some(OpResult::NoSuchLease) => Err(Refusal::LeaseEnded.into()),
             Some(OpResult::LeaseFull) => Err(Refusal::LeaseFull.into()),
-            Some(_) => Ok(None),
+            Some(OpResult::Mismatch { actual }) => Ok(Committed::Conflict(*actual)),
+            Some(_) => Ok(Committed::Conflict(None)),
         }
     }
 }
 
-/// Calls the function once. If it has missed a key, its result does not count.
+/// Returns the key, the condition and the new value, if a commit only replaces the value of one key.
+fn as_swap(accesses: &Accesses) -> Option<(Bytes, Expect, Bytes)> {
+    let (key, access) = accesses.first_key_value().filter(|_| accesses.len() == 1)?;
+    let Some(Change::Set(value, Expiry::Keep)) = &access.change else { return None };
+    Some((key.clone(), access.expect()?, value.clone()))
+}
+
+/// Calls the function once. If it has missed a key, its result does not count. An error counts only if the state `is_final`.
 fn attempt<T, E: From<Error>>(
     state: State,
     body: &mut impl FnMut(&mut Transaction) -> Result<T, E>,
+    is_final: bool,
 ) -> Result<Attempt<T>, E> {
     let mut transaction =
         Transaction { state, accesses: Accesses::new(), missing: Vec::new(), mistake: None };
     let result = body(&mut transaction);
     let Transaction { state, accesses, missing, mistake } = transaction;
-    if !missing.is_empty() {
-        return Ok(Attempt::Fetch(state, missing));
+    match (result, mistake) {
+        _ if !missing.is_empty() => Ok(Attempt::Fetch(state, missing)),
+        (Ok(value), None) if accesses.values().any(|access| access.change.is_some()) => {
+            Ok(Attempt::Commit(value, accesses))
+        }
+        (Ok(value), None) => Ok(Attempt::Done(value, accesses)),
+        // An error of the program need not be `Send`, so none is kept across a read.
+        _ if !is_final => Ok(Attempt::Repeat),
+        (Ok(_), Some(mistake)) => Err(Error::from(mistake).into()),
+        (Err(error), _) => Err(error),
     }
-    let value = result?;
-    mistake.map_or(Ok(Attempt::Commit(value, accesses)), |mistake| Err(Error::from(mistake).into()))
 }

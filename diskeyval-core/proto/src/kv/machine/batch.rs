@@ -185,8 +185,9 @@ impl Machine {
         let mut results = Vec::with_capacity(operations.len());
         let mut ends = false;
         let ops: Vec<Op> = operations.iter().collect();
-        // A copy makes the next changes slower, and nodes write no other operation beside one for a lease.
-        let has_lease = ops.len() > 1 && ops.iter().any(|op| matches!(op.action, Action::Lease(_)));
+        // A copy makes the next changes slower. Nodes write several operations for leases only in batches that are never undone.
+        let may_undo = ops.len() > 1 && !operations.independent;
+        let has_lease = may_undo && ops.iter().any(|op| matches!(op.action, Action::Lease(_)));
         let leases = has_lease.then(|| self.expiries.clone());
         for ops in ops.chunks(TOUCHED) {
             self.map.touch(ops.iter().map(|op| &op.key[..]));

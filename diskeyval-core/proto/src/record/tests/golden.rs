@@ -75,7 +75,18 @@ fn inputs(version: u16) -> Vec<Input> {
         |(ticket, request)| Input::Ask { ticket: Ticket(ticket), request, budget: Duration::from_secs(2) };
     let dropped = (version >= 2).then_some(Input::Dropped { ticket: Ticket(1) });
     let usage = crate::types::MemoryUsage { resident_bytes: 1, cgroup_bytes: Some(2), available_bytes: 3 };
-    let third = [Input::Memory(usage), ask((99, Request::LookUp(vec!["k".into()], read)))];
+    let (ttl, link) = (Duration::from_secs(1), crate::types::ChainLink { chain: 2, position: 1 });
+    let entry =
+        crate::io::LockEntry { handle: 5, ttl, queue: "q".into(), name: "n".into(), only_if_free: true };
+    let chained =
+        Batch::from(Op::set("k", "v")).with_placeholder(crate::types::Placeholder::Predecessor(link));
+    let third = [
+        Input::Memory(usage),
+        ask((99, Request::LookUp(vec!["k".into()], read))),
+        ask((100, Request::Lock(entry.into()))),
+        ask((101, Request::Unlock(5, "k".into(), 6))),
+        ask((102, Request::Batch(chained))),
+    ];
     others
         .into_iter()
         .chain((1..).zip(requests).map(ask))

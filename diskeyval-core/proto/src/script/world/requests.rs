@@ -8,10 +8,11 @@ use core::time::Duration;
 
 use super::World;
 use crate::engine::Engine;
-use crate::io::{Input, Read, Request};
+use crate::io::{Input, LockEntry, Read, Request};
 use crate::script::{parse_span, print};
 use crate::types::{
-    Command, Expect, Expiry, LeaseId, MAX_OPERATIONS, MemberChange, MemberStatus, NodeId, Op,
+    Batch, ChainLink, Command, Expect, Expiry, LeaseId, MAX_OPERATIONS, MemberChange, MemberStatus, NodeId,
+    Op, Placeholder, key_in_queue,
 };
 
 /// The timeout of all requests in scripts.
@@ -48,6 +49,9 @@ pub(crate) fn operation(text: &str) -> Op {
         _ => panic!("no such operation: {text}"),
     }
 }
+
+/// The queue of the lock `l`.
+const QUEUE: &str = "lock/1/l/";
 
 impl World {
     /// Sends a request to a node, and runs all nodes until nothing more happens.
@@ -90,6 +94,24 @@ impl World {
 
     pub(crate) fn end_lease(&mut self, name: &str, handle: u64) {
         self.ask(name, Request::EndLease { handle });
+    }
+
+    pub(crate) fn lock(&mut self, name: &str, handle: u64, ttl: Duration) {
+        let (queue, own) = (QUEUE.into(), name.to_string().into());
+        self.ask(
+            name,
+            Request::Lock(LockEntry { handle, ttl, queue, name: own, only_if_free: false }.into()),
+        );
+    }
+
+    pub(crate) fn unlock(&mut self, name: &str, handle: u64, token: u64) {
+        self.ask(name, Request::Unlock(handle, key_in_queue(QUEUE.as_bytes(), LeaseId(token)), token));
+    }
+
+    pub(crate) fn chain(&mut self, name: &str, link: ChainLink, key: &str, value: &str) {
+        let expect = if link.position == 0 { Expect::Absent } else { Expect::Revision(0) };
+        let batch = Batch::from(Op::set(key, value).only_if(expect));
+        self.ask(name, Request::Batch(batch.with_placeholder(Placeholder::Predecessor(link))));
     }
 
     pub(crate) fn ttl(&mut self, name: &str, key: &str) {

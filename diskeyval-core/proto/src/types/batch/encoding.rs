@@ -24,7 +24,8 @@ pub(crate) struct Operations {
     pub(crate) count: u32,
     /// The highest level of an operation.
     pub(crate) level: Level,
-    /// The time in milliseconds by the clock of the leader that has appended the batch; 0 before that.
+    /// The time in milliseconds by the clock of the leader that has appended the batch. Before that, it is 0, or names a
+    /// placeholder (`placeholder.rs`).
     pub(crate) time: u64,
     /// The client that has sent the batch, if it was none of the node's program.
     pub(crate) client: Option<Box<ClientWrite>>,
@@ -85,12 +86,18 @@ impl Head {
     }
 }
 
+pub(super) fn encode(ops: &[Op]) -> Bytes {
+    let mut bytes = BytesMut::with_capacity(ops.iter().map(size).sum());
+    ops.iter().for_each(|op| write(op, &mut bytes));
+    bytes.freeze()
+}
+
 /// Returns about how many bytes an operation takes.
-pub(super) fn size(op: &Op) -> usize {
+fn size(op: &Op) -> usize {
     24 + op.key.len() + if let Action::Set(value, _) = &op.action { value.len() } else { 0 }
 }
 
-pub(super) fn write(op: &Op, out: &mut BytesMut) {
+fn write(op: &Op, out: &mut BytesMut) {
     let length = |bytes: &Bytes| u32::try_from(bytes.len()).unwrap_or(u32::MAX);
     let (action, value) = match &op.action {
         Action::Check => (ActionHead::Check, None),

@@ -49,7 +49,7 @@ impl Clients {
             _ => self
                 .store
                 .decision(revision)
-                .is_some_and(|it| it.sent == *sent && it.outcome.is(told, revision)),
+                .is_some_and(|it| sent.is_logged_as(&it.sent) && it.outcome.is(told, revision)),
         };
         is_right && self.store.decision(revision).is_some_and(|it| it.is_of_client)
     }

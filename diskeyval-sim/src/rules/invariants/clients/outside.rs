@@ -174,7 +174,10 @@ impl Clients {
         let (client, revision) = (pending.client, told.revision());
         let is_later = revision > pending.then.committed;
         let decision = self.store.decision(revision).filter(|decision| {
-            is_later && !decision.told && decision.sent == *sent && decision.outcome.is(&told, revision)
+            is_later
+                && !decision.told
+                && sent.is_logged_as(&decision.sent)
+                && decision.outcome.is(&told, revision)
         });
         match decision {
             Some(decision) => decision.told = true,

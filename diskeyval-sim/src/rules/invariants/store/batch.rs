@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::operation::{Effect, LevelThree, Needs, Operation, level_three, operations};
+use diskeyval_core::inspect::operation::{
+    Effect, LevelThree, Needs, Operation, has_predecessor, level_three, operations,
+};
 use diskeyval_core::{Batch, BatchResult, Expect, Expiry, OpResult};
 
 use super::expiry::Expiries;
@@ -14,7 +16,25 @@ type State = Option<(u64, Bytes)>;
 
 impl Sent {
     pub(crate) fn batch(batch: &Batch) -> Sent {
-        Sent::Batch { batch: batch.clone(), value: values(batch).flatten().next() }
+        // The program has asked for a lock, and the node has made the batch.
+        let is_of_lock = operations(batch).any(|op| matches!(op.effect, Effect::Grant(_)));
+        Sent::Batch { batch: batch.clone(), value: values(batch).flatten().next().filter(|_| !is_of_lock) }
+    }
+
+    /// Returns `true` if the write of an entry is this one. The leader chooses the revision that a chained update expects.
+    pub(crate) fn is_logged_as(&self, logged: &Sent) -> bool {
+        let (Sent::Batch { batch: sent, .. }, Sent::Batch { batch: logged, .. }) = (self, logged) else {
+            return self == logged;
+        };
+        let as_sent = |op: Operation| match op.needs {
+            Needs::Like(Expect::Revision(_)) if has_predecessor(sent) => {
+                Operation { needs: Needs::Like(Expect::Revision(0)), ..op }
+            }
+            _ => op,
+        };
+        sent.is_independent() == logged.is_independent()
+            && operations(sent).eq(operations(logged).map(as_sent))
+            && level_three(sent).eq(level_three(logged))
     }
 }
 

@@ -70,7 +70,11 @@ enum Queued {
 
 #[test]
 fn processes_of_both_releases_get_a_lock_in_the_order_of_their_entries() {
-    let mut world = World::new(|_| ());
+    [true, false].into_iter().for_each(mix_releases);
+}
+
+fn mix_releases(is_leader_earlier: bool) {
+    let mut world = World::of_protocol(is_leader_earlier.then_some(4), |_| ());
     let (earlier, present) = (world.process(), world.process());
     let mut early: Vec<Lease> =
         (0..40).map(|_| world.run_alone(earlier.lease(TTL)).expect("granted")).collect();
@@ -81,15 +85,16 @@ fn processes_of_both_releases_get_a_lock_in_the_order_of_their_entries() {
     };
     let mut queue = VecDeque::new();
     for round in 0..20 {
-        // This one has its lease, and is overtaken by one with a later lease, and by two with much earlier ones.
+        // This one has its lease. Before it enters, or after it, come one with a later lease, and two with much earlier ones.
         let waiter = queue_up(&mut world, &present, "l");
         world.poll();
         world.turn();
         let late = world.run_alone(earlier.lease(TTL)).expect("granted");
         let mut overtaking = [late, early.remove(0), early.pop().expect("enough")];
         overtaking.rotate_left(round % 3);
+        let place = queue.len() + if is_leader_earlier { overtaking.len() } else { 0 };
         queue.extend(overtaking.map(|lease| enter(&mut world, lease)));
-        queue.push_back(Queued::Present(waiter));
+        queue.insert(place, Queued::Present(waiter));
         world.settle();
     }
     while !queue.is_empty() {
@@ -167,10 +172,8 @@ fn a_deletion_is_noticed_that_comes_before_the_watch() {
         let (holder, other) = (world.process(), world.process());
         let _kept: Vec<Lock> = (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
         let taking = world.spawn(async move { holder.try_lock("l", TTL).await });
-        for _grant_and_entry in 0..2 {
-            world.poll();
-            world.turn();
-        }
+        world.poll();
+        world.turn();
         let queue = world.run_alone(other.scan(KeyRange::prefix("lock/1/l/"), Read::Local)).expect("read");
         world.run_alone(other.delete(queue.pairs[0].0.clone())).expect("written");
         world.settle();

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Lookup, Mutant, is};
+use diskeyval_proto::internal::{Access, Lookup, Mutant, is};
 use diskeyval_proto::{Error, Instant, KeyRange, Read, Refusal, Request, Versioned, View};
 
 use crate::api::handle::{Handle, answered};
@@ -20,6 +20,16 @@ pub(super) enum State {
 }
 
 impl State {
+    pub(super) fn of_one_key(key: Bytes, found: Option<Versioned>) -> State {
+        State::Some(Fetched::new([(key, found)].into()))
+    }
+
+    /// Returns `true` if the keys that were read still have the same revisions.
+    pub(super) fn agrees_with(&self, accesses: &BTreeMap<Bytes, Access>) -> bool {
+        let revision = |key| self.get(key).map(|found| found.revision);
+        accesses.iter().all(|(key, access)| self.has(key) && access.read == Some(revision(key)))
+    }
+
     /// Returns `true` if it is known whether this key exists.
     pub(super) fn has(&self, key: &[u8]) -> bool {
         match self {
@@ -63,8 +73,10 @@ impl Fetched {
 /// Reads the states of one transaction.
 pub(super) struct Reader {
     scope: Scope,
-    /// Only the first read is linearizable. Local ones never go back, and include the write that has caused a conflict.
+    /// At most one read is linearizable. Local ones never go back, and include the write that has caused a conflict.
     read: Read,
+    /// Whether the next state has all writes that were acknowledged before the transaction began.
+    is_current: bool,
 }
 
 enum Scope {
@@ -75,13 +87,40 @@ enum Scope {
 }
 
 impl Reader {
-    pub(super) fn of_one_key(key: Bytes) -> Reader {
-        Reader { scope: Scope::OneKey(key), read: Read::Linearizable }
+    pub(super) fn of_one_key(handle: &Handle, key: Bytes) -> Reader {
+        Reader::of(handle, Scope::OneKey(key))
     }
 
     pub(super) fn of_any_keys(handle: &Handle) -> Reader {
-        let scope = if handle.is_client() { Scope::Asked(BTreeSet::new()) } else { Scope::AllKeys };
-        Reader { scope, read: Read::Linearizable }
+        Reader::of(handle, if handle.is_client() { Scope::Asked(BTreeSet::new()) } else { Scope::AllKeys })
+    }
+
+    /// A client has to ask its node anyway, so its first read is linearizable.
+    fn of(handle: &Handle, scope: Scope) -> Reader {
+        let is_current = handle.is_client();
+        Reader { scope, read: if is_current { Read::Linearizable } else { Read::Local }, is_current }
+    }
+
+    /// Returns the key of an update.
+    pub(super) fn only_key(&self) -> Option<&Bytes> {
+        if let Scope::OneKey(key) = &self.scope { Some(key) } else { None }
+    }
+
+    pub(super) fn is_current(&self) -> bool {
+        self.is_current
+    }
+
+    /// Notes that a commit has had a conflict. Its entry is after the beginning of the transaction.
+    pub(super) fn note_conflict(&mut self) {
+        self.is_current = true;
+    }
+
+    /// Returns a state that has all writes that were acknowledged before the transaction began.
+    pub(super) async fn read_current(&mut self, handle: &Handle, end: Instant) -> Result<State, Error> {
+        if !mem::replace(&mut self.is_current, true) {
+            self.read = Read::Linearizable;
+        }
+        self.read(handle, end).await
     }
 
     fn next_read(&mut self) -> Read {
@@ -95,7 +134,7 @@ impl Reader {
             Scope::OneKey(key) => {
                 let key = key.clone();
                 let found = handle.until(end).get_with(key.clone(), self.next_read()).await?;
-                Ok(State::Some(Fetched::new([(key, found)].into())))
+                Ok(State::of_one_key(key, found))
             }
             Scope::Asked(keys) => {
                 let keys: Vec<Bytes> = keys.iter().cloned().collect();

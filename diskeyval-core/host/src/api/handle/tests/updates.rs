@@ -1,0 +1,108 @@
+//! Updates that wait for one key.
+
+use diskeyval_proto::{Error, Refusal};
+
+use super::*;
+
+fn number(found: Option<&[u8]>) -> usize {
+    found.map_or(0, |found| String::from_utf8_lossy(found).trim().parse().expect("a number"))
+}
+
+/// Begins an update that adds 1, and returns the sum. `pad` gives the length of the value, or refuses.
+fn count(
+    world: &mut World,
+    handle: &Handle,
+    pad: fn(usize) -> Result<usize, Error>,
+) -> Output<Result<usize, Error>> {
+    let handle = handle.clone();
+    let change = move |found: Option<&[u8]>| {
+        let next = number(found) + 1;
+        Ok((format!("{next}{}", " ".repeat(pad(next)?)), next))
+    };
+    world.spawn(async move { handle.try_update("n", change).await })
+}
+
+/// Runs updates to their end. Returns their results, the turns of the engine that have added entries, and the entries.
+fn finish(
+    world: &mut World,
+    updates: Vec<Output<Result<usize, Error>>>,
+) -> (Vec<Result<usize, Error>>, usize, u64) {
+    let applied = |world: &World| world.engine.metrics().commits_applied;
+    let (first, mut turns) = (applied(world), 0);
+    while updates.iter().any(|update| update.borrow().is_none()) {
+        while world.poll() {}
+        let before = applied(world);
+        if !world.turn() {
+            // A pause.
+            world.time.fetch_add(1_000_000, Ordering::Relaxed);
+            world.tasks.iter().for_each(|task| task.is_woken.clone().wake());
+        }
+        turns += usize::from(applied(world) > before);
+    }
+    (updates.iter().filter_map(|update| update.take()).collect(), turns, applied(world) - first)
+}
+
+fn all_in_order(updates: usize) -> Vec<Result<usize, Error>> {
+    (1..=updates).map(Ok).collect()
+}
+
+#[test]
+fn updates_travel_together_in_chains_of_bounded_length_and_size() {
+    let (small, large): (fn(usize) -> _, fn(usize) -> _) = (|_| Ok(0), |_| Ok(100_000));
+    for (updates, pad, chains) in [(64, small, 1), (640, small, 3), (12, large, 4)] {
+        let mut world = World::new(|_| ());
+        let handle = world.process();
+        let begun = (0..updates).map(|_| count(&mut world, &handle, pad)).collect();
+        assert_eq!(finish(&mut world, begun), (all_in_order(updates), chains, updates as u64));
+    }
+}
+
+#[test]
+fn an_older_leader_gets_few_updates_that_it_cannot_chain() {
+    let mut world = World::of_protocol(Some(4), |_| ());
+    let handle = world.process();
+    let begun = (0..64).map(|_| count(&mut world, &handle, |_| Ok(0))).collect();
+    let (results, _, entries) = finish(&mut world, begun);
+    assert_eq!(results, all_in_order(64));
+    assert!(entries <= 3 * 64, "{entries}");
+}
+
+#[test]
+fn no_error_comes_from_a_value_that_is_never_stored() {
+    let mut world = World::new(|limits| limits.max_value = 100);
+    let (handle, other) = (world.process(), world.process());
+    let not_two = |next| if next == 2 { Err(Refusal::Stopped.into()) } else { Ok(0) };
+    let three_is_large = |next| Ok(if next == 3 { 1000 } else { 0 });
+    for (pads, expected) in [
+        ([(|_| Ok(0)) as fn(usize) -> _, not_two, |_| Ok(0)], [11, 12, 13]),
+        ([|_| Ok(0), |_| Ok(0), three_is_large], [11, 12, 13]),
+    ] {
+        world.run(other.delete("n")).expect("written");
+        let begun = pads.map(|pad| count(&mut world, &handle, pad)).into();
+        // All have read that the key is absent. Their chain comes after this write.
+        world.poll();
+        world.turn();
+        world.run_alone(other.set("n", "10")).expect("written");
+        let mut results: Vec<usize> =
+            finish(&mut world, begun).0.into_iter().map(|it| it.expect("no error")).collect();
+        results.sort_unstable();
+        assert_eq!(results, expected);
+    }
+}
+
+#[test]
+fn a_dropped_update_holds_up_no_other() {
+    for polls in 0..4 {
+        let mut world = World::new(|_| ());
+        let handle = world.process();
+        let mut begun: Vec<_> = (0..3).map(|_| count(&mut world, &handle, |_| Ok(0))).collect();
+        world.poll();
+        world.turn();
+        world.tasks.reverse();
+        (0..polls).for_each(|_| _ = world.poll());
+        drop((world.tasks.remove(1), begun.remove(1)));
+        let results = finish(&mut world, begun).0;
+        assert!(results.iter().all(Result::is_ok) && results[0] != results[1], "{results:?}");
+        assert_eq!(world.now(), Instant::ZERO);
+    }
+}

@@ -1,0 +1,86 @@
+//! Fills in the placeholders of a batch as the leader appends it (`types/batch/placeholder.rs`).
+//!
+//! A link of a chain expects its key to have the index of the link before as its revision. Only that entry can give the key this
+//! revision, so the link applies only if its predecessor did. If the leader does not know the predecessor, the link does not match.
+
+use alloc::collections::VecDeque;
+
+use super::{Raft, Role};
+use crate::mutants::{Mutant, is};
+use crate::types::{ChainLink, Index, Operations, Placeholder, SessionId};
+
+/// So many chains are remembered. The links of a chain arrive within a round trip.
+const REMEMBERED: usize = 1024;
+
+/// The last links of the latest chains in this term, the oldest first.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Chains(VecDeque<LastLink>);
+
+#[derive(Clone, Debug, Hash)]
+struct LastLink {
+    /// The session of the node or client that has numbered the chain.
+    writer: u64,
+    link: ChainLink,
+    index: Index,
+}
+
+impl Chains {
+    /// Notes the index of a link, and returns that of its predecessor.
+    fn extend(&mut self, next: LastLink) -> Option<Index> {
+        let ChainLink { chain, position } = next.link;
+        let Some(before) = position.checked_sub(1) else {
+            if self.0.len() >= REMEMBERED {
+                self.0.pop_front();
+            }
+            self.0.push_back(next);
+            return None;
+        };
+        let is_of_writer = |last: &LastLink| last.writer == next.writer || is(Mutant::LinkFollowsAnyWriter);
+        let last = self.0.iter_mut().rfind(|last| last.link.chain == chain && is_of_writer(last))?;
+        (last.link.position == before).then(|| core::mem::replace(last, next).index)
+    }
+}
+
+impl Raft {
+    /// Fills in the placeholder of the batch that this leader appends next.
+    #[cold]
+    pub(crate) fn fill_in(
+        &mut self,
+        placeholder: Placeholder,
+        session: SessionId,
+        operations: &mut Operations,
+    ) {
+        let Role::Leader(leader) = &mut self.role else { return };
+        let index = self.common.log.last().index.next();
+        match placeholder {
+            Placeholder::OwnLease => operations.fill_in_lease(index),
+            Placeholder::Predecessor(link) => {
+                // Both kinds of sessions are named by the entries that have opened them.
+                let of_client = operations.client.as_ref().and_then(|client| client.number);
+                let writer = of_client.map_or(session, |number| number.session.0);
+                if let Some(predecessor) = leader.chains.extend(LastLink { writer, link, index }) {
+                    operations.fill_in_predecessor(predecessor);
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_follows_only_its_own_predecessor() {
+        let mut chains = Chains::default();
+        let mut extend = |writer, chain, position, index| {
+            let link = ChainLink { chain, position };
+            chains.extend(LastLink { writer, link, index: Index(index) }).map(|index| index.0)
+        };
+        assert_eq!([extend(1, 7, 0, 10), extend(2, 7, 0, 11), extend(1, 8, 0, 12)], [None; 3]);
+        assert_eq!([extend(1, 7, 1, 13), extend(2, 7, 1, 14)], [Some(10), Some(11)]);
+        assert_eq!([extend(1, 7, 3, 15), extend(1, 7, 4, 16)], [None; 2], "the link 2 was refused");
+        (0..REMEMBERED as u64).for_each(|chain| _ = extend(3, chain, 0, 20 + chain));
+        assert_eq!(extend(1, 8, 1, 5000), None, "the chain is forgotten");
+    }
+}
