@@ -1,7 +1,7 @@
-//! The disk task of a node. It performs the disk operations of the engine, on threads that may block.
+//! The disk of a node. It performs the disk operations of the engine, on smol's threads that may block.
 //!
 //! ```text
-//! driver: orders of a turn ──▶ queue ──▶ unblock(one after the other) ──▶ reports ──▶ driver
+//! driver: orders of a turn ──▶ queue ──▶ a thread, while there are orders ──▶ reports ──▶ driver
 //! ```
 //!
 //! Operations are performed and reported in order, and there is never more than one batch at a time. What
@@ -11,27 +11,24 @@
 mod tests;
 
 use std::convert::Infallible;
-use std::future::poll_fn;
 use std::mem;
 use std::sync::{Arc, Mutex};
-use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use diskeyval_core::{DiskOp, Input, NodeId, OpId};
-use diskeyval_host::{DiskBackend, DiskReport, DiskWorker};
-use futures_lite::FutureExt;
+use diskeyval_host::{DiskBackend, DiskReport, DiskWorker, within};
 use smol::channel::{Receiver, Sender, bounded};
-use smol::{Executor, Task, Timer, unblock};
+use smol::unblock;
 
 use crate::lock;
+use crate::timer::Timers;
 use crate::waker::DriverWaker;
 
-/// The driver's side.
+/// The driver's side. Dropping it discards the operations that have not begun.
 pub(crate) struct Disk {
     shared: Arc<Shared>,
     /// The operations of this turn.
     turn: Vec<Order>,
-    task: Task<()>,
     in_use: InUse,
 }
 
@@ -40,48 +37,53 @@ pub(crate) type InUse = Receiver<Infallible>;
 
 type Order = (OpId, DiskOp);
 
-/// The data that the driver, the task and its threads share.
+/// Performs a batch, and owns the directory.
+type Work = Box<dyn FnMut(Vec<Order>, &Shared) + Send>;
+
+/// The fields are dropped in this order.
+struct Worker {
+    work: Work,
+    _in_use: Sender<Infallible>,
+}
+
+/// The data that the driver shares with the threads.
 struct Shared {
     orders: Mutex<Orders>,
     reports: Mutex<Vec<DiskReport>>,
     waker: Arc<DriverWaker>,
 }
 
-#[derive(Default)]
 struct Orders {
     waiting: Vec<Order>,
     closed: bool,
-    task: Option<Waker>,
+    /// `None` while a thread has the worker.
+    idle: Option<Worker>,
 }
 
 impl Disk {
-    /// Starts the task.
-    pub(crate) fn start(
-        node: NodeId,
-        performer: impl DiskBackend,
-        waker: Arc<DriverWaker>,
-        executor: &Executor<'static>,
-    ) -> Disk {
-        let shared = Arc::new(Shared { orders: Mutex::default(), reports: Mutex::default(), waker });
+    pub(crate) fn start(node: NodeId, backend: impl DiskBackend, waker: Arc<DriverWaker>) -> Disk {
+        let mut worker = DiskWorker::new(node, backend);
+        let work: Work = Box::new(move |batch, shared| worker.work(batch, |done| shared.report(done)));
         let (user, in_use) = bounded(1);
-        let task = executor.spawn(shared.clone().serve(DiskWorker::new(node, performer), user));
-        Disk { shared, turn: Vec::new(), task, in_use }
+        let orders =
+            Orders { waiting: Vec::new(), closed: false, idle: Some(Worker { work, _in_use: user }) };
+        let shared = Arc::new(Shared { orders: Mutex::new(orders), reports: Mutex::default(), waker });
+        Disk { shared, turn: Vec::new(), in_use }
     }
 
     pub(crate) fn in_use(&self) -> InUse {
         self.in_use.clone()
     }
 
-    /// Adds an operation. The next [`send`](Disk::send) passes it to the task.
+    /// Adds an operation. The next [`send`](Disk::send) passes it to a thread.
     pub(crate) fn order(&mut self, op: OpId, what: DiskOp) {
         self.turn.push((op, what));
     }
 
-    /// Passes the operations of this turn to the task. One turn is one batch, which is reported together.
+    /// Passes the operations of this turn to a thread. One turn is one batch, which is reported together.
     pub(crate) fn send(&mut self) {
         if !self.turn.is_empty() {
-            let turn = &mut self.turn;
-            self.shared.change(|orders| orders.waiting.append(turn));
+            self.shared.change(|orders| orders.waiting.append(&mut self.turn));
         }
     }
 
@@ -91,67 +93,52 @@ impl Disk {
         inputs.extend(reports.into_iter().map(|(op, result)| Input::Disk { op, result }));
     }
 
-    /// Lets the task finish its operations, and waits for that for `span` at most. If an operation hangs
+    /// Finishes the operations, and waits for that for `span` at most. If an operation hangs
     /// for longer, this returns `false`, and its thread keeps the directory until the operation returns.
     pub(crate) async fn finish(mut self, span: Duration) -> bool {
         self.send();
         self.shared.change(|orders| orders.closed = true);
-        let ended = async {
-            self.task.await;
-            true
-        };
-        let late = async {
-            Timer::after(span).await;
-            false
-        };
-        ended.or(late).await
+        within(&Timers, span, self.in_use.recv()).await.is_some()
+    }
+}
+
+impl Drop for Disk {
+    fn drop(&mut self) {
+        let mut orders = lock(&self.shared.orders);
+        (orders.waiting, orders.closed, orders.idle) = (Vec::new(), true, None);
     }
 }
 
 impl Shared {
-    /// The main loop of the task.
-    async fn serve(self: Arc<Shared>, worker: DiskWorker<impl DiskBackend>, user: Sender<Infallible>) {
-        // They stay together if the task is cancelled. The worker is dropped first, which releases the directory.
-        let mut worker = (worker, user);
-        while let Some(batch) = self.next_batch().await {
-            let shared = self.clone();
-            // The worker moves to a thread with each batch, and returns with the result.
-            worker = unblock(move || {
-                worker.0.work(batch, |done| {
-                    lock(&shared.reports).append(done);
-                    shared.waker.wake();
-                });
-                worker
-            })
-            .await;
-        }
-        // Closing files may block. The directory is released before the end is published.
-        unblock(move || drop(worker)).await;
-    }
-
-    /// Returns the next operations; `None` after the last ones.
-    async fn next_batch(&self) -> Option<Vec<Order>> {
-        poll_fn(|context| {
-            let mut orders = lock(&self.orders);
-            if !orders.waiting.is_empty() {
-                return Poll::Ready(Some(mem::take(&mut orders.waiting)));
-            }
-            if orders.closed {
-                return Poll::Ready(None);
-            }
-            orders.task = Some(context.waker().clone());
-            Poll::Pending
-        })
-        .await
-    }
-
-    fn change(&self, change: impl FnOnce(&mut Orders)) {
+    /// Changes the orders, and makes sure that a thread sees the change.
+    fn change(self: &Arc<Shared>, change: impl FnOnce(&mut Orders)) {
         let mut orders = lock(&self.orders);
         change(&mut orders);
-        let task = orders.task.take();
+        let Some(worker) = orders.idle.take() else { return };
         drop(orders);
-        if let Some(task) = task {
-            task.wake();
+        let shared = self.clone();
+        // No task awaits the thread: that would wake the executor a second time for each batch.
+        unblock(move || shared.serve(worker)).detach();
+    }
+
+    /// Works until there are no more orders. After the last ones, this closes the files, which may block.
+    fn serve(&self, mut worker: Worker) {
+        loop {
+            let mut orders = lock(&self.orders);
+            let batch = mem::take(&mut orders.waiting);
+            if batch.is_empty() {
+                if !orders.closed {
+                    orders.idle = Some(worker);
+                }
+                return;
+            }
+            drop(orders);
+            (worker.work)(batch, self);
         }
+    }
+
+    fn report(&self, done: &mut Vec<DiskReport>) {
+        lock(&self.reports).append(done);
+        self.waker.wake();
     }
 }

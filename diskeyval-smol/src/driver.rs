@@ -29,8 +29,7 @@ use tracing::{error, info, warn};
 use crate::disk::{Disk, InUse};
 use crate::net::Net;
 use crate::repoll::Repolled;
-use crate::start::Timers;
-use crate::timer::DriverTimer;
+use crate::timer::{DriverTimer, Timers};
 use crate::waker::DriverWaker;
 
 /// How long pending disk operations may take when the node ends.
@@ -180,7 +179,7 @@ impl<'e> Driving<'e> {
             return yield_now().await;
         }
         let mut woken = pin!(self.waker.woken().or(self.timer.within(span)));
-        // Connections and the disk are tasks of the same executor: yield to them even if there is more to do.
+        // Connections are tasks of the same executor: yield to them even if there is more to do.
         match poll_once(&mut woken).await {
             Some(()) => yield_now().await,
             None => woken.await,

@@ -71,7 +71,7 @@ mod tests {
 
     use super::*;
     use crate::Node;
-    use crate::start::Timers;
+    use crate::timer::Timers;
 
     #[test]
     fn who_waits_for_some_time_only_may_wait_again() {

@@ -10,15 +10,16 @@ use std::time::Duration;
 use diskeyval_core::{ClientConfig, ClientEngine, Config, Engine, Limits};
 use diskeyval_host::{
     Control, Directory, DiskBackend, Files, Handle, Link, Loopback, Monitor, NodeInfo, PreparedClient,
-    PreparedNode, Promise, Recorders, RedisPort, Renewal, Runtime, Sleep, StartError, Turns, bind, prepare,
+    PreparedNode, Promise, Recorders, RedisPort, Renewal, Runtime, StartError, Turns, bind, prepare,
     prepare_client,
 };
-use smol::{Executor, Timer, unblock};
+use smol::{Executor, unblock};
 
 use crate::disk::Disk;
 use crate::driver::{Driver, Ending, Home, Parts, Shared};
 use crate::net::Net;
 use crate::store::{Client, Inner, Node};
+use crate::timer::Timers;
 use crate::waker::DriverWaker;
 
 /// Creates a node and its driver.
@@ -59,7 +60,7 @@ async fn start_with<P: DiskBackend>(
         &executor,
     );
     net.watch_loopback(Loopback::new(&config, local_addr));
-    let disk = directory.map(|directory| Disk::start(node.clone(), on(directory), waker.clone(), &executor));
+    let disk = directory.map(|directory| Disk::start(node.clone(), on(directory), waker.clone()));
     let limits = settings.limits().clone();
     let turns =
         Turns::new(node.clone(), Engine::open(settings, seed), disk.is_some(), config.election_timeout)
@@ -116,19 +117,8 @@ fn assemble(
 /// Checks for new certificate files at regular intervals. It ends with the executor.
 async fn watch_files(handle: Handle, span: Duration) {
     loop {
-        Timer::after(span).await;
+        Timers.sleep(span).await;
         let link = handle.link().clone();
         unblock(move || link.look_at_files(span)).await;
-    }
-}
-
-/// The timers of smol, for procedures.
-pub(crate) struct Timers;
-
-impl Runtime for Timers {
-    fn sleep(&self, span: Duration) -> Sleep {
-        Box::pin(async move {
-            Timer::after(span).await;
-        })
     }
 }

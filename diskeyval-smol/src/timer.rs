@@ -1,13 +1,35 @@
-//! The timer of the driver. Each turn has another deadline, and setting a timer costs a system call. So a
-//! timer that fires early enough is kept.
+//! The timers of the driver, and of the calls of programs.
+
+#[cfg(target_os = "linux")]
+mod timerfd;
 
 use std::time::{Duration, Instant};
 
-use smol::Timer;
+use diskeyval_host::{Runtime, Sleep};
 
-/// A timer that is usually set already.
+/// The timers for procedures.
+pub(crate) struct Timers;
+
+impl Runtime for Timers {
+    fn sleep(&self, span: Duration) -> Sleep {
+        Instant::now()
+            .checked_add(span)
+            .map_or_else(|| Box::pin(std::future::pending()) as Sleep, sleep_until)
+    }
+}
+
+fn sleep_until(at: Instant) -> Sleep {
+    #[cfg(target_os = "linux")]
+    if let Some(timer) = timerfd::Timer::at(at) {
+        return Box::pin(timer);
+    }
+    Box::pin(async move { _ = smol::Timer::at(at).await })
+}
+
+/// The timer of the driver. Each turn has another deadline, and setting a timer can cost a system call. So a timer that fires early
+/// enough is kept.
 #[derive(Default)]
-pub(crate) struct DriverTimer(Option<(Instant, Timer)>);
+pub(crate) struct DriverTimer(Option<(Instant, Sleep)>);
 
 impl DriverTimer {
     /// Waits for `span` or less. The caller has to check the clock again.
@@ -15,7 +37,7 @@ impl DriverTimer {
         let at = Instant::now() + span;
         let (_, timer) = match &mut self.0 {
             Some(set) if set.0 <= at => set,
-            late_or_none => late_or_none.insert((at, Timer::at(at))),
+            late_or_none => late_or_none.insert((at, sleep_until(at))),
         };
         timer.await;
         self.0 = None;
@@ -30,6 +52,21 @@ mod tests {
 
     const SOON: Duration = Duration::from_millis(1);
     const NEVER: Duration = Duration::from_secs(100_000);
+
+    #[test]
+    fn timers_of_many_threads_fire_and_none_is_early() {
+        let sleeper = || {
+            for span in (0..200).map(Duration::from_micros) {
+                // The earliest timer is often one that was dropped.
+                block_on(poll_once(Timers.sleep(span / 2)));
+                assert_eq!(block_on(poll_once(Timers.sleep(Duration::MAX))), None);
+                let began = Instant::now();
+                block_on(Timers.sleep(span));
+                assert!(began.elapsed() >= span);
+            }
+        };
+        std::thread::scope(|scope| (0..8).for_each(|_| _ = scope.spawn(sleeper)));
+    }
 
     #[test]
     fn it_fires_for_an_earlier_deadline() {
