@@ -16,6 +16,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+pub use self::request::LockEntry;
 use crate::identity::Identity;
 use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Page, Scan, View};
 use crate::types::{
@@ -244,21 +245,6 @@ pub enum Request {
     /// As [`Request::EndLease`] with this number. It also reports a loss if the key no longer has the revision.
     #[doc(hidden)]
     Unlock(u64, Bytes, u64),
-}
-
-/// How a process enters the queue of a lock.
-#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
-pub struct LockEntry {
-    /// Number of the lease.
-    pub handle: u64,
-    /// Time to live of the lease.
-    pub ttl: Duration,
-    /// The prefix of the keys in the queue.
-    pub queue: Bytes,
-    /// The name of the process, which is the value of its key.
-    pub name: Bytes,
-    /// Whether nothing is done unless the queue is empty.
-    pub only_if_free: bool,
 }
 
 /// What a request needs. A node that no longer has it refuses the request.

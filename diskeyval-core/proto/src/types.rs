@@ -13,6 +13,7 @@ mod into_bytes;
 mod key_range;
 mod latency;
 mod level;
+pub(crate) mod lock_key;
 mod lookup;
 pub(crate) mod membership;
 mod memory;
@@ -26,7 +27,7 @@ mod update;
 #[cfg(any(test, feature = "record"))]
 pub(crate) use batch::BatchParts;
 pub use batch::{
-    Action, Batch, BatchResult, ChainLink, Condition, Kept, MAX_OPERATIONS, Op, OpResult, Patch, key_in_queue,
+    Action, Batch, BatchResult, ChainLink, Condition, Kept, MAX_OPERATIONS, Op, OpResult, Patch,
 };
 pub(crate) use batch::{
     ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, Placeholder, WriteResult,
@@ -54,6 +55,7 @@ pub use key_range::KeyRange;
 pub use latency::{BUCKETS, Begun, Latencies, Measured};
 pub(crate) use latency::{SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
+pub use lock_key::key_in_queue;
 pub use lookup::{Lookup, Lookups};
 pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
 pub use membership::{Member, MemberChange};

@@ -219,7 +219,7 @@ fn changes_that_were_waited_for_in_vain_are_reported_later() {
             }
             smol::future::yield_now().await;
         };
-        assert_eq!(node.metrics().proposals_committed - before, 2, "one lease and one place in the queue");
+        assert_eq!(node.metrics().proposals_committed - before, 1, "it has entered the queue once");
         assert_eq!(mirror.changed().await.expect("it runs").len(), 1);
         assert_eq!(holders.changed().await.expect("it runs").map(|holder| holder.token), Some(lock.token()));
         cluster.end().await;

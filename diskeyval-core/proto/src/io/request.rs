@@ -1,8 +1,28 @@
 //! What each kind of request needs, whether it changes anything, and how it is measured and refused.
 
+use core::time::Duration;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
 use super::{Answer, Needs, Read, Request};
 use crate::kv::View;
 use crate::types::{Begun, Error, Instant, Measured};
+
+/// How a process enters the queue of a lock.
+#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
+pub struct LockEntry {
+    /// Number of the lease.
+    pub handle: u64,
+    /// Time to live of the lease.
+    pub ttl: Duration,
+    /// The prefix of the keys in the queue.
+    pub queue: Bytes,
+    /// The name of the process, which is the value of its key.
+    pub name: Bytes,
+    /// Whether nothing is done unless the queue is empty.
+    pub only_if_free: bool,
+}
 
 impl Request {
     /// Begins to measure this request, if it is a write or a read.

@@ -231,7 +231,7 @@ impl Machine {
         self.map_hash = self.map_hash.wrapping_add(pair_hash(key, &versioned));
         let bytes = state_bytes::of_pair(key.len(), versioned.value.len());
         self.pair_bytes += bytes;
-        if lock_keys::is_lock_key(key) {
+        if super::is_lock_key(key) {
             self.lock_bytes += lock_keys::bytes_of(key, versioned.value.len());
         }
         self.touched += bytes as u64;
@@ -247,7 +247,7 @@ impl Machine {
         let bytes = state_bytes::of_pair(key.len(), former.value.len());
         self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, former));
         self.pair_bytes -= bytes;
-        if lock_keys::is_lock_key(key) {
+        if super::is_lock_key(key) {
             self.lock_bytes -= lock_keys::bytes_of(key, former.value.len());
         }
         self.replaced += bytes as u64;

@@ -18,6 +18,7 @@ mod sessions;
 mod snapshot;
 mod view;
 
+pub use crate::types::lock_key::is_lock_key;
 pub use backup::{Backup, BackupReader, BackupStream, BadBackup};
 pub(crate) use clients::CLIENT_WINDOW;
 pub(crate) use expiries::{Expiries, MOST_AT_ONCE};
@@ -25,7 +26,6 @@ pub(crate) use growth::Growth;
 pub(crate) use history::{History, size as update_bytes};
 pub(crate) use journal::Journal;
 pub use journal::{JournalPage, JournalScope, Step, StepKind};
-pub use lock_keys::is_lock_key;
 pub(crate) use machine::{Applied, Checkpoint, Decision, Machine};
 pub(crate) use map::Map as Keys;
 pub(crate) use scan::{Connection, NextPage, scan_is_over};

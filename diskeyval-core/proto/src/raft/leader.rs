@@ -558,7 +558,9 @@ impl Leader {
             common.asked.reads.push((requester, Some(common.commit)));
             return Ok(());
         }
-        if matches!(&requester, Requester::Peer(peer, _) if self.is_confirmed_by(common, peer)) {
+        if common.asked.reads.len() < super::read_index::MAX_REQUESTERS
+            && matches!(&requester, Requester::Peer(peer, _) if self.is_confirmed_by(common, peer))
+        {
             common.asked.reads.push((requester, Some(common.commit)));
             return Ok(());
         }

@@ -354,8 +354,10 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
 #[test]
 fn the_number_of_waiting_read_requests_is_limited() {
     let mut raft = leader();
-    let refused = (0..).find(|question| raft.ask_read(Requester::Peer(id("b"), *question), false).is_err());
-    assert_eq!(refused, Some(read_index::MAX_REQUESTERS as u64));
+    let refused =
+        (0..1 << 20).find(|question| raft.ask_read(Requester::Peer(id("b"), *question), false).is_err());
+    // So many are answered in one turn, and as many wait for a round.
+    assert_eq!(refused, Some(2 * read_index::MAX_REQUESTERS as u64));
 }
 
 /// The next process of a node counts its requests from one again, and would take an older read index for

@@ -23,8 +23,8 @@ use super::{Expect, Expiry, IntoBytes, LeaseId, Level, Versioned};
 pub(crate) use client::{ClientKey, ClientNumber, ClientWrite};
 pub(crate) use encoding::Operations;
 pub use patch::{Kept, Patch};
+pub use placeholder::ChainLink;
 pub(crate) use placeholder::Placeholder;
-pub use placeholder::{ChainLink, key_in_queue};
 pub(crate) use result::WriteResult;
 pub use result::{BatchResult, OpResult};
 

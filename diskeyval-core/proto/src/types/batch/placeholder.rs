@@ -3,13 +3,13 @@
 //! The leader fills them in as it appends the batch, so the log has only ordinary operations. A placeholder is revision 0, which no key
 //! and no lease has. So if an older leader leaves it as it is, the operation does not match, and the writer takes the slower way.
 
-use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
 
 use super::{Action, Batch, Condition, LeaseAction, Op, Operations};
+use crate::types::lock_key::{is_lock_key, key_in_queue};
 use crate::types::{Expect, Expiry, Index, LeaseId};
 
 /// What the leader has to fill in. It travels in the time of the batch, which the leader replaces.
@@ -45,11 +45,6 @@ impl Placeholder {
             (chain, position) => Some(Placeholder::Predecessor(ChainLink { chain, position })),
         }
     }
-}
-
-/// Returns the key that the process with a lease has in the queue of a lock.
-pub fn key_in_queue(queue: &[u8], lease: LeaseId) -> Bytes {
-    [queue, format!("{:016x}", lease.0).as_bytes()].concat().into()
 }
 
 impl Batch {
@@ -88,7 +83,7 @@ impl Operations {
         self.change(|op| {
             if let Action::Set(_, Expiry::Lease(named @ LeaseId(0))) = &mut op.action
                 && let Some(queue) = op.key.strip_suffix(&none[..])
-                && crate::kv::is_lock_key(&op.key)
+                && is_lock_key(&op.key)
             {
                 (*named, op.key) = (lease, key_in_queue(queue, lease));
             }

@@ -53,8 +53,9 @@ fn cost_of_handovers(waiters: usize, processes: usize) -> Cost {
 }
 
 #[test]
-fn a_handover_costs_the_same_with_700_waiters_as_with_7() {
-    let few = cost_of_handovers(7, 8);
+fn a_handover_costs_the_same_with_700_waiters_as_with_20() {
+    // Enough to fill the first range that a waiter reads.
+    let few = cost_of_handovers(20, 21);
     for many in [cost_of_handovers(700, 701), cost_of_handovers(700, 1)] {
         let pairs = [(many.requests, few.requests), (many.keys, few.keys), (many.polls, few.polls)];
         assert!(pairs.iter().all(|(many, few)| *many <= few + few / 4), "{many:?} and {few:?}");
@@ -62,6 +63,7 @@ fn a_handover_costs_the_same_with_700_waiters_as_with_7() {
 }
 
 /// A process in a queue.
+#[allow(clippy::large_enum_variant, reason = "a test has few")]
 enum Queued {
     /// Of an earlier release: it looks at the whole queue.
     Earlier(Lease, LockPlace),

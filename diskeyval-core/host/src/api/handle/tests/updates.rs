@@ -32,7 +32,7 @@ fn finish(
     while updates.iter().any(|update| update.borrow().is_none()) {
         while world.poll() {}
         let before = applied(world);
-        if !world.turn() {
+        if !world.turn() && updates.iter().any(|update| update.borrow().is_none()) {
             // A pause.
             world.time.fetch_add(1_000_000, Ordering::Relaxed);
             world.tasks.iter().for_each(|task| task.is_woken.clone().wake());
@@ -48,7 +48,7 @@ fn all_in_order(updates: usize) -> Vec<Result<usize, Error>> {
 
 #[test]
 fn updates_travel_together_in_chains_of_bounded_length_and_size() {
-    let (small, large): (fn(usize) -> _, fn(usize) -> _) = (|_| Ok(0), |_| Ok(100_000));
+    let [small, large]: [fn(usize) -> _; 2] = [|_| Ok(0), |_| Ok(100_000)];
     for (updates, pad, chains) in [(64, small, 1), (640, small, 3), (12, large, 4)] {
         let mut world = World::new(|_| ());
         let handle = world.process();
