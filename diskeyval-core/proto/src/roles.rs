@@ -35,6 +35,8 @@ pub(crate) enum Departure {
 pub(crate) enum Health {
     /// It answers, has caught up, and could vote.
     Ready,
+    /// It was ready within the last election timeout, and has not stored the latest entries yet.
+    Lagging,
     /// It has just answered or been added, so it may soon be ready.
     Near,
     /// It has not answered for a while.
@@ -157,9 +159,12 @@ impl Roles {
         profile.uptime >= self.proven_after
     }
 
-    /// Returns the learner that joins these voters best. This is the one ranking of successors.
+    /// Returns the learner that joins these voters best. This is the one ranking of successors. A learner that lags is worth
+    /// waiting for.
     fn best_successor(&self, voters: &[&Observed]) -> Option<&Observed> {
-        let free = self.successors(Health::Ready).filter(|learner| !is_among(voters, learner));
+        let at_least = Health::Lagging;
+        mutate!(at_least, FastestGetsTheVote => Health::Ready);
+        let free = self.successors(at_least).filter(|learner| !is_among(voters, learner));
         free.min_by_key(|learner| {
             let Observed { id, priority, profile, .. } = learner;
             let (is_new, uptime) = (!self.is_proven(profile), profile.uptime);
@@ -167,7 +172,7 @@ impl Roles {
             mutate!(age, NewestGetsTheVote => (!is_new, Duration::MAX - uptime));
             let crowd = zones::count(voters.iter().copied(), profile);
             mutate!(crowd, SuccessorIgnoresZones => 0);
-            (age.0, crowd, Reverse(*priority), Reverse(age.1), id)
+            (age.0, crowd, Reverse(*priority), learner.health, Reverse(age.1), id)
         })
     }
 
@@ -183,6 +188,9 @@ impl Roles {
         let mut promoted: Vec<&str> = Vec::new();
         for _ in 0..self.voters.saturating_sub(next.len()).max(failed.len()) {
             let Some(successor) = self.best_successor(&next) else { break };
+            if successor.health == Health::Lagging {
+                return None;
+            }
             promoted.push(successor.id.as_str());
             next.push(successor);
         }

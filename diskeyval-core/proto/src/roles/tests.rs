@@ -8,12 +8,18 @@ fn profile(marks: &str) -> Profile {
 }
 
 /// Capitals are voters, and the first one leads. After the id, a digit is the zone, `*` is new, `^` has priority, `?` is silent, `#` is
-/// unfit, `~` is catching up, `-` is absent, `.` is ending, `,` has just begun to end, and `!` is leaving. Newcomers follow a `|`.
+/// unfit, `<` lags, `~` is catching up, `-` is absent, `.` is ending, `,` has just begun to end, and `!` is leaving. Newcomers follow a `|`.
 fn roles(text: &str) -> Roles {
     let (members, newcomers) = text.split_once('|').unwrap_or((text, ""));
     let observed = |(place, word): (usize, &str)| {
         let (id, marks) = word.split_at(1);
-        let healths = [('?', Health::Silent), ('#', Health::Unfit), ('~', Health::Near), ('-', Health::Near)];
+        let healths = [
+            ('<', Health::Lagging),
+            ('?', Health::Silent),
+            ('#', Health::Unfit),
+            ('~', Health::Near),
+            ('-', Health::Near),
+        ];
         let departures = [('.', Departure::End), (',', Departure::End), ('!', Departure::Leave)];
         Observed {
             id: NodeId::new(id).expect("a letter"),
@@ -84,6 +90,12 @@ fn successors_are_ranked_by_proof_then_zone_then_priority() {
         ("A B C? d e^", "replaces the voter C (it is silent) by e"),
         ("A1 B2. C3. d2 e2 f3", "replaces the voter B (it is ending), C (it is ending) by d, f"),
     ]);
+}
+
+#[test]
+fn the_leader_waits_for_a_better_successor_that_lags_for_a_moment() {
+    let by_d = "replaces the voter C (it is ending) by d";
+    check(&[("A B C! d* e<", ""), ("A1 B2 C3! d1 e3<", ""), ("A B C! d e<", by_d), ("A B C! d* e~", by_d)]);
 }
 
 #[test]

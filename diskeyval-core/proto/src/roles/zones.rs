@@ -48,7 +48,9 @@ impl Roles {
         }
         let (former, crowd) = self.most_crowded()?;
         let mut next: Vec<&Observed> = self.present_voters().filter(|voter| voter.id != former.id).collect();
-        let successor = self.best_successor(&next).filter(|learner| self.is_proven(&learner.profile))?;
+        let successor = self
+            .best_successor(&next)
+            .filter(|learner| is_steady(learner) && self.is_proven(&learner.profile))?;
         let zone = successor.profile.zone.as_ref()?;
         let improves = count(self.present_voters(), &successor.profile) + 1 < crowd;
         if !improves && !is(Mutant::VotesFlap) || is(Mutant::VotesStayInOneZone) {

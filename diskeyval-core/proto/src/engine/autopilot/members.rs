@@ -40,6 +40,8 @@ pub(super) struct Observations {
 #[derive(Clone, Copy, Debug, Hash)]
 struct Signs {
     heard_at: Instant,
+    /// When it last could have voted.
+    ready_at: Option<Instant>,
     /// When it last had room, and had either stored something or nothing to store.
     worked_at: Instant,
     /// What it has stored of the log, and of a snapshot.
@@ -137,9 +139,12 @@ impl Engine {
                     progress.map_or_else(Default::default, |it| (it.last_contact, (it.matched, it.received)))
                 }
             };
-            let new = Signs { heard_at: now, worked_at: now, stored };
+            let new = Signs { heard_at: now, ready_at: None, worked_at: now, stored };
             let signs = seen.members.entry(seat.id.clone()).or_insert(new);
             signs.heard_at = contact.map_or(signs.heard_at, |contact| contact.max(signs.heard_at));
+            if self.raft.is_ready_to_vote(seat) {
+                signs.ready_at = Some(signs.heard_at);
+            }
             let has_moved = core::mem::replace(&mut signs.stored, stored) != stored || stored.0 >= last;
             // The time of an absence is not the fault of a disk. A member that cannot store the term sends only pings.
             let is_away = seat.id != self.own.id && !self.transport.is_linked(&seat.id);
@@ -165,6 +170,11 @@ impl Engine {
             Health::Away
         } else if silence < self.settings.election_timeout && self.raft.is_ready_to_vote(seat) {
             Health::Ready
+        } else if signs
+            .and_then(|signs| signs.ready_at)
+            .is_some_and(|at| self.now.since(at) < self.settings.election_timeout)
+        {
+            Health::Lagging
         } else {
             Health::Near
         };
