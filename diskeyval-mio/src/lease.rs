@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use diskeyval_core::{Error, Expiry, LeaseId, host};
-use diskeyval_host::wait;
+use diskeyval_core::{Error, Expiry, LeaseId, Op, host};
+use diskeyval_host::{Fence, Transaction, wait};
 
 use crate::store::{KeepsClient, Store};
 
@@ -80,17 +80,46 @@ impl From<&Lease> for Expiry {
 pub struct Lock {
     lease: Lease,
     token: u64,
+    fence: Fence,
 }
 
 impl Lock {
     pub(crate) fn new<K>(taken: host::Lock, store: &Store<K>) -> Lock {
+        let fence = Fence::from(&taken);
         let (lease, token) = taken.into_parts();
-        Lock { lease: Lease::new(lease, store), token }
+        Lock { lease: Lease::new(lease, store), token, fence }
     }
 
     /// Returns the fencing token. Each later holder of the lock has a higher one.
     pub fn token(&self) -> u64 {
         self.token
+    }
+
+    /// Returns the operation that lets a batch apply only while this process holds the lock. Put it first.
+    ///
+    /// The cluster checks it with the write, so a former holder cannot change the store, however long it was paused.
+    ///
+    /// ```no_run
+    /// # use diskeyval_mio::{Error, Lock, Node, Op};
+    /// # fn example(node: &Node, lock: Lock) -> Result<(), Error> {
+    /// if !node.batch([lock.check(), Op::set("report", "done")])?.applied {
+    ///     println!("the lock is lost, and nothing was written");
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    #[must_use = "only a batch checks it"]
+    #[doc(alias = "IsOwner")]
+    pub fn check(&self) -> Op {
+        self.fence.check()
+    }
+
+    /// Lets a transaction commit only while this process holds the lock.
+    ///
+    /// # Errors
+    /// [`Refusal::LeaseEnded`](crate::Refusal::LeaseEnded) if the lock is lost, or as [`Transaction::get`]. Pass it on with `?`.
+    pub fn check_in(&self, transaction: &mut Transaction) -> Result<(), Error> {
+        self.fence.check_in(transaction)
     }
 
     /// Returns the lease of the lock. Keys that are set with it are deleted when the lock is released or lost.

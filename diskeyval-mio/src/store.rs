@@ -4,6 +4,7 @@ mod any;
 mod batches;
 mod expiry;
 mod ranges;
+mod service;
 mod tls;
 mod transactions;
 

@@ -4,7 +4,9 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
-use diskeyval_host::{Commit, Deleted, Encoding, Swap, Transaction, TypedPage, TypedUpdate, Watch, wait};
+use diskeyval_host::{
+    Codec, Commit, Deleted, Encoding, Swap, Transaction, TypedPage, TypedUpdate, Watch, wait,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -25,7 +27,7 @@ use crate::watcher::Watcher;
 /// depth, which can overflow the stack.
 pub struct Typed<'n, T> {
     node: Node,
-    encoding: Encoding,
+    codec: Codec<T>,
     values: PhantomData<Marker<'n, T>>,
 }
 
@@ -34,7 +36,7 @@ type Marker<'n, T> = (&'n (), fn(&T) -> T);
 
 impl<T> Clone for Typed<'_, T> {
     fn clone(&self) -> Self {
-        Typed { node: self.node.clone(), encoding: self.encoding, values: PhantomData }
+        Typed { node: self.node.clone(), codec: self.codec.clone(), values: PhantomData }
     }
 }
 
@@ -46,7 +48,13 @@ impl<T> fmt::Debug for Typed<'_, T> {
 
 impl<T> Typed<'_, T> {
     pub(crate) fn new(node: Node, encoding: Encoding) -> Self {
-        Typed { node, encoding, values: PhantomData }
+        Typed { node, codec: encoding.into(), values: PhantomData }
+    }
+
+    /// Returns a handle whose writes give their keys this expiry, as [`Node::with_expiry`] does.
+    #[must_use]
+    pub fn with_expiry(&self, expiry: impl Into<Expiry>) -> Self {
+        Typed { node: self.node.with_expiry(expiry), ..self.clone() }
     }
 
     /// Removes a key, as [`Node::delete`] does.
@@ -80,32 +88,50 @@ impl<T: Serialize> Typed<'_, T> {
     /// # Errors
     /// [`Refusal::Codec`](crate::Refusal::Codec) if the value cannot be serialized.
     pub fn set_op(&self, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
-        Ok(Op::set(key, self.encoding.encode(value)?))
+        self.codec.set_op(&self.node.handle, key, value)
     }
 
-    /// Sets the value of a key in a [transaction](Node::transaction).
+    /// Sets the value of a key in a [transaction](Node::transaction). Like [`set`](Typed::set), this **removes its TTL**;
+    /// [`set_in_with`](Typed::set_in_with) can keep it.
     ///
     /// # Errors
     /// As [`set_op`](Typed::set_op).
     pub fn set_in(&self, transaction: &mut Transaction, key: impl IntoBytes, value: &T) -> Result<(), Error> {
-        transaction.set(key, self.encoding.encode(value)?);
+        self.codec.set_in(&self.node.handle, transaction, key, value)
+    }
+
+    /// Sets the value of a key in a transaction, and lets the key expire. With [`Expiry::Keep`], it expires when it would have.
+    ///
+    /// # Errors
+    /// As [`set_op`](Typed::set_op).
+    pub fn set_in_with(
+        &self,
+        transaction: &mut Transaction,
+        key: impl IntoBytes,
+        value: &T,
+        expiry: impl Into<Expiry>,
+    ) -> Result<(), Error> {
+        transaction.set_with(key, self.codec.encode(value)?, expiry);
         Ok(())
     }
 
-    /// Returns the condition that a key has this value, for [`Op::check`] and [`Op::only_if`]. The serialized values are compared.
+    /// Returns the condition that a key has this value, for [`Op::check`] and [`Op::only_if`].
+    ///
+    /// A batch compares bytes, so a value that another version of `T` has written does not match. [`Expect::Revision`] always works.
     ///
     /// # Errors
     /// As [`set_op`](Typed::set_op).
     pub fn expect_value(&self, value: &T) -> Result<Expect, Error> {
-        self.encoding.encode(value).map(Expect::Value)
+        self.codec.encode(value).map(Expect::Value)
     }
 
-    /// Deletes a key if its present value is `expect`, as [`Node::compare_and_delete`] does. The serialized values are compared.
+    /// Deletes a key if its present value is `expect`, as [`Node::compare_and_delete`] does. Values are compared as by
+    /// [`compare_and_set`](Typed::compare_and_set).
     ///
     /// # Errors
     /// As [`Node::batch`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
     pub fn compare_and_delete(&self, key: impl IntoBytes, expect: &T) -> Result<Swap, Error> {
-        self.node.compare_and_delete(key, self.expect_value(expect)?)
+        wait(self.codec.swap(&self.node.handle, key.into_bytes(), self.expect_value(expect)?, None))
     }
 
     /// Sets the value of a key, as [`Node::set`] does.
@@ -113,7 +139,7 @@ impl<T: Serialize> Typed<'_, T> {
     /// # Errors
     /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
     pub fn set(&self, key: impl IntoBytes, value: &T) -> Result<Commit, Error> {
-        self.node.set(key, self.encoding.encode(value)?)
+        self.node.set(key, self.codec.encode(value)?)
     }
 
     /// Sets the value of a key, and lets the key expire, as [`Node::set_with`] does.
@@ -126,14 +152,15 @@ impl<T: Serialize> Typed<'_, T> {
         value: &T,
         expiry: impl Into<Expiry>,
     ) -> Result<Commit, Error> {
-        self.node.set_with(key, self.encoding.encode(value)?, expiry)
+        self.node.set_with(key, self.codec.encode(value)?, expiry)
     }
 
     /// Sets the value of a key if its present value is `expect`, or if there is no such key and `expect` is `None`.
     /// Otherwise it works as [`Node::compare_and_set`].
     ///
-    /// The serialized values are compared. Types that are not always serialized alike, such as `HashMap`, may not
-    /// match: compare revisions with [`compare_and_set_with`](Typed::compare_and_set_with) instead.
+    /// A value that was read **through this handle or a clone** matches, even if another version of `T` has written it. That costs a
+    /// second write. A `HashSet`, and with postcard a `HashMap`, has no fixed order and may not match: compare revisions with
+    /// [`compare_and_set_with`](Typed::compare_and_set_with) instead.
     ///
     /// # Errors
     /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
@@ -142,7 +169,7 @@ impl<T: Serialize> Typed<'_, T> {
             Some(expected) => self.expect_value(expected)?,
             None => Expect::Absent,
         };
-        self.node.compare_and_set(key, expect, self.encoding.encode(value)?)
+        self.compare_and_set_with(key, expect, value)
     }
 
     /// Sets the value of a key if the key is as `expect` says, as [`Node::compare_and_set`] does. With
@@ -156,7 +183,7 @@ impl<T: Serialize> Typed<'_, T> {
         expect: Expect,
         value: &T,
     ) -> Result<Swap, Error> {
-        self.node.compare_and_set(key, expect, self.encoding.encode(value)?)
+        wait(self.codec.swap(&self.node.handle, key.into_bytes(), expect, Some(self.codec.encode(value)?)))
     }
 }
 
@@ -167,7 +194,7 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     /// As [`Node::update`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized or the stored bytes are
     /// not a `T`.
     pub fn update(&self, key: impl IntoBytes, change: impl FnMut(Option<T>) -> T) -> Result<Commit, Error> {
-        wait(self.node.handle.update_typed(key, self.encoding, change))
+        wait(self.node.handle.update_typed(key, self.codec.reading(), change))
     }
 
     /// Replaces the value of a key, unless `change` refuses, as [`Node::try_update`] does.
@@ -179,7 +206,7 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
         key: impl IntoBytes,
         change: impl FnMut(Option<T>) -> Result<(T, R), E>,
     ) -> Result<R, E> {
-        wait(self.node.handle.try_update_typed(key, self.encoding, change))
+        wait(self.node.handle.try_update_typed(key, self.codec.reading(), change))
     }
 }
 
@@ -199,7 +226,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Typed<'_, T> {
     /// # Errors
     /// As [`Node::get`].
     pub fn mirror(&self, prefix: impl IntoBytes) -> Result<Mirror<T>, Error> {
-        wait(self.node.handle.mirror_typed(prefix, self.encoding))
+        wait(self.node.handle.mirror_typed(prefix, self.codec.reading()))
             .map(|mirror| Mirror::new(mirror, &self.node))
     }
 }
@@ -224,7 +251,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # Errors
     /// As [`Transaction::get`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
     pub fn get_in(&self, transaction: &mut Transaction, key: impl IntoBytes) -> Result<Option<T>, Error> {
-        self.encoding.get_in(transaction, key)
+        self.codec.reading().get_in(transaction, key)
     }
 
     /// Returns the value of a key, and changes when the key expires, as [`Node::get_and_expire`] does.
@@ -234,7 +261,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     pub fn get_and_expire(&self, key: impl IntoBytes, expiry: impl Into<Expiry>) -> Result<Option<T>, Error> {
         let key = key.into_bytes();
         let found = self.node.get_and_expire(key.clone(), expiry)?;
-        found.map(|found| Ok(self.encoding.decode(&key, &found)?.value)).transpose()
+        found.map(|found| Ok(self.codec.reading().decode(&key, &found)?.value)).transpose()
     }
 
     /// Returns the value of a key, as [`Node::get`] does.
@@ -261,7 +288,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     pub fn get_versioned(&self, key: impl IntoBytes, read: Read) -> Result<Option<Versioned<T>>, Error> {
         let key = key.into_bytes();
         let found = self.node.get_with(key.clone(), read)?;
-        found.map(|found| self.encoding.decode(&key, &found)).transpose()
+        found.map(|found| self.codec.reading().decode(&key, &found)).transpose()
     }
 
     /// Returns the keys of a range, one page at a time, as [`Node::scan`] does. All pages have the same revision.
@@ -294,7 +321,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// As [`Node::scan`]. If a value is not a `T`, its place has a [`Refusal::Codec`](crate::Refusal::Codec), and the others are
     /// returned.
     pub fn scan(&self, scan: impl Into<Scan>, read: Read) -> Result<TypedPage<T>, Error> {
-        Ok(self.encoding.page(self.node.scan(scan, read)?))
+        Ok(self.codec.reading().page(self.node.scan(scan, read)?))
     }
 
     /// Reports every update of a range of keys, each once and in order, as [`Node::watch`] does.
@@ -322,7 +349,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// continues.
     pub fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher<TypedUpdate<T>>, Error> {
         wait(self.node.handle.watch(watch))
-            .map(|watcher| Watcher::new(watcher, self.encoding.of_updates(), &self.node))
+            .map(|watcher| Watcher::new(watcher, self.codec.reading().of_updates(), &self.node))
     }
 
     /// Reports the present keys with a prefix, then every update of them, as [`Node::watch_prefix`] does. To keep a copy,
@@ -332,6 +359,6 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// As [`watch`](Typed::watch).
     pub fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher<TypedUpdate<T>>, Error> {
         wait(self.node.handle.watch_prefix(prefix))
-            .map(|watcher| Watcher::new(watcher, self.encoding.of_updates(), &self.node))
+            .map(|watcher| Watcher::new(watcher, self.codec.reading().of_updates(), &self.node))
     }
 }

@@ -60,7 +60,7 @@ impl<K> Store<K> {
     #[doc(alias = "graceful_shutdown")]
     pub fn end_on_signals(&self) -> Result<SignalGuard, StartError> {
         if !self.inner.is_own {
-            return Ok(SignalGuard(diskeyval_host::SignalGuard::simulated()));
+            return Ok(SignalGuard(diskeyval_host::SignalGuard::simulated(self.handle.link())));
         }
         diskeyval_host::SignalGuard::new(self.handle.link()).map(SignalGuard)
     }

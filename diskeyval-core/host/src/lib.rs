@@ -16,16 +16,16 @@ pub mod simulation;
 mod sync;
 
 pub use api::handle::{
-    Blocking, Campaign, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView, NodeInfo,
-    Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription, Transaction, Watcher,
-    wait, within, without_waiting,
+    Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView,
+    NodeInfo, Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription,
+    Transaction, Watcher, wait, within, without_waiting,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
 pub use api::results::{Added, Commit, Deleted, Swap, decode, decode_found, encode};
 pub use api::signals::SignalGuard;
 pub use api::store_config::StoreConfig;
-pub use api::typed::{Encoding, TypedPage, TypedUpdate};
+pub use api::typed::{Codec, Encoding, TypedPage, TypedUpdate};
 pub use api::watch::{Watch, WatchEvent, WatchState};
 #[cfg(feature = "dev-certs")]
 pub use dev::certs;

@@ -7,11 +7,13 @@
 
 mod context;
 mod driver;
+mod system;
 mod timers;
 
 pub use context::{Call, Context, LocalRead};
 pub use diskeyval_proto::internal::{HANDOVER_LIMIT, node_of_superblock};
 pub use driver::{Asked, Driver, Output};
+pub use system::{Signalled, System};
 
 use crate::Handle;
 

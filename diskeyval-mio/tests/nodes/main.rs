@@ -24,5 +24,6 @@ mod redis;
 mod released;
 mod restore;
 mod rotation;
+mod service_calls;
 mod signals;
 mod transcripts;

@@ -5,7 +5,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use diskeyval_core::{Error, Expiry, IntoBytes, Versioned, host};
-use diskeyval_host::{Commit, Holder};
+use diskeyval_host::{Added, Commit, Holder};
 use futures_lite::Stream;
 
 use super::{Node, Store};
@@ -13,6 +13,37 @@ use crate::holder::HolderWatcher;
 use crate::lease::{Lease, Lock};
 
 impl<K> Store<K> {
+    /// Returns a handle whose writes give their keys this expiry: a TTL, a lease, [`Expiry::Keep`] or [`Expiry::Never`].
+    ///
+    /// It applies to `set`, `add`, `compare_and_set`, `update` and `try_update`, to `set` in transactions, and to the typed handles that
+    /// are made from it. Calls that name an expiry, batches and `submit` stay as they are.
+    ///
+    /// ```no_run
+    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
+    /// let carts = node.with_expiry(std::time::Duration::from_secs(1800)).typed_json::<u32>();
+    /// carts.update("cart/7", |items| items.unwrap_or(0) + 1).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    #[must_use]
+    #[doc(alias = "keepttl")]
+    pub fn with_expiry(&self, expiry: impl Into<Expiry>) -> Store<K> {
+        Store { handle: self.handle.with_expiry(expiry), ..self.clone() }
+    }
+
+    /// Adds a number to a counter, as [`add`](Store::add) does. If that creates the counter, it expires after `ttl`; later additions do
+    /// not prolong it. That is a rate limit with a fixed window.
+    ///
+    /// # Errors
+    /// As [`batch`](Store::batch).
+    ///
+    /// # Cancellation
+    /// As [`set`](Store::set).
+    #[doc(alias = "rate_limit")]
+    pub async fn add_expiring(&self, key: impl IntoBytes, by: i64, ttl: Duration) -> Result<Added, Error> {
+        self.handle.add_expiring(key, by, ttl).await
+    }
+
     /// Sets the value of a key, and lets the key expire.
     ///
     /// ```no_run

@@ -21,6 +21,7 @@ mod pending;
 mod predecessor;
 mod published;
 mod ranges;
+mod service;
 mod subscription;
 #[cfg(test)]
 mod tests;
@@ -41,7 +42,7 @@ use diskeyval_proto::internal::RequestExt;
 pub use block_on::{Blocking, wait, without_waiting};
 pub use holders::{Holder, HolderWatcher};
 use key_watches::KeyWatches;
-pub use leases::{Lease, Lock};
+pub use leases::{Fence, Lease, Lock};
 pub use locks::Campaign;
 pub use mirror::{Mirror, MirrorView};
 #[cfg(feature = "inspect")]
@@ -56,7 +57,7 @@ pub use watcher::Watcher;
 use crate::sync::lock;
 use crate::{FlightHandle, Inbox, InboxMessage, NodeState, Renewal, StopReason, TimeSource};
 use diskeyval_proto::record::FlightRecording;
-use diskeyval_proto::{Answer, Config, Instant, Limits, NodeId, Peer, Read, Request, explain};
+use diskeyval_proto::{Answer, Config, Expiry, Instant, Limits, NodeId, Peer, Read, Request, explain};
 
 /// Returns a function that extracts the result of a request from its answer, and may convert the result.
 macro_rules! answered {
@@ -121,9 +122,9 @@ pub struct Link {
     key_watches: KeyWatches,
     update_queues: UpdateQueues,
     flight: Option<FlightHandle>,
-    /// In a simulation, the reads that needed no message.
+    /// What stands for the operating system in a simulation.
     #[cfg(feature = "inspect")]
-    read_log: Option<Mutex<Vec<crate::simulation::LocalRead>>>,
+    simulated: Option<Mutex<crate::simulation::System>>,
 }
 
 /// The facts about a node or client that do not change while it runs.
@@ -184,7 +185,7 @@ impl Link {
             update_queues: UpdateQueues::default(),
             flight: None,
             #[cfg(feature = "inspect")]
-            read_log: None,
+            simulated: None,
         }
     }
 
@@ -235,12 +236,12 @@ impl Link {
 
 #[cfg(feature = "inspect")]
 impl Link {
-    pub(crate) fn with_read_log(self) -> Link {
-        Link { read_log: Some(Mutex::default()), ..self }
+    pub(crate) fn in_simulation(self) -> Link {
+        Link { simulated: Some(Mutex::default()), ..self }
     }
 
-    pub(crate) fn take_read_log(&self) -> Vec<crate::simulation::LocalRead> {
-        self.read_log.as_ref().map(|log| std::mem::take(&mut *lock(log))).unwrap_or_default()
+    pub(crate) fn simulated(&self) -> Option<std::sync::MutexGuard<'_, crate::simulation::System>> {
+        self.simulated.as_ref().map(lock)
     }
 
     pub(crate) fn held_leases(&self) -> Vec<u64> {
@@ -261,12 +262,14 @@ pub struct Handle {
     budget: Duration,
     /// Whether the program has chosen the time limit for this handle. Otherwise `budget` is the default for reads and writes.
     is_explicit: bool,
+    /// What writes do to the expiry of their keys, if the program has chosen that.
+    pub(super) expiry: Option<Expiry>,
 }
 
 impl Handle {
     /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership changes may take longer.
     pub fn new(link: Arc<Link>, budget: Duration) -> Handle {
-        Handle { link, budget, is_explicit: false }
+        Handle { link, budget, is_explicit: false, expiry: None }
     }
 
     /// Returns the flight recording, also after the node has ended; `None` if the node has no flight recorder.
@@ -277,7 +280,13 @@ impl Handle {
     /// Returns a handle with another time limit for all requests.
     #[must_use]
     pub fn with_timeout(&self, budget: Duration) -> Handle {
-        Handle { link: self.link.clone(), budget, is_explicit: true }
+        Handle { budget, is_explicit: true, ..self.clone() }
+    }
+
+    /// Returns a handle whose writes give their keys this expiry, unless they name one.
+    #[must_use]
+    pub fn with_expiry(&self, expiry: impl Into<Expiry>) -> Handle {
+        Handle { expiry: Some(expiry.into()), ..self.clone() }
     }
 
     /// Returns a handle with a time limit of at least `needed`, unless the program has chosen a time limit.
@@ -286,12 +295,12 @@ impl Handle {
     }
 
     /// Returns a handle whose next request ends at this time at the latest. The requests of one call share its time limit this way.
-    fn until(&self, end: Instant) -> Handle {
+    pub(super) fn until(&self, end: Instant) -> Handle {
         self.with_timeout(end.since(self.now()))
     }
 
     /// Returns when a call that begins now has to end.
-    fn deadline(&self) -> Instant {
+    pub(super) fn deadline(&self) -> Instant {
         self.now() + self.budget
     }
 
@@ -311,10 +320,9 @@ impl Handle {
             && let Some(found) = self.link.inbox.local_reads.get(key, *freshness, || self.now())
         {
             #[cfg(feature = "inspect")]
-            self.link
-                .read_log
-                .iter()
-                .for_each(|log| lock(log).push((key.clone(), *freshness, found.clone())));
+            if let Some(mut system) = self.link.simulated() {
+                system.local_reads.push((key.clone(), *freshness, found.clone()));
+            }
             return Pending::ready(Answer::Read(Ok(found)), read);
         }
         if block_on::must_not_wait()

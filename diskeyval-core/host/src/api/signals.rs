@@ -43,7 +43,10 @@ enum EndedBy {
 
 /// Keeps a thread from going on after a signal before its node has ended. The adapters document it.
 #[derive(Debug)]
-pub struct SignalGuard(Option<Weak<Link>>);
+pub struct SignalGuard {
+    link: Weak<Link>,
+    is_simulated: bool,
+}
 
 impl SignalGuard {
     /// Ends a node at the first signal. Installs the handlers unless that was done before.
@@ -58,18 +61,27 @@ impl SignalGuard {
         }
         state.links.retain(|link| link.strong_count() > 0);
         state.links.push(Arc::downgrade(link));
-        Ok(SignalGuard(Some(Arc::downgrade(link))))
+        Ok(SignalGuard { link: Arc::downgrade(link), is_simulated: false })
     }
 
-    /// Returns the guard of a simulated node, which gets no signals.
-    pub fn simulated() -> SignalGuard {
-        SignalGuard(None)
+    /// Returns the guard of a node that something else drives. It gets signals only from the simulator.
+    pub fn simulated(link: &Arc<Link>) -> SignalGuard {
+        #[cfg(feature = "inspect")]
+        link.simulated().into_iter().for_each(|mut system| system.has_signal_handler = true);
+        SignalGuard { link: Arc::downgrade(link), is_simulated: true }
     }
 
     /// Completes at the first signal. If the future exists at that time, the program has to end its nodes and the process.
     pub fn wait(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
-        let waiter = self.0.is_some().then(Waiter::new);
+        let waiter = (!self.is_simulated).then(Waiter::new);
+        #[cfg(feature = "inspect")]
+        let simulated =
+            self.link.upgrade().and_then(|link| Some((link.simulated()?.wait_for_signal(), link.clone())));
         async move {
+            #[cfg(feature = "inspect")]
+            if let Some((_waiter, link)) = simulated {
+                return link.published.wait(|_| link.simulated()?.has_signal.then_some(())).await;
+            }
             let Some(_waiter) = waiter else { return std::future::pending().await };
             loop {
                 let received = RECEIVED.listen();
@@ -84,11 +96,13 @@ impl SignalGuard {
 
 impl Drop for SignalGuard {
     fn drop(&mut self) {
-        let Some(link) = &self.0 else { return };
+        if self.is_simulated {
+            return;
+        }
         let ended_by = lock(&STATE).ended_by;
         match ended_by {
             None => {}
-            Some(EndedBy::Program) => end_all(link.upgrade().as_slice()),
+            Some(EndedBy::Program) => end_all(self.link.upgrade().as_slice()),
             // If `main` returned, the process would end in the middle of the handover.
             Some(EndedBy::Library) => loop {
                 thread::park();

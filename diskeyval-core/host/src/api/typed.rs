@@ -1,5 +1,8 @@
 //! Values of a Rust type: their encodings, and pages of scans and updates of watches with them.
 
+mod codec;
+mod readable;
+
 use std::any::type_name;
 
 use bytes::Bytes;
@@ -9,6 +12,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::api::results::{decode, encode};
+pub use codec::Codec;
 
 /// How values of a Rust type are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,14 +28,29 @@ impl Encoding {
     /// Serializes a value.
     ///
     /// # Errors
-    /// [`Refusal::Codec`] if the value cannot be serialized.
+    /// [`Refusal::Codec`] if the value cannot be serialized, or could not be read again.
     pub fn encode<T: Serialize>(self, value: &T) -> Result<Bytes, Error> {
-        match self {
-            Encoding::Postcard => encode(value),
-            Encoding::Json => serde_json::to_vec(value)
-                .map(Bytes::from)
-                .map_err(|error| Refusal::Codec { why: error.to_string() }.into()),
+        let refuse = |why: String| Error::from(Refusal::Codec { why });
+        let bytes = match self {
+            Encoding::Postcard => encode(value)?,
+            Encoding::Json => serde_json::to_vec(value).map_err(|error| refuse(error.to_string()))?.into(),
+        };
+        readable::check(self, value).map_err(|why| refuse(why.into()))?;
+        Ok(bytes)
+    }
+
+    /// Serializes a value, and makes sure that a decoder takes it.
+    pub(crate) fn encode_for<T: Serialize>(self, decode: Decoder<T>, value: &T) -> Result<Bytes, Error> {
+        let stored = Versioned { value: self.encode(value)?, revision: 0 };
+        if decode(b"", &stored).is_ok() {
+            return Ok(stored.value);
         }
+        let remedy = match self {
+            Encoding::Postcard => "use `typed_json` for types with `untagged`, `tag` or `serde_json::Value`",
+            Encoding::Json => "give each field that is skipped `#[serde(default)]`",
+        };
+        Err(Refusal::Codec { why: format!("this {} could not be read again: {remedy}", type_name::<T>()) }
+            .into())
     }
 
     /// Deserializes the value of a key, and keeps its revision.

@@ -1,15 +1,16 @@
 //! What the tasks of a simulated process use: a handle, a clock and timers.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::{Instant, Limits, Read, Request, Ticket, Versioned};
 
 use super::timers::{Simulated, Timers};
+use super::{Signalled, System};
 use crate::api::handle::{DropWatch, reset_yields};
-use crate::{Handle, InboxMessage, Link, NodeInfo, TimeSource};
+use crate::{Answered, Handle, InboxMessage, Link, NodeInfo, Promise, TimeSource};
 
 /// The handle, the clock and the timers of one process.
 #[derive(Clone)]
@@ -48,7 +49,7 @@ impl Context {
         let (time, timers) = (Arc::<AtomicU64>::default(), Timers::default());
         let runtime = Simulated { clock: TimeSource::Simulated(time.clone()), timers: timers.clone() };
         // The simulator looks into the inbox.
-        let link = Link::new(about, limits, None, runtime, || ()).with_read_log();
+        let link = Link::new(about, limits, None, runtime, || ()).in_simulation();
         Context { handle: Handle::new(Arc::new(link), budget), time, timers, is_woken: Arc::default() }
     }
 
@@ -61,6 +62,29 @@ impl Context {
         TimeSource::Simulated(self.time.clone())
     }
 
+    /// Returns the operating system of the process.
+    pub fn system(&self) -> MutexGuard<'_, System> {
+        self.handle.link().simulated().expect("the link is simulated")
+    }
+
+    /// Sends SIGTERM to the process.
+    pub fn signal(&self) -> Signalled {
+        let signalled = self.system().signal();
+        if signalled == Signalled::Program {
+            self.handle.link().published.change(|_| true);
+        }
+        signalled
+    }
+
+    /// Gives an answer to its task, now or after a delay.
+    pub(super) fn deliver(&self, (promise, answer): Answered<Promise>) {
+        let delay = self.system().draw_delay();
+        let Some(delay) = delay.filter(|_| promise.is_awaited()) else { return promise.keep(answer) };
+        self.system().delayed.push((self.handle.now() + delay, (promise, answer)));
+        // The process has to set its timer.
+        self.is_woken.store(true, Ordering::Relaxed);
+    }
+
     /// Sets the clock.
     pub fn set_time(&self, now: Instant) {
         self.time.store(now.as_nanos(), Ordering::Relaxed);
@@ -70,12 +94,15 @@ impl Context {
     pub fn fire_timers(&self) {
         // A run must not depend on what its thread has run before.
         reset_yields();
-        self.timers.wake(self.handle.now());
+        let now = self.handle.now();
+        self.timers.wake(now);
+        let due: Vec<_> = self.system().delayed.extract_if(.., |(at, _)| *at <= now).collect();
+        due.into_iter().for_each(|(_, (promise, answer))| promise.keep(answer));
     }
 
     /// Returns when the first timer ends.
     pub fn next_timer(&self) -> Option<Instant> {
-        self.timers.first()
+        self.system().delayed.iter().map(|(at, _)| *at).chain(self.timers.first()).min()
     }
 
     /// Returns the flag that the wakers of tasks set.
@@ -124,7 +151,7 @@ impl Context {
 
     /// Takes the reads that were answered without the driver.
     pub fn local_reads(&self) -> Vec<LocalRead> {
-        self.handle.link().take_read_log()
+        std::mem::take(&mut self.system().local_reads)
     }
 
     /// Returns the numbers of the valid leases that the program has, by themselves or with a lock.

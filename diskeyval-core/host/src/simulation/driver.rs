@@ -147,7 +147,16 @@ impl Driver {
         assert!(!self.has_ended, "a node that has ended takes no turn");
         let Output { effects, answers, events, leases, tape, end } = output;
         let (link, waiting) = (&**self.context.handle().link(), &mut self.waiting);
-        let mut adapter = Buffers { link, inputs, flushed: effects.len(), effects, waiting, answers, events };
+        let mut adapter = Buffers {
+            context: &self.context,
+            link,
+            inputs,
+            flushed: effects.len(),
+            effects,
+            waiting,
+            answers,
+            events,
+        };
         *end = self.turns.observed_turn(&mut adapter, &mut Tape { leases, tape });
         if let Some(end) = end {
             self.has_ended = true;
@@ -209,6 +218,7 @@ impl Hash for Driver {
 
 /// The adapter during a turn.
 struct Buffers<'t> {
+    context: &'t Context,
     link: &'t Link,
     inputs: &'t mut Vec<Input>,
     effects: &'t mut Vec<Effect>,
@@ -276,7 +286,7 @@ impl Adapter for Buffers<'_> {
         for (promise, answer) in answers.drain(..) {
             let asked = promise.ticket().and_then(|ticket| self.waiting.remove_entry(&ticket));
             if !promise.is_detached() {
-                promise.keep(answer.clone());
+                self.context.deliver((promise, answer.clone()));
             }
             if let Some((ticket, request)) = asked {
                 self.answers.push((ticket, answer.unwrap_or_else(|why| request.refused(why))));

@@ -223,7 +223,12 @@ impl Op {
     pub fn expires(self, expiry: impl Into<Expiry>) -> Op {
         match self.action {
             Action::Set(..) => self.with_expiry(expiry.into()),
-            _ => Op { mistake: Some("has an expiry, and only `set` takes one"), ..self },
+            _ => Op {
+                mistake: Some(
+                    "has an expiry, and only `set` takes one: add an `expire`, or call `add_expiring`",
+                ),
+                ..self
+            },
         }
     }
 

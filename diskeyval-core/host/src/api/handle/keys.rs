@@ -1,5 +1,7 @@
 //! Calls about single keys, and batches.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use diskeyval_proto::internal::{BatchResultExt, OpExt};
 use diskeyval_proto::{
@@ -23,6 +25,9 @@ impl Handle {
 
     /// Sets the value of a key.
     pub fn set(&self, key: impl IntoBytes, value: impl IntoBytes) -> Pending<Commit> {
+        if let Some(expiry) = self.expiry {
+            return self.set_with(key, value, expiry);
+        }
         let command = Command::set(key, value);
         self.ask(Request::Write(command), answered!(Written, |result: Result<_, _>| result.map(Commit::from)))
     }
@@ -43,8 +48,24 @@ impl Handle {
 
     /// Adds a number to a counter.
     pub fn add(&self, key: impl IntoBytes, by: i64) -> Pending<Added> {
-        let batch = Op::add(key, by).into();
-        self.ask(Request::Batch(batch), answered!(Batched, |result: Batched| result.map(Added::from)))
+        let key = key.into_bytes();
+        let batch = match self.expiry {
+            None | Some(Expiry::Keep) => Op::add(key, by).into(),
+            Some(expiry) => [Op::add(key.clone(), by), Op::expire(key, expiry)].into(),
+        };
+        self.ask(Request::Batch(batch), answered!(Batched, |result| with_lease(result).map(Added::from)))
+    }
+
+    /// Adds a number to a counter. If that creates the counter, it expires after `ttl`.
+    pub fn add_expiring(&self, key: impl IntoBytes, by: i64, ttl: Duration) -> Pending<Added> {
+        let key = key.into_bytes();
+        let create = Op::set(key.clone(), "0").expires(ttl).only_if(Expect::Absent);
+        let batch = Batch::from([create, Op::add(key, by)]).independent();
+        fn of_last(mut result: BatchResult) -> Added {
+            result.results.reverse();
+            result.into()
+        }
+        self.ask(Request::Batch(batch), answered!(Batched, |result: Batched| result.map(of_last)))
     }
 
     /// Returns the value of a counter.
@@ -89,14 +110,16 @@ impl Handle {
         value: impl IntoBytes,
     ) -> Result<Swap, Error> {
         let (key, value) = (key.into_bytes(), value.into_bytes());
-        let set = Op::set(key.clone(), value.clone()).expires(Expiry::Keep).only_if(expect.clone());
+        let set = Op::set(key.clone(), value.clone())
+            .expires(self.expiry.unwrap_or(Expiry::Keep))
+            .only_if(expect.clone());
         let end = self.deadline();
         match self.batch(set).await {
             // Before all members are upgraded to batches, no key expires.
-            Err(Error::Refused(Refusal::NotYet { .. })) => {
+            Err(Error::Refused(Refusal::NotYet { .. })) if self.expiry.is_none() => {
                 self.until(end).submit(Command::compare_and_set(key, expect, value)).await.map(Swap::from)
             }
-            result => result.map(Swap::from),
+            result => with_lease(result).map(Swap::from),
         }
     }
 }
@@ -153,6 +176,15 @@ impl Handle {
 
 fn linearizable(key: impl IntoBytes) -> Request {
     Request::Get { key: key.into_bytes(), read: Read::Linearizable }
+}
+
+/// Turns the result into a refusal if a lease could not take a key.
+pub(super) fn with_lease(result: Batched) -> Batched {
+    match result? {
+        result if result.results.contains(&OpResult::NoSuchLease) => Err(Refusal::LeaseEnded.into()),
+        result if result.results.contains(&OpResult::LeaseFull) => Err(Refusal::LeaseFull.into()),
+        result => Ok(result),
+    }
 }
 
 fn key_found(result: Batched) -> Result<bool, Error> {

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{LockEntry, Mutant, is};
-use diskeyval_proto::{Error, Expiry, LeaseId, OpResult, Refusal, Request};
+use diskeyval_proto::{Error, Expect, Expiry, LeaseId, Op, OpResult, Refusal, Request};
 
 use super::key_watches::KeyWatch;
-use super::{Handle, Pending, answered, lock};
+use super::{Handle, Pending, Transaction, answered, lock};
 use crate::LockPlace;
 use crate::api::lock_queue::queue_prefix;
 
@@ -193,6 +193,16 @@ impl Lock {
         self.token
     }
 
+    /// Returns the operation that lets a batch apply only while this process holds the lock.
+    pub fn check(&self) -> Op {
+        Fence::from(self).check()
+    }
+
+    /// Lets a transaction commit only while this process holds the lock.
+    pub fn check_in(&self, transaction: &mut Transaction) -> Result<(), Error> {
+        Fence::from(self).check_in(transaction)
+    }
+
     /// Returns the lease of the lock.
     pub fn lease(&self) -> &Lease {
         &self.lease
@@ -201,5 +211,31 @@ impl Lock {
     /// Releases the lock, and returns when the next process can have it.
     pub async fn unlock(self) -> Result<(), Error> {
         self.lease.revoke().await
+    }
+}
+
+/// The condition that a lock is held. The holder's key is the first in the queue for as long as it has its revision.
+#[derive(Debug)]
+pub struct Fence {
+    key: Bytes,
+    revision: u64,
+}
+
+impl From<&Lock> for Fence {
+    fn from(lock: &Lock) -> Fence {
+        let QueueKey { key, revision, .. } = lock.lease.key.as_ref().expect("a lock has entered its queue");
+        Fence { key: key.clone(), revision: *revision }
+    }
+}
+
+impl Fence {
+    /// As [`Lock::check`].
+    pub fn check(&self) -> Op {
+        Op::check(self.key.clone(), Expect::Revision(self.revision))
+    }
+
+    /// As [`Lock::check_in`].
+    pub fn check_in(&self, transaction: &mut Transaction) -> Result<(), Error> {
+        transaction.check_lock(&self.key, self.revision)
     }
 }

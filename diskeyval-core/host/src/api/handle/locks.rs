@@ -24,7 +24,7 @@ const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_REQUEUES: u32 = 100;
 
 /// The pause before a candidate tries again.
-const RETRY_PAUSE: Duration = Duration::from_millis(200);
+pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// How long a caller waits for a lock.
 #[derive(Clone, Copy, Default)]
@@ -237,6 +237,6 @@ impl fmt::Debug for Campaign {
     }
 }
 
-fn is_lost_attempt(error: &Error) -> bool {
+pub(super) fn is_lost_attempt(error: &Error) -> bool {
     matches!(error, Error::Unknown(_) | Error::Refused(Refusal::LeaseEnded))
 }

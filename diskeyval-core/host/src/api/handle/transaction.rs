@@ -18,6 +18,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Handle;
+use super::keys::with_lease;
 use super::update_queues::Places;
 use crate::{Commit, Encoding, Swap};
 use state::{Reader, State};
@@ -35,6 +36,8 @@ pub struct Transaction {
     missing: Vec<Bytes>,
     /// Why the changes cannot be committed.
     mistake: Option<Refusal>,
+    /// The expiry of a plain `set`.
+    expiry: Expiry,
 }
 
 impl Transaction {
@@ -52,9 +55,9 @@ impl Transaction {
         Ok(self.accesses.entry(key.clone()).or_default().get(|| self.state.get(&key)))
     }
 
-    /// Sets the value of a key. The key then never expires.
+    /// Sets the value of a key. The key then never expires, unless the handle was made by `with_expiry`.
     pub fn set(&mut self, key: impl IntoBytes, value: impl IntoBytes) {
-        self.set_with(key, value, Expiry::Never);
+        self.set_with(key, value, self.expiry);
     }
 
     /// Sets the value of a key, and lets the key expire. With [`Expiry::Keep`], it expires when it would have.
@@ -72,6 +75,17 @@ impl Transaction {
     /// Removes a key, if it exists.
     pub fn delete(&mut self, key: impl IntoBytes) {
         self.accesses.entry(key.into_bytes()).or_default().change = Some(Change::Deleted);
+    }
+
+    /// Lets the transaction commit only while the key of a lock has this revision.
+    pub(super) fn check_lock(&mut self, key: &Bytes, revision: u64) -> Result<(), Error> {
+        self.get(key.clone())?;
+        if self.accesses.get(key).is_some_and(|access| access.read == Some(Some(revision))) {
+            return Ok(());
+        }
+        // Nothing is written even if the function ignores the error.
+        self.mistake = Some(Refusal::LeaseEnded);
+        Err(Refusal::LeaseEnded.into())
     }
 }
 
@@ -146,7 +160,7 @@ impl Handle {
     ) -> Result<T, E> {
         let change = move |transaction: &mut Transaction, key| {
             let (next, value) = change(encoding.get_in(transaction, key)?)?;
-            Ok::<_, E>((encoding.encode(&next)?, value))
+            Ok::<_, E>((encoding.encode_for(encoding.decoder(), &next)?, value))
         };
         let (value, _) = self.run_on(key.into_bytes(), change).await?;
         Ok(value)
@@ -171,7 +185,7 @@ impl Handle {
         mut change: impl FnMut(Option<T>) -> T,
     ) -> Result<Commit, Error> {
         let change = move |transaction: &mut Transaction, key| {
-            Ok((encoding.encode(&change(encoding.get_in(transaction, key)?))?, ()))
+            Ok((encoding.encode_for(encoding.decoder(), &change(encoding.get_in(transaction, key)?))?, ()))
         };
         self.run_on(key.into_bytes(), change).await.map(|((), revision)| Commit { revision })
     }
@@ -185,7 +199,7 @@ impl Handle {
         let reader = Reader::of_one_key(self, key.clone());
         let body = move |transaction: &mut Transaction| {
             let (next, value) = change(transaction, key.clone())?;
-            transaction.set_with(key.clone(), next, Expiry::Keep);
+            transaction.set_with(key.clone(), next, self.expiry.unwrap_or(Expiry::Keep));
             Ok(value)
         };
         self.run(reader, body).await
@@ -205,7 +219,7 @@ impl Handle {
         loop {
             let is_chained = places.as_ref().is_some_and(Places::has_predecessor);
             let is_final = !is_chained && (reader.is_current() || is(Mutant::StaleResultIsReturned));
-            let attempt = attempt(state, &mut body, is_final)?;
+            let attempt = attempt(state, self.expiry.unwrap_or(Expiry::Never), &mut body, is_final)?;
             let (value, accesses) = match attempt {
                 Attempt::Commit(value, accesses) => (value, accesses),
                 Attempt::Fetch(known, missing) => {
@@ -280,7 +294,7 @@ impl Handle {
         let written = places.send(operations.into(), value, |batch| self.batch(batch)).await;
         let result = match (written, swap) {
             // Before all members are upgraded to batches, no key expires.
-            (Err(Error::Refused(Refusal::NotYet { .. })), Some((key, expect, value)))
+            (Err(Error::Refused(Refusal::NotYet { .. })), Some((key, expect, Expiry::Keep, value)))
                 if !places.has_predecessor() =>
             {
                 let swap = self.until(end).submit(Command::compare_and_set(key, expect, value)).await?;
@@ -289,35 +303,34 @@ impl Handle {
                     _ => Committed::Conflict(None),
                 });
             }
-            (written, _) => written?,
+            (written, _) => with_lease(written)?,
         };
         match result.results.iter().find(|result| !result.is_applied() && **result != OpResult::Skipped) {
             None => Ok(Committed::At(result.revision)),
-            Some(OpResult::NoSuchLease) => Err(Refusal::LeaseEnded.into()),
-            Some(OpResult::LeaseFull) => Err(Refusal::LeaseFull.into()),
             Some(OpResult::Mismatch { actual }) => Ok(Committed::Conflict(*actual)),
             Some(_) => Ok(Committed::Conflict(None)),
         }
     }
 }
 
-/// Returns the key, the condition and the new value, if a commit only replaces the value of one key.
-fn as_swap(accesses: &Accesses) -> Option<(Bytes, Expect, Bytes)> {
+/// Returns the key, the condition, the expiry and the new value, if a commit only replaces the value of one key.
+fn as_swap(accesses: &Accesses) -> Option<(Bytes, Expect, Expiry, Bytes)> {
     let (key, access) = accesses.first_key_value().filter(|_| accesses.len() == 1)?;
-    let Some(Change::Set(value, Expiry::Keep)) = &access.change else { return None };
-    Some((key.clone(), access.expect()?, value.clone()))
+    let Some(Change::Set(value, expiry)) = &access.change else { return None };
+    Some((key.clone(), access.expect()?, *expiry, value.clone()))
 }
 
 /// Calls the function once. If it has missed a key, its result does not count. An error counts only if the state `is_final`.
 fn attempt<T, E: From<Error>>(
     state: State,
+    expiry: Expiry,
     body: &mut impl FnMut(&mut Transaction) -> Result<T, E>,
     is_final: bool,
 ) -> Result<Attempt<T>, E> {
     let mut transaction =
-        Transaction { state, accesses: Accesses::new(), missing: Vec::new(), mistake: None };
+        Transaction { state, accesses: Accesses::new(), missing: Vec::new(), mistake: None, expiry };
     let result = body(&mut transaction);
-    let Transaction { state, accesses, missing, mistake } = transaction;
+    let Transaction { state, accesses, missing, mistake, .. } = transaction;
     match (result, mistake) {
         _ if !missing.is_empty() => Ok(Attempt::Fetch(state, missing)),
         (Ok(value), None) if accesses.values().any(|access| access.change.is_some()) => {

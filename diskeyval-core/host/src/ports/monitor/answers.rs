@@ -17,7 +17,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(1);
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The methods of [`Observe`] as futures, so that the simulator can wait for them, too.
-pub(super) trait Monitored {
+pub(crate) trait Monitored {
     async fn wait_serving(&self, timeout: Duration) -> Result<(), Error>;
     async fn status_within(&self, timeout: Duration) -> Option<Result<Status, Error>>;
     fn metrics(&self) -> Metrics;
@@ -45,7 +45,6 @@ impl<N: Observe> Monitored for Blocking<N> {
     }
 }
 
-#[cfg(feature = "inspect")]
 impl Monitored for crate::Handle {
     async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
         self.wait_serving(timeout).await
@@ -71,6 +70,16 @@ pub(crate) async fn ready(node: &crate::Handle) -> Result<(), String> {
     if answer.status == http::OK { Ok(()) } else { Err(answer.body) }
 }
 
+/// Returns whether a node is ready for traffic, and a rollout may go on.
+pub(crate) async fn readiness(node: &impl Monitored, status: &Status) -> Result<(), Error> {
+    node.wait_serving(if status.discovery.is_some() && node.ready() {
+        FAILOVER_TIMEOUT
+    } else {
+        READ_TIMEOUT
+    })
+    .await
+}
+
 pub(super) async fn respond(target: Target, node: Option<&impl Monitored>) -> Answer {
     let known = match node {
         None => Err("the node has ended".into()),
@@ -86,14 +95,10 @@ pub(super) async fn respond(target: Target, node: Option<&impl Monitored>) -> An
         (Target::Metrics(format), Ok((node, status))) => {
             Answer::metrics(format, openmetrics::text(&status, &node.metrics(), format))
         }
-        (Target::Ready, Ok((node, status))) => {
-            let timeout =
-                if status.discovery.is_some() && node.ready() { FAILOVER_TIMEOUT } else { READ_TIMEOUT };
-            match node.wait_serving(timeout).await {
-                Ok(()) => Answer::ok("ready"),
-                Err(error) => Answer::unavailable(&error.to_string()),
-            }
-        }
+        (Target::Ready, Ok((node, status))) => match readiness(node, &status).await {
+            Ok(()) => Answer::ok("ready"),
+            Err(error) => Answer::unavailable(&error.to_string()),
+        },
         (Target::Live, Ok(_)) => Answer::ok("live"),
         (_, Err(why)) => Answer::unavailable(&why),
     }

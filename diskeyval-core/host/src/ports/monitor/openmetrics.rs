@@ -15,6 +15,11 @@ pub fn openmetrics(status: &Status, metrics: &Metrics) -> String {
     text(status, metrics, Format::OpenMetrics)
 }
 
+/// Returns the same in the older format, which has no last line. So further metrics may follow.
+pub(crate) fn prometheus(status: &Status, metrics: &Metrics) -> String {
+    text(status, metrics, Format::Prometheus)
+}
+
 /// A text format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {

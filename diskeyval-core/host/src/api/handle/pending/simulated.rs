@@ -27,6 +27,11 @@ impl Promise {
         self.slot.is_none()
     }
 
+    /// Returns `true` if the answer goes to a task, and not to a function that the driver calls.
+    pub(crate) fn is_awaited(&self) -> bool {
+        self.slot.as_ref().is_some_and(|slot| matches!(*slot.lock(), State::Open(..)))
+    }
+
     /// Copies such a promise.
     pub(crate) fn copy(&self) -> Promise {
         assert!(self.is_detached(), "the request of a task cannot be copied");

@@ -1,0 +1,78 @@
+//! What a service needs around its keys: registration, probes, metrics, the time of day and random ids.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use diskeyval_proto::{Error, Fault, IntoBytes, Refusal};
+
+use super::Handle;
+use super::locks::{RETRY_PAUSE, is_lost_attempt};
+use crate::NodeState;
+use crate::driver::{clock, start};
+use crate::ports::monitor;
+
+/// # Services
+impl Handle {
+    /// Keeps a key in the store until the node ends, by one lease after the other.
+    pub async fn register(
+        &self,
+        key: impl IntoBytes,
+        value: impl IntoBytes,
+        ttl: Duration,
+    ) -> Result<(), Error> {
+        let (key, value) = (key.into_bytes(), value.into_bytes());
+        loop {
+            let attempt = async {
+                let lease = self.lease(ttl).await?;
+                self.set_with(key.clone(), value.clone(), &lease).await?;
+                lease.lost().await;
+                Ok(())
+            };
+            match attempt.await {
+                Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return Ok(()),
+                Err(error) if !error.is_retryable() && !is_lost_attempt(&error) => return Err(error),
+                _ => self.sleep(RETRY_PAUSE).await,
+            }
+        }
+    }
+
+    /// Waits until the node has ended.
+    ///
+    /// # Errors
+    /// The node has halted by itself.
+    pub async fn ended(&self) -> Result<(), Fault> {
+        self.wait_end().await;
+        self.link.published.read(NodeState::fault).map_or(Ok(()), Err)
+    }
+
+    /// Answers a readiness probe, as `/ready` of the monitor does.
+    pub async fn readiness(&self) -> Result<(), Error> {
+        monitor::readiness(self, &self.status().await?).await
+    }
+
+    /// Returns status and counters in the text format of Prometheus.
+    pub async fn prometheus(&self) -> Result<String, Error> {
+        Ok(monitor::prometheus(&self.status().await?, &self.metrics()))
+    }
+
+    /// Returns the time of day of this machine.
+    pub fn time_of_day(&self) -> SystemTime {
+        #[cfg(feature = "inspect")]
+        if let Some(system) = self.link.simulated() {
+            return UNIX_EPOCH + system.time_of_day;
+        }
+        UNIX_EPOCH + clock::since_1970()
+    }
+
+    /// Returns 128 random bits.
+    ///
+    /// # Panics
+    /// If the operating system no longer gives random numbers.
+    pub fn random_id(&self) -> u128 {
+        #[cfg(feature = "inspect")]
+        if let Some(mut system) = self.link.simulated() {
+            return system.random();
+        }
+        let random = start::seed().expect("the node has started with random numbers").0;
+        u128::from_le_bytes(*random.first_chunk().expect("a seed is longer"))
+    }
+}

@@ -1,0 +1,138 @@
+//! How a typed handle writes and compares its values.
+//!
+//! Writes and comparisons are released for types that are only `Serialize`, and reads for types that are only `Deserialize`. So a handle
+//! learns the deserializer with its first read.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use diskeyval_proto::{Error, Expect, Expiry, IntoBytes, Op, Read, Versioned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
+
+use super::{Decoder, Encoding};
+use crate::{Handle, Swap, Transaction};
+
+/// The encoding of a typed handle and its clones.
+pub struct Codec<T> {
+    encoding: Encoding,
+    decoder: Arc<OnceLock<Decoder<T>>>,
+}
+
+impl<T> Clone for Codec<T> {
+    fn clone(&self) -> Codec<T> {
+        Codec { encoding: self.encoding, decoder: self.decoder.clone() }
+    }
+}
+
+impl<T> From<Encoding> for Codec<T> {
+    fn from(encoding: Encoding) -> Codec<T> {
+        Codec { encoding, decoder: Arc::default() }
+    }
+}
+
+impl<T: DeserializeOwned> Codec<T> {
+    /// Returns the encoding for a call that reads.
+    pub fn reading(&self) -> Encoding {
+        self.decoder.get_or_init(|| self.encoding.decoder());
+        self.encoding
+    }
+}
+
+impl<T: Serialize> Codec<T> {
+    /// Serializes a value that is to be stored.
+    pub fn encode(&self, value: &T) -> Result<Bytes, Error> {
+        match self.decoder.get() {
+            Some(decoder) => self.encoding.encode_for(*decoder, value),
+            None => self.encoding.encode(value),
+        }
+    }
+
+    /// Returns the operation that sets a key, with the expiry of the handle.
+    pub fn set_op(&self, handle: &Handle, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
+        Ok(Op::set(key, self.encode(value)?).expires(handle.expiry.unwrap_or(Expiry::Never)))
+    }
+
+    /// Sets a key in a transaction, with the expiry of the handle, or else with that of the transaction.
+    pub fn set_in(
+        &self,
+        handle: &Handle,
+        transaction: &mut Transaction,
+        key: impl IntoBytes,
+        value: &T,
+    ) -> Result<(), Error> {
+        let value = self.encode(value)?;
+        match handle.expiry {
+            Some(expiry) => transaction.set_with(key, value, expiry),
+            None => transaction.set(key, value),
+        }
+        Ok(())
+    }
+
+    /// Sets a key, or deletes it, if it is as expected. A value also matches if it is the same once it was read as a `T`.
+    pub async fn swap(
+        &self,
+        handle: &Handle,
+        key: Bytes,
+        expect: Expect,
+        value: Option<Bytes>,
+    ) -> Result<Swap, Error> {
+        let (end, mut condition) = (handle.deadline(), expect.clone());
+        loop {
+            let swap = match value.clone() {
+                Some(value) => handle.until(end).compare_and_set(key.clone(), condition, value).await?,
+                None => handle.until(end).compare_and_delete(key.clone(), condition).await?,
+            };
+            let (Swap::Mismatch { revision, actual: Some(_) }, Expect::Value(expected)) = (swap, &expect)
+            else {
+                return Ok(swap);
+            };
+            // A local read has the write that has just been answered.
+            match handle.until(end).get_with(key.clone(), Read::Local).await? {
+                Some(found) if self.reads_as(&found, expected) => condition = Expect::Value(found.value),
+                found => {
+                    let actual = found.map(|found| found.revision);
+                    return Ok(Swap::Mismatch { revision: revision.max(actual.unwrap_or(0)), actual });
+                }
+            }
+        }
+    }
+
+    fn reads_as(&self, found: &Versioned, expected: &[u8]) -> bool {
+        let rewritten =
+            self.decoder.get().and_then(|decode| self.encoding.encode(&decode(b"", found).ok()?).ok());
+        let found = rewritten.as_ref().unwrap_or(&found.value);
+        found == expected || self.encoding == Encoding::Json && is_same_json(found, expected)
+    }
+}
+
+/// Compares JSON, whatever the order of its fields. Numbers are compared as text, so none is rounded.
+fn is_same_json(one: &[u8], other: &[u8]) -> bool {
+    if one == other || one.len() != other.len() {
+        return one == other;
+    }
+    let are_same =
+        |(one, other): (&RawValue, &RawValue)| is_same_json(one.get().as_bytes(), other.get().as_bytes());
+    if let [Ok(one), Ok(other)] = [one, other].map(serde_json::from_slice::<BTreeMap<String, &RawValue>>) {
+        return one.keys().eq(other.keys()) && one.into_values().zip(other.into_values()).all(are_same);
+    }
+    let [Ok(one), Ok(other)] = [one, other].map(serde_json::from_slice::<Vec<&RawValue>>) else {
+        return false;
+    };
+    one.len() == other.len() && one.into_iter().zip(other).all(are_same)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_order_of_fields_may_differ() {
+        assert!(is_same_json(br#"[{"a":1,"b":{"c":2,"d":3}}]"#, br#"[{"b":{"d":3,"c":2},"a":1}]"#));
+        assert!(!is_same_json(br#"{"a":1,"b":2}"#, br#"{"b":1,"a":2}"#));
+        assert!(!is_same_json(b"[1,2]", b"[2,1]"));
+        assert!(!is_same_json(b"[100000000000000000000001]", b"[100000000000000000000002]"));
+    }
+}

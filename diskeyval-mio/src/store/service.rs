@@ -1,0 +1,71 @@
+//! What a service needs around its keys.
+
+use std::time::{Duration, SystemTime};
+
+use diskeyval_core::{Error, Fault, IntoBytes};
+use diskeyval_host::wait;
+
+use super::{Node, Store};
+
+/// # Services
+impl<K> Store<K> {
+    /// Keeps a key in the store for as long as this process runs, as a registry of replicas needs. Returns when the node ends.
+    ///
+    /// The key has a [lease](Store::lease). It disappears `ttl` after the process has died or was cut off, and returns when the process
+    /// has contact again. If another writer deletes the key, it returns only with the next lease.
+    ///
+    /// ```no_run
+    /// # fn example(node: diskeyval_mio::Node) {
+    /// let (key, ttl) = (format!("replicas/{}", node.id()), std::time::Duration::from_secs(10));
+    /// std::thread::spawn(move || node.register(key, "10.0.0.7:80", ttl));
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// A refusal that does not pass by itself, such as a key that is too long. Outages are waited out.
+    #[doc(alias = "ephemeral")]
+    pub fn register(&self, key: impl IntoBytes, value: impl IntoBytes, ttl: Duration) -> Result<(), Error> {
+        wait(self.handle.register(key, value, ttl))
+    }
+
+    /// Waits until this node or client has ended, and does not end it. A service should exit then, so that its platform restarts it.
+    ///
+    /// # Errors
+    /// The node has halted by itself, for example after an error of its disk.
+    pub fn ended(&self) -> Result<(), Fault> {
+        wait(self.handle.ended())
+    }
+
+    /// Returns the time of day of this machine. In the simulator it repeats with the seed, and is sometimes wrong.
+    pub fn time_of_day(&self) -> SystemTime {
+        self.handle.time_of_day()
+    }
+
+    /// Returns 128 bits from the secure generator of the operating system. In the simulator they repeat with the seed.
+    ///
+    /// # Panics
+    /// If the operating system no longer gives random numbers.
+    pub fn random_id(&self) -> u128 {
+        self.handle.random_id()
+    }
+}
+
+/// # Probes and metrics for a router of your own
+impl Node {
+    /// Answers a readiness probe, as `/ready` of the monitor does. It waits for 1 s, or for 5 s if a replica has been ready before, so
+    /// that an election does not make it unready.
+    ///
+    /// # Errors
+    /// Why the replica should get no traffic, and a rollout must wait.
+    pub fn readiness(&self) -> Result<(), Error> {
+        wait(self.handle.readiness())
+    }
+
+    /// Returns status and counters in the text format of Prometheus (`text/plain`). Your own metrics may come before or after them.
+    ///
+    /// # Errors
+    /// The node has ended.
+    pub fn prometheus(&self) -> Result<String, Error> {
+        wait(self.handle.prometheus())
+    }
+}
