@@ -22,7 +22,7 @@ use diskeyval_core::{
 
 use super::facts::Comparisons;
 use super::findings::Findings;
-use super::store::{Expired, Sent, Store, Told, is_without_effect, value_of};
+use super::store::{Expired, Sent, Store, Told, WriteId, id_of, is_without_effect};
 use crate::trace::notes::name;
 use views::read_again;
 
@@ -32,10 +32,10 @@ pub(crate) struct Clients {
     pub(crate) store: Store,
     pending: BTreeMap<Ticket, Pending>,
     questions: u64,
-    /// Writes of each node with an unknown outcome: their values, by request number.
-    unknown_outcomes: Vec<BTreeMap<u64, Bytes>>,
-    /// How many times each value was requested, was refused, and took effect.
-    values: BTreeMap<Bytes, Fate>,
+    /// Writes of each node with an unknown outcome, by request number.
+    unknown_outcomes: Vec<BTreeMap<u64, WriteId>>,
+    /// How many times each write was requested, was refused, and took effect.
+    fates: BTreeMap<WriteId, Fate>,
     /// The highest index that any answer has shown so far.
     seen: u64,
     /// The longest time that any clock can have counted, if that is known.
@@ -89,7 +89,7 @@ struct Fate {
     has_no_effect: bool,
     /// It was written by a client outside the cluster.
     is_from_outside: bool,
-    /// What the clocks had counted when it was first requested. A later request may be for another key, or have no effect.
+    /// What the clocks had counted when it was first requested. A later request may have no effect.
     counted: Option<Duration>,
 }
 
@@ -117,7 +117,7 @@ impl Clients {
             pending: BTreeMap::new(),
             questions: 0,
             unknown_outcomes: vec![BTreeMap::new(); names.len()],
-            values: BTreeMap::new(),
+            fates: BTreeMap::new(),
             seen: 0,
             counted: None,
             lives: vec![Life::default(); names.len()],
@@ -150,7 +150,7 @@ impl Clients {
             ..self.clone()
         };
         // What the node holds takes effect now, even if it was settled in the former cluster.
-        for fate in next.values.values_mut() {
+        for fate in next.fates.values_mut() {
             (fate.took_effect, fate.has_no_effect) = (0, false);
             if fate.is_from_outside {
                 // Its former node may still have a write that the other cluster has refused.
@@ -158,8 +158,8 @@ impl Clients {
             }
         }
         next.unknown_outcomes.iter_mut().for_each(BTreeMap::clear);
-        for value in log.iter().filter_map(|what| next.store.apply(what)) {
-            next.values.entry(value).or_default().took_effect += 1;
+        for id in log.iter().filter_map(|what| next.store.apply(what)) {
+            next.fates.entry(id).or_default().took_effect += 1;
         }
         next.seen = next.store.applied();
         next.store.leap(revision, (self.names[node].clone(), Some(incarnation)));
@@ -176,8 +176,7 @@ impl Clients {
         self.lives[node] = Life::default();
         for (_, pending) in self.pending.extract_if(.., |_, pending| pending.node == node) {
             if let Asked::Write(sent) = &pending.asked {
-                self.unknown_outcomes[node]
-                    .extend(value_of(sent).map(|value| (pending.question, value.clone())));
+                self.unknown_outcomes[node].extend(id_of(sent).map(|id| (pending.question, id)));
             }
         }
     }
@@ -210,8 +209,8 @@ impl Clients {
     }
 
     fn asked_to_write(&mut self, sent: Sent) -> Asked {
-        if let Some(value) = value_of(&sent) {
-            let fate = self.values.entry(value.clone()).or_default();
+        if let Some(id) = id_of(&sent) {
+            let fate = self.fates.entry(id).or_default();
             (fate.asked, fate.has_no_effect, fate.counted) =
                 (fate.asked + 1, false, fate.counted.or(self.counted));
         }
@@ -223,8 +222,8 @@ impl Clients {
         let took_effect = self.store.apply(what);
         self.check_ended(findings);
         self.check_times(findings);
-        let Some(value) = took_effect else { return };
-        let fate = self.values.entry(value).or_default();
+        let Some(id) = took_effect else { return };
+        let fate = self.fates.entry(id).or_default();
         fate.took_effect += 1;
         let fate = *fate;
         self.check_fate(fate, findings);
@@ -242,8 +241,8 @@ impl Clients {
         if let Some(wrong) = self.store.wrong_time() {
             findings.broken("T3", || format!("at entry {index}, {wrong}"));
         }
-        for Expired { key, value, ttl } in self.store.expired() {
-            let asked = self.values.get(value).and_then(|fate| fate.counted);
+        for Expired { key, index: set_at, ttl } in self.store.expired() {
+            let asked = self.store.write_at(*set_at).and_then(|id| self.fates.get(&id)?.counted);
             let lived = self.counted.zip(asked).map(|(now, asked)| now.saturating_sub(asked));
             if let Some(lived) = lived.filter(|lived| lived < ttl) {
                 findings.broken("T1", || {
@@ -253,11 +252,15 @@ impl Clients {
         }
     }
 
+    /// Returns `false` if there were equal requests, so that it is unknown whose entry the log has.
+    fn is_unique(&self, id: &WriteId) -> bool {
+        self.fates.get(id).is_some_and(|fate| fate.asked == 1)
+    }
+
     /// Checks that no writer has declared a write as ended that a client still waits for.
     fn check_ended(&self, findings: &mut Findings) {
-        let Some(ended) = self.store.ended() else { return };
-        let waits =
-            |pending: &Pending| matches!(&pending.asked, Asked::Write(sent) if value_of(sent) == Some(ended));
+        let Some(ended) = self.store.ended().filter(|id| self.is_unique(id)) else { return };
+        let waits = |pending: &Pending| matches!(&pending.asked, Asked::Write(sent) if id_of(sent).as_ref() == Some(ended));
         if let Some((ticket, pending)) =
             self.pending.iter().find(|(_, pending)| waits(pending) && !pending.is_dropped)
         {
@@ -270,8 +273,8 @@ impl Clients {
         }
     }
 
-    /// Checks that a value takes effect no more often than it was requested, which is once if values are
-    /// unique, and not at all if its writer was told that it has no effect, before or later.
+    /// Checks that a write takes effect no more often than it was requested,
+    /// and not at all if its writer was told that it has no effect, before or later.
     fn check_fate(&self, fate: Fate, findings: &mut Findings) {
         let Fate { asked, without_effect, took_effect, is_from_outside, .. } = fate;
         let index = self.store.applied();
@@ -456,16 +459,16 @@ impl Clients {
         match result {
             Ok(_) => self.settle(node, pending.oldest),
             Err(Error::Unknown(_)) => {
-                let value = value_of(sent).map(|value| (pending.question, value.clone()));
-                self.unknown_outcomes[node].extend(value);
+                let write = id_of(sent).map(|id| (pending.question, id));
+                self.unknown_outcomes[node].extend(write);
             }
             Err(Error::Refused(_)) => {}
         }
     }
 
     fn note_effect(&mut self, is_without_effect: bool, sent: &Sent, findings: &mut Findings) {
-        if is_without_effect && let Some(value) = value_of(sent) {
-            let fate = self.values.entry(value.clone()).or_default();
+        if is_without_effect && let Some(id) = id_of(sent) {
+            let fate = self.fates.entry(id).or_default();
             fate.without_effect += 1;
             let fate = *fate;
             self.check_fate(fate, findings);
@@ -480,10 +483,10 @@ impl Clients {
         self.are_settled(settled.into_values());
     }
 
-    fn are_settled(&mut self, values: impl Iterator<Item = Bytes>) {
-        for value in values {
-            let fate = self.values.entry(value).or_default();
-            // If several requests wrote the same value, it is unknown which of them took effect.
+    fn are_settled(&mut self, writes: impl Iterator<Item = WriteId>) {
+        for id in writes {
+            let fate = self.fates.entry(id).or_default();
+            // If there were equal requests, it is unknown which of them took effect.
             fate.has_no_effect = fate.asked == 1 && fate.took_effect == 0;
         }
     }
@@ -549,10 +552,8 @@ impl Clients {
         let waits = self.pending.iter().filter(|(_, pending)| pending.node == node);
         for (ticket, pending) in waits {
             let Asked::Write(sent) = &pending.asked else { continue };
-            // If several requests wrote the same value, it is unknown whose entry this is.
-            let asked_once = |value: &&Bytes| self.values.get(*value).is_some_and(|fate| fate.asked == 1);
-            let Some(value) = value_of(sent).filter(asked_once) else { continue };
-            if let Some(at) = self.store.decided_at(value, before, applied) {
+            let Some(id) = id_of(sent).filter(|id| self.is_unique(id)) else { continue };
+            if let Some(at) = self.store.decided_at(&id, before, applied) {
                 findings.broken("V2", || {
                     format!(
                         "{} has applied {at}, for which the request {ticket} waits, but does not answer it",

@@ -19,6 +19,7 @@
 mod batch;
 mod clients;
 mod expiry;
+mod identity;
 mod sizes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +32,7 @@ use diskeyval_core::{
 };
 
 pub(crate) use expiry::Expired;
+pub(crate) use identity::WriteId;
 pub(crate) use sizes::Sizes;
 
 /// The largest difference between the number of a write and the low-water mark of its session.
@@ -56,8 +58,8 @@ pub(crate) struct Store {
     /// What has expired with the last entry, and what is wrong with its time.
     expired: Vec<Expired>,
     wrong_time: Option<String>,
-    /// The value of the last entry, if its session had declared that write as ended.
-    ended: Option<Bytes>,
+    /// The write of the last entry, if its session had declared that write as ended.
+    ended: Option<WriteId>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -74,11 +76,7 @@ struct Session {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Sent {
     Command(Command),
-    /// With its first value, which identifies it.
-    Batch {
-        batch: Batch,
-        value: Option<Bytes>,
-    },
+    Batch { batch: Batch, id: Option<WriteId> },
 }
 
 /// The result of a write.
@@ -115,8 +113,8 @@ pub(crate) struct Decision {
 }
 
 impl Store {
-    /// Applies the next entry. Returns the value that took effect, if any.
-    pub(crate) fn apply(&mut self, what: &What) -> Option<Bytes> {
+    /// Applies the next entry. Returns the write that took effect, if any.
+    pub(crate) fn apply(&mut self, what: &What) -> Option<WriteId> {
         self.applied += 1;
         self.ended = None;
         self.sizes.begin_entry();
@@ -154,7 +152,7 @@ impl Store {
             }
         };
         let took = decision.as_ref().filter(|decision| decision.outcome.has_set_its_value(&decision.sent));
-        let took = took.and_then(|decision| value_of(&decision.sent).cloned());
+        let took = took.and_then(|decision| id_of(&decision.sent));
         self.decisions.extend(decision.map(|decision| (self.applied, decision)));
         took
     }
@@ -162,6 +160,11 @@ impl Store {
     /// Returns what has expired with the last entry, by its own time.
     pub(crate) fn expired(&self) -> &[Expired] {
         &self.expired
+    }
+
+    /// Returns the write of an entry.
+    pub(crate) fn write_at(&self, index: u64) -> Option<WriteId> {
+        id_of(&self.decisions.get(&index)?.sent)
     }
 
     /// Returns what is wrong with the time of the last entry.
@@ -175,9 +178,9 @@ impl Store {
         self.seats = vec![alone];
     }
 
-    /// Returns the value of the last entry, if that had no effect because its session had declared the write
+    /// Returns the write of the last entry, if that had no effect because its session had declared the write
     /// as ended.
-    pub(crate) fn ended(&self) -> Option<&Bytes> {
+    pub(crate) fn ended(&self) -> Option<&WriteId> {
         self.ended.as_ref()
     }
 
@@ -209,7 +212,7 @@ impl Store {
         let sent = sent();
         // A client may still wait for a write that its node has given up.
         if seq < session_of.floor && client.is_none() {
-            self.ended = value_of(&sent).cloned();
+            self.ended = id_of(&sent);
         }
         if seq < session_of.floor || seq - session_of.floor >= WINDOW || !is_new {
             return None;
@@ -287,12 +290,12 @@ impl Store {
         self.applied
     }
 
-    /// Returns the index, after `from` and up to `to`, at which the write of a value was applied; values are
-    /// unique. The result of a write of an observer comes from its member, so that does not count.
-    pub(crate) fn decided_at(&self, value: &Bytes, from: u64, to: u64) -> Option<u64> {
+    /// Returns the index, after `from` and up to `to`, at which a write was applied.
+    /// The result of a write of an observer comes from its member, so that does not count.
+    pub(crate) fn decided_at(&self, id: &WriteId, from: u64, to: u64) -> Option<u64> {
         let mut between = self.decisions.range(from + 1..=to.max(from + 1));
         let is_it = |(index, decision): &(&u64, &Decision)| {
-            **index <= to && !decision.is_of_client && value_of(&decision.sent) == Some(value)
+            **index <= to && !decision.is_of_client && id_of(&decision.sent).as_ref() == Some(id)
         };
         between.find(is_it).map(|(index, _)| *index)
     }
@@ -373,7 +376,7 @@ impl Decided {
         }
     }
 
-    /// Returns whether the write has set the value that identifies it.
+    /// Returns whether the write has set its first value.
     fn has_set_its_value(&self, sent: &Sent) -> bool {
         match self {
             Decided::Command(outcome) => matches!(outcome, Outcome::Set { .. } | Outcome::Swapped { .. }),
@@ -382,16 +385,14 @@ impl Decided {
     }
 }
 
-/// Returns the value that identifies a write: the one that a command sets, or the first one of a batch.
-pub(crate) fn value_of(sent: &Sent) -> Option<&Bytes> {
+pub(crate) fn id_of(sent: &Sent) -> Option<WriteId> {
     match sent {
-        Sent::Command(Command::Set { value, .. } | Command::CompareAndSet { value, .. }) => Some(value),
-        Sent::Command(_) => None,
-        Sent::Batch { value, .. } => value.as_ref(),
+        Sent::Command(command) => WriteId::of_command(command),
+        Sent::Batch { id, .. } => id.clone(),
     }
 }
 
-/// Returns whether a client was told that its write has not set that value.
+/// Returns whether a client was told that its write has not set its first value.
 pub(crate) fn is_without_effect(sent: &Sent, told: &Told) -> bool {
     match told {
         Told::Command(outcome) => matches!(outcome, Outcome::Mismatch { .. }),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use diskeyval_core::{Answer, Error, Read, Refusal, Request, Ticket, View, Watched};
 
 use super::{Asked, Clients, Sent, Then, Told, is_without_effect};
@@ -15,7 +14,7 @@ pub(super) struct Outside {
     /// The latest state that each process has seen.
     seen: BTreeMap<u64, u64>,
     /// Writes of each with an unknown outcome: their values, by request number.
-    unknown_outcomes: BTreeMap<u64, BTreeMap<u64, Bytes>>,
+    unknown_outcomes: BTreeMap<u64, BTreeMap<u64, super::WriteId>>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -35,7 +34,7 @@ impl Clients {
     pub(crate) fn client_asked(&mut self, client: u64, ticket: Ticket, request: &Request) {
         let (asked, then) = self.note_request(request);
         if let Asked::Write(sent) = &asked
-            && let Some(fate) = super::value_of(sent).and_then(|value| self.values.get_mut(value))
+            && let Some(fate) = super::id_of(sent).and_then(|id| self.fates.get_mut(&id))
         {
             fate.is_from_outside = true;
         }
@@ -66,9 +65,9 @@ impl Clients {
     pub(crate) fn client_enters(&mut self, requests: Vec<(Ticket, Pending)>) {
         for (ticket, pending) in requests {
             if let Asked::Write(sent) = &pending.asked
-                && let Some(value) = super::value_of(sent)
+                && let Some(id) = super::id_of(sent)
             {
-                let fate = self.values.entry(value.clone()).or_default();
+                let fate = self.fates.entry(id).or_default();
                 (fate.asked, fate.is_from_outside) = (fate.asked.max(1), true);
             }
             let then = Then { seen: 0, committed: 0 };
@@ -193,15 +192,15 @@ impl Outside {
     /// Notes that the outcome of a write is unknown.
     fn is_unknown(&mut self, pending: &Pending) {
         if let Asked::Write(sent) = &pending.asked
-            && let Some(value) = super::value_of(sent)
+            && let Some(id) = super::id_of(sent)
         {
             let of_it = self.unknown_outcomes.entry(pending.client).or_default();
-            of_it.insert(pending.question, value.clone());
+            of_it.insert(pending.question, id);
         }
     }
 
     /// Returns the writes with an unknown outcome that came before a write that was now answered.
-    fn settle(&mut self, pending: &Pending) -> BTreeMap<u64, Bytes> {
+    fn settle(&mut self, pending: &Pending) -> BTreeMap<u64, super::WriteId> {
         let Some(unknown) = self.unknown_outcomes.get_mut(&pending.client) else { return BTreeMap::new() };
         let later = unknown.split_off(&pending.oldest);
         core::mem::replace(unknown, later)

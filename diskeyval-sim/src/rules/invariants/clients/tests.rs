@@ -265,7 +265,7 @@ fn e5_a_mismatch_has_no_effect() {
     script.answer(0, ticket, &Answer::Written(Ok(Outcome::Mismatch { revision: 4, actual: 1 })));
     // The answer does not match the entry, and the write took effect.
     script.breaks("E3");
-    let fate = script.clients.values[&bytes("a")];
+    let fate = *script.clients.fates.values().next().expect("one write");
     script.clients.check_fate(fate, &mut script.findings);
     script.breaks("E5");
 }

@@ -9,16 +9,14 @@ use diskeyval_core::inspect::operation::{
 use diskeyval_core::{Batch, BatchResult, Expect, Expiry, OpResult};
 
 use super::expiry::Expiries;
-use super::{Sent, Store};
+use super::{Sent, Store, WriteId};
 
 /// A key with its revision and value; `None` if there is no such key.
 type State = Option<(u64, Bytes)>;
 
 impl Sent {
     pub(crate) fn batch(batch: &Batch) -> Sent {
-        // The program has asked for a lock, and the node has made the batch.
-        let is_of_lock = operations(batch).any(|op| matches!(op.effect, Effect::Grant(_)));
-        Sent::Batch { batch: batch.clone(), value: values(batch).flatten().next().filter(|_| !is_of_lock) }
+        Sent::Batch { batch: batch.clone(), id: WriteId::of_batch(batch) }
     }
 
     /// Returns `true` if the write of an entry is this one. The leader chooses the revision that a chained update expects.
@@ -180,7 +178,7 @@ impl Store {
         let (result, after) = carry_out(self.applied, &state, effect, &needs);
         if let Some(after) = after {
             match &after {
-                Some((_, value)) if !expiries.set(&key, expiry, value, changes.client) => {
+                Some(_) if !expiries.set(&key, expiry, self.applied, changes.client) => {
                     return OpResult::NoSuchLease;
                 }
                 Some(_) => {}

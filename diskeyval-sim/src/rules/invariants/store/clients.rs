@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use diskeyval_core::inspect::OfClient;
 use diskeyval_core::{Batch, Command, Expect, OpResult, Outcome};
 
-use super::{Sent, Store, value_of};
+use super::{Sent, Store, id_of};
 
 /// The largest difference between the number of a write and the low-water mark of its session.
 const WINDOW: u64 = 8192;
@@ -53,7 +53,7 @@ impl Store {
         let changes = &self.changes[self.changes.partition_point(|it| it.revision < revision)..];
         let changes =
             changes.iter().take_while(|it| it.revision == revision).map(|it| (&it.key, it.value.as_ref()));
-        let has_value = |sent: &Sent| value_of(sent) == value_of(&Sent::Command(command.clone()));
+        let has_value = |sent: &Sent| id_of(sent) == id_of(&Sent::Command(command.clone()));
         *outcome == expected
             && changes.eq(change.map(|value| (key, value)))
             && self.decisions.get(&revision).is_some_and(|decision| has_value(&decision.sent))

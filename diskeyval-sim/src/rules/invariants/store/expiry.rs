@@ -20,10 +20,10 @@ pub(super) struct Expiries {
 
 #[derive(Clone, Debug, Hash)]
 enum End {
-    /// At this time. The write with this value has asked for so much.
+    /// At this time. The entry with this index has asked for so much.
     At {
         time: u64,
-        value: Bytes,
+        index: u64,
         ttl: Duration,
     },
     With(LeaseId),
@@ -39,11 +39,11 @@ pub(super) struct Lease {
     pub(super) written: Written,
 }
 
-/// A key that has expired: the value that it was set to, and how long it should have lived.
+/// A key that has expired: the entry that has set its time to live, and how long it should have lived.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Expired {
     pub(crate) key: Bytes,
-    pub(crate) value: Bytes,
+    pub(crate) index: u64,
     pub(crate) ttl: Duration,
 }
 
@@ -90,12 +90,12 @@ impl Expiries {
     }
 
     /// Sets when a key expires. Returns `false` if there is no such lease.
-    pub(super) fn set(&mut self, key: &Bytes, expiry: Expiry, value: &Bytes, client: Option<u128>) -> bool {
+    pub(super) fn set(&mut self, key: &Bytes, expiry: Expiry, index: u64, client: Option<u128>) -> bool {
         let end = match expiry {
             Expiry::Keep => return true,
             Expiry::Lease(lease) if self.lease(lease, client).is_some() => End::With(lease),
             Expiry::Lease(_) => return false,
-            Expiry::After(ttl) => End::At { time: self.time + millis(ttl) + 1, value: value.clone(), ttl },
+            Expiry::After(ttl) => End::At { time: self.time + millis(ttl) + 1, index, ttl },
             _ => {
                 self.forget(key);
                 return true;
@@ -148,11 +148,11 @@ impl Store {
         let now = self.expiries.time;
         let mut due: Vec<(u64, bool, Result<Expired, LeaseId>)> = Vec::new();
         for (key, end) in &self.expiries.keys {
-            if let End::At { time, value, ttl } = end
+            if let End::At { time, index, ttl } = end
                 && *time <= now
             {
-                let (key, value) = (key.clone(), value.clone());
-                due.push((*time, false, Ok(Expired { key, value, ttl: *ttl })));
+                let (key, index) = (key.clone(), *index);
+                due.push((*time, false, Ok(Expired { key, index, ttl: *ttl })));
             }
         }
         let leases = self.expiries.leases.iter().filter(|(_, lease)| lease.ends_at <= now);
