@@ -5,6 +5,7 @@
 
 mod data;
 pub(crate) mod escape;
+pub(crate) mod strip;
 
 use core::fmt;
 
@@ -81,7 +82,7 @@ pub fn draw(title: &Title, nodes: usize, notes: &[Note]) -> String {
     );
     let names: Vec<String> = (0..nodes).map(name).collect();
     let data = data::json(title.verdict != Verdict::Passed, &names, notes, &Note::to_string);
-    page(format!("{word}: seed {}", title.seed), header, data)
+    page(format!("{word}: seed {}", title.seed), header + &strip::of_run(notes), data)
 }
 
 /// Returns a page with any heading. `title` and `header` are HTML, and `line` describes a note.

@@ -68,7 +68,7 @@ fn a_run_with_a_violation_opens_at_it() {
 #[test]
 fn the_whole_run_can_be_shown_to_scale() {
     let notes = violated(3, 5_000);
-    let Some(drawn) = look("three-whole", "#axis=true&routine=1&whole=1", 3, &notes) else { return };
+    let Some(drawn) = look("three-whole", "#axis=true&routine&disk=1&whole=1", 3, &notes) else { return };
     assert_eq!(number(&drawn, "rows"), notes.len(), "nothing is hidden");
     assert_eq!(drawn["axis"], "true");
     assert!(number(&drawn, "arrows") > 500, "{drawn:?}");

@@ -109,7 +109,7 @@ function label(at) {
       beside(text, node, y, colours[op && note.is === "answer" ? op.fate : "ink"]);
       break;
     }
-    case "event": beside("◆ " + text, node, y, colours.mark); break;
+    case "disk": case "event": beside("◆ " + text, node, y, colours.mark); break;
     case "disturb":
       if (note.nodes.length) beside("◆ " + text, Math.min(...note.nodes), y, colours.wall, { bold: true });
       else write("◆ " + text, RULER + 4, y, colours.wall, { bold: true });

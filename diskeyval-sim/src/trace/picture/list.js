@@ -17,7 +17,7 @@ function colourOf(at) {
   if (part) return part.group ? colours[part.group.colour] : colours[part.fate];
   if (note.is === "role") return colours[note.kind];
   if (note.is === "commit") return colours.commit;
-  return note.is === "event" ? colours.mark : LOUD.has(note.is) ? colours.wall : "transparent";
+  return note.is === "event" || note.is === "disk" ? colours.mark : LOUD.has(note.is) ? colours.wall : "transparent";
 }
 
 // An arrival alone says little: what has arrived is said with it.

@@ -217,7 +217,7 @@ function buildLegend() {
   }
 }
 
-// A place can be given in the address, to be shown to others: #note=120, #search=w17, #axis=true, #whole, #routine.
+// A place can be given in the address, to be shown to others: #note=120, #search=w17, #axis=true, #whole, #routine, #disk.
 function fromAddress() {
   if (wanted.get("axis") === "true") setAxis("true");
   if (wanted.has("scale")) zoom(Number(wanted.get("scale")) / view.scale);
@@ -258,7 +258,7 @@ function open() {
 }
 
 const wanted = new URLSearchParams(location.hash.slice(1));
-if (wanted.has("routine")) ROUTINE.shown = true;
+for (const group of GROUPS) group.shown ||= wanted.has(group.name);
 readColours();
 buildFilters();
 buildLegend();

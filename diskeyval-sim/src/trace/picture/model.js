@@ -23,6 +23,7 @@ const GROUPS = [
   { name: "routine", colour: "link", kinds: [], off: true },
   { name: "clients", colour: "ok", only: ["ask", "answer", "client"] },
   { name: "commits", colour: "commit", only: ["commit"] },
+  { name: "disk", colour: "mark", only: ["disk"], off: !document.getElementById("tables") },
   { name: "events", colour: "mark", only: ["event"] },
   { name: "faults", colour: "wall", only: ["block", "unblock", "cut", "disturb", "freeze", "thaw"] },
 ];

@@ -260,6 +260,7 @@ function paintMarks(from, to, few) {
       case "commit":
         if (!few) { pen.fillStyle = colours.commit; pen.fillRect(x - HALF, y - 1, HALF * 2, 2); }
         break;
+      case "disk":
       case "event":
         if (!few) diamond(x, y, colours.mark);
         break;

@@ -9,9 +9,7 @@ use super::incidents::Incident;
 use super::tables::Short;
 use super::{Timeline, micros, span};
 use crate::trace::picture::escape::html;
-
-/// The axis has a label at each of so many equal parts.
-const TICKS: u32 = 4;
+use crate::trace::picture::strip::Strip;
 
 impl Timeline {
     /// Returns the fault that has lasted longest.
@@ -21,21 +19,15 @@ impl Timeline {
 
     /// Returns the answer and the strip as HTML.
     pub(super) fn overview(&self, at: Option<Duration>) -> String {
-        let lanes: String = (0..self.joined.names.len()).map(|node| self.lane(node)).collect();
-        let tick = |tick| {
-            let time = self.time_of_day(self.length() * tick / TICKS);
-            // The milliseconds of a long timeline would only take room.
-            format!("<span>{}</span>", &time[..if self.length().as_secs() < 60 { 10 } else { 8 }])
-        };
-        let ticks: String = (0..=TICKS).map(tick).collect();
-        let opening = at.or(self.longest_fault().map(|fault| fault.from));
-        let opening = opening.map(|at| format!(r#" data-open="{}""#, at.as_nanos())).unwrap_or_default();
-        format!(
-            "<h1>{}</h1>\n<div id=\"overview\" data-length=\"{}\"{opening}>\n{lanes}\
-             <b>UTC</b><div class=\"axis\">{ticks}</div>\n</div>\n",
-            html(&self.answer(at)).replace('\n', "<br>"),
-            self.length().as_nanos(),
-        )
+        let strip = Strip { length: self.length(), unit: "UTC", time: &|at| self.time_of_day(at) };
+        let lanes = self
+            .joined
+            .names
+            .iter()
+            .enumerate()
+            .map(|(node, name)| (name.to_string(), self.lane(&strip, node)));
+        let strip = strip.html(lanes, at.or(self.longest_fault().map(|fault| fault.from)));
+        format!("<h1>{}</h1>\n{strip}", html(&self.answer(at)).replace('\n', "<br>"))
     }
 
     fn answer(&self, at: Option<Duration>) -> String {
@@ -65,7 +57,10 @@ impl Timeline {
     }
 
     /// Returns the row of a node: its roles, and its faults over them.
-    fn lane(&self, node: usize) -> String {
+    fn lane(&self, strip: &Strip<'_>, node: usize) -> String {
+        let bar = |from: i64, to: i64, class: &str, label: &str| {
+            strip.bar(span(from.max(0)), span(to.max(0)), class, label)
+        };
         let name = &self.joined.names[node];
         let (mut bars, mut recorded_until) = (String::new(), 0);
         for run in self.joined.runs.iter().filter(|run| run.node == node) {
@@ -79,7 +74,7 @@ impl Timeline {
                 })
                 .collect();
             roles.dedup_by_key(|(_, role)| *role);
-            bars += &self.bar(
+            bars += &bar(
                 recorded_until,
                 roles.first().map_or(run.to, |(at, _)| *at),
                 "unrecorded",
@@ -87,34 +82,16 @@ impl Timeline {
             );
             let ends = roles.iter().skip(1).map(|(at, _)| *at).chain([run.to]);
             for ((from, role), to) in roles.iter().zip(ends) {
-                bars += &self.bar(*from, to, &role.to_string(), &role.to_string());
+                bars += &bar(*from, to, &role.to_string(), &role.to_string());
             }
             recorded_until = run.to;
         }
-        bars += &self.bar(recorded_until, self.joined.end, "unrecorded", "no recording");
+        bars += &bar(recorded_until, self.joined.end, "unrecorded", "no recording");
         for fault in self.incidents.iter().filter(|fault| fault.nodes[0] == *name) {
             let class = if fault.cause.is_down() { "fault down" } else { "fault" };
             let label = format!("{}, {}", fault.cause.label(), Short(fault.lasted()));
-            bars += &self.bar(micros(fault.from), micros(fault.to), class, &label);
+            bars += &bar(micros(fault.from), micros(fault.to), class, &label);
         }
-        format!("<b>{}</b><div class=\"lane\">{bars}</div>\n", html(name.as_str()))
-    }
-
-    fn bar(&self, from: i64, to: i64, class: &str, label: &str) -> String {
-        let (from, end) = (from.max(0), self.joined.end.max(1));
-        let percent = |time: i64| {
-            let hundredths = i128::from(time) * 10_000 / i128::from(end);
-            format!("{}.{:02}%", hundredths / 100, hundredths % 100)
-        };
-        if to <= from {
-            return String::new();
-        }
-        format!(
-            r#"<i class="{class}" style="left:{};width:{}" title="{label}: {} to {} UTC">{label}</i>"#,
-            percent(from),
-            percent(to - from),
-            self.time_of_day(span(from)),
-            self.time_of_day(span(to)),
-        )
+        bars
     }
 }
