@@ -22,6 +22,7 @@ mod programs;
 mod queries;
 mod recoveries;
 mod replicas;
+mod services;
 mod steps;
 mod turn;
 mod unhashed;
@@ -45,6 +46,7 @@ use crate::trace::coverage::Coverage;
 use crate::trace::notes::{Note, What};
 use crate::trace::observe::{Checker, Time, Violation};
 use crate::workload::program::Wish;
+use crate::workload::tasks::Conditions;
 use aims::Aim;
 use byzantine::ByzantinePeer;
 pub(crate) use clients::CLIENTS_OF_TESTS;
@@ -95,6 +97,9 @@ pub(crate) struct State<G: ?Sized> {
     /// When the last fault that has begun ends.
     disturbed_until: Unhashed<Time>,
     aims: Vec<Aim>,
+    /// The kinds of keys that the program writes, and whether with a time to live. Only kept while a plan aims at writers.
+    kinds_of_keys: Option<Vec<(Vec<u8>, bool)>>,
+    conditions: Conditions,
     /// The sets of voters that were requested, and until when each may still be put in force.
     asked_for: Vec<(Time, Vec<NodeId>)>,
     /// A node has lost what it had promised, and cannot detect that. No rule can hold then, so only panics count.
@@ -125,12 +130,13 @@ impl<G: Guests> State<G> {
     /// Creates a world in which nothing has happened yet. The plan was checked.
     pub(crate) fn new(plan: &Plan, mut guests: G) -> State<G> {
         let Setting { delay, torn, buffer, election_timeout, .. } = plan.setting;
-        let variants = Variants::of(plan);
+        let (variants, steps) = (Variants::of(plan), Step::all_of(plan));
         State {
             conduct: Conduct::new(election_timeout, options::handover(&variants)),
             setting: Unhashed(plan.setting.clone()),
             variants: Unhashed(variants),
-            steps: Unhashed(Step::all_of(plan)),
+            kinds_of_keys: steps.iter().any(aims::is_aimed_at_writer).then(Vec::new),
+            steps: Unhashed(steps),
             noise: Unhashed(plan.setting.choices()),
             now: Time(0),
             queue: Queue::new(),
@@ -145,6 +151,7 @@ impl<G: Guests> State<G> {
             cue: Cue::NotYet,
             disturbed_until: Unhashed::default(),
             aims: Vec::new(),
+            conditions: Conditions { seed: plan.setting.noise, ..Conditions::default() },
             asked_for: Vec::new(),
             has_forgotten: false,
             program_has_ended: false,
@@ -280,8 +287,14 @@ impl<'w> World<'w> {
         }
     }
 
-    /// Adds a fault to the trace, if one is wanted.
-    pub(crate) fn say(&mut self, nodes: &[usize], text: impl FnOnce() -> String) {
+    /// Adds a fault to the story of the run.
+    fn narrate(&mut self, text: impl Fn() -> String) {
+        self.guests.for_each_checker(&mut |checker| checker.disturbed(self.now, &text));
+    }
+
+    /// Adds a fault to the story, and to the trace if one is wanted.
+    pub(crate) fn say(&mut self, nodes: &[usize], text: impl Fn() -> String) {
+        self.narrate(&text);
         if self.is_traced {
             self.note(What::Disturb { nodes: nodes.to_vec(), text: text() });
         }

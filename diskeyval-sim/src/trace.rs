@@ -1,6 +1,8 @@
 //! The output of a run: its events, their counts and pictures, and the interface of checkers.
 
 #[cfg(feature = "testing")]
+pub(crate) mod calls;
+#[cfg(feature = "testing")]
 pub mod coverage;
 pub mod notes;
 #[cfg(feature = "testing")]

@@ -3,4 +3,5 @@
 pub(crate) mod clients;
 pub mod procedures;
 pub mod program;
+pub(crate) mod story;
 pub(crate) mod tasks;

@@ -1,132 +1,232 @@
-//! An axum service: three instances share their sessions, and one of them at a time runs a job.
+//! The model service: a ticket shop on tokio and axum, of which any number of identical replicas can run.
 //!
-//! `cargo run -p diskeyval-smol --features dev-certs --example axum_service`, and in another terminal:
 //! ```sh
-//! id=$(curl -s 127.0.0.1:3001/login -d ada)
-//! curl 127.0.0.1:3002/me -H "authorization: Bearer $id"              # another instance knows the session
-//! curl -X POST 127.0.0.1:3003/logout -H "authorization: Bearer $id"  # ends it on all instances
-//! curl 127.0.0.1:3001/job                                            # says which instance runs the job
+//! DISKEYVAL_ALONE=true cargo run -p diskeyval-smol --example axum_service
+//! id=$(curl -s 127.0.0.1:3000/login -d ada)
+//! curl -X POST 127.0.0.1:3000/seats/7 -H "authorization: Bearer $id"   # seat 7 is yours
+//! curl 127.0.0.1:3000/revenue                                          # 50, a second later
+//! cargo test -p diskeyval-smol --example axum_service                  # the same code in the simulator
 //! ```
-#![expect(clippy::print_stdout, reason = "it shows what it does")]
+//!
+//! In production, set `DISKEYVAL_DISCOVER`, `DISKEYVAL_SECRET_FILE` and `DISKEYVAL_DATA` instead, and `HTTP=0.0.0.0:3000`.
 
+use std::time::Duration;
+
+use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header::AUTHORIZATION};
-use axum::{Router, extract::State, routing::get, routing::post};
-use diskeyval_smol::{Cluster, Error, Lock, Node, Typed};
+use axum::response::{IntoResponse, Response};
+use axum::{Router, routing::get, routing::post};
+use diskeyval_smol::{Added, Config, Error, Expect, KeyRange, Lock, Mirror, Node, Op, Read, Typed};
 use serde::{Deserialize, Serialize};
-use tokio::{net::TcpListener, signal::ctrl_c, task::JoinSet, time, time::Duration};
+use tokio::{net::TcpListener, time};
 
-type Failure = Box<dyn std::error::Error + Send + Sync>;
-type Answer<T> = Result<T, (StatusCode, &'static str)>;
+type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
-/// If the instance that runs the job dies, another one continues after this time.
-const TTL: Duration = Duration::from_secs(4);
-/// A user who does nothing for this long has to log in again.
+/// If a replica dies, another one has its lock after this time.
+const TTL: Duration = Duration::from_secs(10);
 const SESSION: Duration = Duration::from_secs(30 * 60);
+/// How long the requests under way may take after SIGTERM.
+const DRAIN: Duration = Duration::from_secs(5);
+const PRICE: i64 = 50;
 
-#[derive(Clone)]
-struct App {
-    node: Node,
-    sessions: Typed<'static, Session>,
-}
-
-/// Give a new field `#[serde(default)]`: old and new instances then share their sessions during an upgrade.
-#[derive(Serialize, Deserialize)]
-struct Session {
-    user: String,
-}
-
-/// Runs three instances in one process, for development. In production each is a process of its own: it starts one node by `Node::start(config)`,
-/// with certificates from files (`Config::tls_files`) and a directory (`Config::persist`), and calls `serve` once.
 #[tokio::main]
-async fn main() -> Result<(), Failure> {
-    let cluster = Cluster::dev(3).await?;
-    let mut instances = JoinSet::new();
-    for (node, port) in cluster.nodes().iter().zip(3001..) {
-        let listener = TcpListener::bind(("127.0.0.1", port)).await?;
-        println!("{} serves http://127.0.0.1:{port}", node.id());
-        instances.spawn(serve(node.clone(), listener, async { drop(ctrl_c().await) }));
-    }
-    ctrl_c().await?;
-    // A client that never completes its request must not keep the service running.
-    for ended in time::timeout(Duration::from_secs(10), instances.join_all()).await? {
-        ended?;
-    }
-    Ok(())
+async fn main() -> Result<(), AnyError> {
+    tracing_subscriber::fmt().with_writer(std::io::stderr).init();
+    let address = std::env::var("HTTP").unwrap_or_else(|_| "127.0.0.1:3000".into());
+    let listener = TcpListener::bind(&address).await?;
+    let node = Node::start(Config::from_env()?).await?;
+    run(node, async |routes, signal| axum::serve(listener, routes).with_graceful_shutdown(signal).await).await
 }
 
-/// Serves requests, and runs the job whenever this instance has the lock, until `stop` completes.
-pub(crate) async fn serve(
+type Signal = std::pin::Pin<Box<dyn Future<Output = ()> + Send>>;
+
+/// Runs one replica until SIGTERM, or until its node halts. All but the socket is in here, so the simulator runs it.
+async fn run(
     node: Node,
-    listener: TcpListener,
-    stop: impl Future<Output = ()> + Send + 'static,
-) -> Result<(), Failure> {
-    let app = App { sessions: node.typed_json(), node: node.clone() };
+    serve: impl AsyncFnOnce(Router, Signal) -> std::io::Result<()>,
+) -> Result<(), AnyError> {
+    let signals = node.end_on_signals()?;
+    // A replica that starts in an outage waits for a majority.
+    let flags = node.with_timeout(Duration::from_secs(3600)).typed_json().mirror("flags/").await?;
+    let shop = Shop { sessions: node.typed_json().with_expiry(SESSION), flags, node: node.clone() };
     let routes = Router::new()
         .route("/login", post(log_in))
-        .route("/me", get(who_am_i))
-        .route("/logout", post(log_out))
-        .route("/job", get(who_runs_the_job));
-    let server = axum::serve(listener, routes.with_state(app)).with_graceful_shutdown(stop);
+        .route("/seats/{seat}", post(buy))
+        .route(
+            "/revenue",
+            get(async |shop: State<Shop>| Answer::Ok(shop.node.counter("revenue").await?.to_string())),
+        )
+        .route("/ready", get(async |shop: State<Shop>| Answer::Ok(shop.node.readiness().await?)))
+        .route("/metrics", get(async |shop: State<Shop>| Answer::Ok(shop.node.prometheus().await?)))
+        .with_state(shop);
+    let drained = async {
+        signals.wait().await;
+        time::sleep(DRAIN).await;
+    };
     tokio::select! {
-        served = server.into_future() => served?,
-        ended = run_job_on_one_instance(&node) => ended?,
+        biased;
+        ended = node.ended() => ended?,
+        served = serve(routes, Box::pin(signals.wait())) => served?,
+        () = drained => {}
+        kept = keep_books(&node) => kept?,
     }
+    // Releases the lock, and hands the vote over.
     node.end().await;
     Ok(())
 }
 
-async fn log_in(State(app): State<App>, user: String) -> Answer<String> {
+#[derive(Clone)]
+struct Shop {
+    node: Node,
+    sessions: Typed<'static, Session>,
+    flags: Mirror<bool>,
+}
+
+/// Give a new field `#[serde(default)]`: old and new replicas then share their sessions during a rollout.
+#[derive(Serialize, Deserialize)]
+struct Session {
+    user: String,
+    last_seat: Option<u32>,
+}
+
+async fn log_in(shop: State<Shop>, user: String) -> Answer<String> {
+    let attempts = shop.node.add_expiring(format!("logins/{user}"), 1, Duration::from_secs(60)).await?;
+    if !matches!(attempts, Added::Value { value: ..=10, .. }) {
+        return Err(Failure(StatusCode::TOO_MANY_REQUESTS, "try again in a minute"));
+    }
     // A real service checks a password here.
-    let mut id = [0; 16];
-    getrandom::fill(&mut id).map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "no random numbers"))?;
-    let id = format!("{:032x}", u128::from_ne_bytes(id));
-    app.sessions.set_with(format!("session/{id}"), &Session { user }, SESSION).await.map_err(answer)?;
+    let id = format!("{:032x}", shop.node.random_id());
+    shop.sessions.set(format!("session/{id}"), &Session { user, last_seat: None }).await?;
     Ok(id)
 }
 
-async fn who_am_i(State(app): State<App>, headers: HeaderMap) -> Answer<String> {
-    let session = app.sessions.get_and_expire(session_key(&headers)?, SESSION).await.map_err(answer)?;
-    Ok(session.ok_or((StatusCode::UNAUTHORIZED, "log in first"))?.user)
-}
-
-async fn log_out(State(app): State<App>, headers: HeaderMap) -> Answer<&'static str> {
-    app.sessions.delete(session_key(&headers)?).await.map_err(answer)?;
-    Ok("logged out")
-}
-
-async fn who_runs_the_job(State(app): State<App>) -> Answer<String> {
-    Ok(app.node.holder("job").await.map_err(answer)?.ok_or((StatusCode::NOT_FOUND, "nobody yet"))?.name)
-}
-
-fn session_key(headers: &HeaderMap) -> Answer<String> {
-    let id = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
-    id.map(|id| format!("session/{id}")).ok_or((StatusCode::UNAUTHORIZED, "log in first"))
-}
-
-fn answer(error: Error) -> (StatusCode, &'static str) {
-    println!("{error}");
-    match error {
-        Error::Refused(_) => (StatusCode::SERVICE_UNAVAILABLE, "nothing was changed: try again"),
-        // Not 503, which clients and proxies may repeat by themselves.
-        Error::Unknown(_) => (StatusCode::INTERNAL_SERVER_ERROR, "it is not known whether this was done"),
+/// A client may repeat this after any error.
+async fn buy(shop: State<Shop>, Path(seat): Path<u32>, headers: HeaderMap) -> Answer<String> {
+    const LOG_IN: Failure = Failure(StatusCode::UNAUTHORIZED, "log in first");
+    if shop.flags.get("flags/closed")? == Some(true) {
+        return Err(Failure(StatusCode::FORBIDDEN, "the shop is closed"));
     }
+    let id = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
+    let key = format!("session/{}", id.ok_or(LOG_IN)?);
+    let purchase = shop.node.transaction(|tx| {
+        let session = shop.sessions.get_in(tx, &key)?.ok_or(LOG_IN)?;
+        match tx.get(format!("seat/{seat}"))? {
+            Some(owner) if owner == session.user => return Ok(()),
+            Some(_) => return Err(Failure(StatusCode::CONFLICT, "the seat is sold")),
+            None => tx.set(format!("seat/{seat}"), &session.user),
+        }
+        tx.set(format!("unbooked/{seat}"), "");
+        Ok(shop.sessions.set_in(tx, &key, &Session { last_seat: Some(seat), ..session })?)
+    });
+    purchase.await.map(|()| format!("seat {seat} is yours"))
 }
 
-async fn run_job_on_one_instance(node: &Node) -> Result<(), Error> {
-    let mut campaign = node.campaign("job", TTL);
-    while let Some(leadership) = campaign.next().await.transpose()? {
-        tokio::select! {
-            () = leadership.lost() => println!("{} no longer runs the job", node.id()),
-            () = run_job(node, &leadership) => {}
+/// One replica at a time books the sales.
+async fn keep_books(node: &Node) -> Result<(), Error> {
+    let mut campaign = node.campaign("books", TTL);
+    while let Some(lock) = campaign.next().await.transpose()? {
+        while !lock.wait_lost(Duration::from_secs(1)).await {
+            if let Err(error) = book_sales(node, &lock).await {
+                tracing::warn!(%error, "the sales are booked later");
+            }
         }
     }
     Ok(())
 }
 
-async fn run_job(node: &Node, leadership: &Lock) {
-    loop {
-        // Systems that it writes to should refuse a token lower than the highest they have seen.
-        println!("{} runs the job, with token {}", node.id(), leadership.token());
-        time::sleep(Duration::from_secs(1)).await;
+async fn book_sales(node: &Node, lock: &Lock) -> Result<(), Error> {
+    for (key, sale) in node.scan(KeyRange::prefix("unbooked/"), Read::Linearizable).await?.pairs {
+        // A former holder changes nothing. The revision makes it safe to repeat this after `Unknown`.
+        let once = Op::delete(key).only_if(Expect::Revision(sale.revision));
+        if !node.batch([lock.check(), once, Op::add("revenue", PRICE)]).await?.applied {
+            break;
+        }
+    }
+    Ok(())
+}
+
+type Answer<T> = Result<T, Failure>;
+
+struct Failure(StatusCode, &'static str);
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Failure {
+        tracing::info!(%error, "a request has failed");
+        match error {
+            Error::Refused(_) => Failure(StatusCode::SERVICE_UNAVAILABLE, "nothing was changed: try again"),
+            // Not 503, which clients and proxies may repeat by themselves.
+            Error::Unknown(_) => {
+                Failure(StatusCode::INTERNAL_SERVER_ERROR, "it is not known whether this was done")
+            }
+        }
+    }
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        (self.0, self.1).into_response()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{cell::RefCell, collections::BTreeMap, rc::Rc};
+
+    use axum::{body::Body, body::to_bytes, http::Request};
+    use diskeyval_sim::{Sim, testing::Cluster, testing::Test};
+    use tower::ServiceExt;
+
+    use super::*;
+
+    /// The owners of seats, as the customers were told. It survives crashes.
+    type Owners = Rc<RefCell<BTreeMap<u128, String>>>;
+
+    #[test]
+    fn each_seat_is_sold_once_and_booked_once() {
+        Sim::builder().build().unwrap().assert_clean(0..5, || Test::new(sell_seats));
+    }
+
+    async fn sell_seats(cluster: Cluster) {
+        let owners = Owners::default();
+        let shared = (cluster.clone(), owners.clone());
+        cluster.on_each_node(move |node: Node| {
+            let (cluster, owners) = shared.clone();
+            let replica = run(node.clone(), async move |routes, mut signal| {
+                while time::timeout(Duration::from_millis(500), &mut signal).await.is_err() {
+                    cluster.request(customer(&node, &routes, &owners)).await;
+                }
+                Ok(())
+            });
+            // Faults halt and stop nodes, so a replica may end with an error.
+            async { drop(replica.await) }
+        });
+        cluster.recovered().await;
+        cluster.sleep(Duration::from_secs(3)).await;
+        let audit = cluster.on_leader(|node: Node| async move {
+            node.set("flags/closed", "true").await?;
+            time::sleep(2 * TTL).await;
+            Ok::<_, Error>((node.count(KeyRange::prefix("seat/")).await?, node.counter("revenue").await?))
+        });
+        let (sold, revenue) = audit.await.unwrap().unwrap();
+        assert!((1..=sold).contains(&(owners.borrow().len() as u64)));
+        assert_eq!(revenue, PRICE * sold.cast_signed());
+    }
+
+    async fn customer(node: &Node, routes: &Router, owners: &Owners) -> Option<()> {
+        let (user, seat) = (format!("user{}", node.random_id() % 1000), node.random_id() % 200);
+        let post = async |path: &str, id: &str| {
+            let request = Request::post(path).header(AUTHORIZATION, format!("Bearer {id}"));
+            let answer =
+                routes.clone().oneshot(request.body(Body::from(user.clone())).unwrap()).await.unwrap();
+            let body = answer.status().is_success().then(|| answer.into_body())?;
+            String::from_utf8(to_bytes(body, 100).await.unwrap().into()).ok()
+        };
+        post(&format!("/seats/{seat}"), &post("/login", "").await?).await?;
+        assert_eq!(
+            *owners.borrow_mut().entry(seat).or_insert(user.clone()),
+            user,
+            "seat {seat} was sold twice"
+        );
+        Some(())
     }
 }

@@ -163,7 +163,7 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: SIM,
-        but: &[SIM_COMMAND, SUITE, SUITE_PARTS, PROCESSES],
+        but: &[SIM_COMMAND, SUITE, SUITE_PARTS, PROCESSES, "diskeyval-sim/src/api/builder/progress.rs"],
         words: &["std::process", "std::env", "std::fs", "std::net", "stdin", "stdout", "stderr"],
         why: "the library has no access to the operating system",
     },

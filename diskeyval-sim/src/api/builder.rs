@@ -1,7 +1,8 @@
 //! Simulates a user's program on a cluster: [`Sim`].
 
+mod journal;
 mod outcome;
-mod setbacks;
+mod progress;
 
 use core::fmt;
 use core::ops::Range;
@@ -15,13 +16,17 @@ use crate::schedule::choice::Choices;
 use crate::schedule::draw::Wishes;
 use crate::schedule::draw::programs::{LONGEST_FAULT, draw_for_program};
 use crate::schedule::faults::Fault;
+use crate::schedule::plan::extra::ExtraSetting;
 use crate::schedule::plan::{Ask, OUTSIDE, Plan, What};
 use crate::search::shrink::{Shrunk, shrink_by};
+pub use crate::trace::calls::Calls;
 use crate::trace::notes::Note;
-use crate::trace::observe::{Checker, Time};
+use crate::trace::observe::{Checker, Time, Violation};
 use crate::workload::program::Program;
+use crate::workload::story::Story;
+use crate::workload::tasks::TOKIO_REMEDY;
+use journal::Journal;
 pub use outcome::{Hunted, Outcome};
-use setbacks::Setbacks;
 
 /// A simulation of your own program on a whole cluster: how many nodes, which faults, for how long.
 ///
@@ -106,6 +111,7 @@ pub struct Sim {
     seed: u64,
     wishes: Wishes,
     longest_fault: Duration,
+    discovery: Option<bool>,
     planned_asks: bool,
     off: Vec<&'static str>,
     trace: bool,
@@ -137,7 +143,10 @@ impl fmt::Display for Impossible {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Impossible::Nodes(nodes) => {
-                write!(f, "{nodes} nodes are no cluster: take 1 to {MAX_MEMBERS}, or let each seed draw it")
+                write!(
+                    f,
+                    "{nodes} nodes are no cluster: take 1 to {MAX_MEMBERS}, or let each seed draw it; with discovery, take 3 to {MAX_REPLICAS}"
+                )
             }
             Impossible::Time(time) => {
                 write!(f, "a run cannot be hostile for {time:?}: take more than nothing and at most a day")
@@ -158,19 +167,35 @@ impl std::error::Error for Impossible {}
 /// The default limit of plans that shrinking tries.
 const TRIES: u64 = 1000;
 
+/// The most replicas with discovery.
+const MAX_REPLICAS: usize = 40;
+
+/// A run fails if so many calls are invalid, and no write is accepted. A test of a refusal makes fewer.
+const MANY_MISTAKES: u64 = 20;
+
 /// The longest possible fault phase.
 const LONGEST: Duration = Duration::from_secs(24 * 3600);
 
 impl Builder {
-    /// Sets the number of nodes, 1 to 7.
+    /// Sets the number of nodes, 1 to 7. With [`discovery`](Builder::discovery), there are 3 to 40.
     pub fn nodes(mut self, nodes: usize) -> Builder {
         self.sim.wishes.nodes = Some(nodes);
+        self
+    }
+
+    /// Lets all runs have discovery, or none. The nodes are then replicas with drawn ids and temporary directories, and a rollout replaces
+    /// all of them during the faults.
+    ///
+    /// By default, every fifth seed of a [`Test`](crate::testing::Test) has discovery, unless nodes or faults are set.
+    pub fn discovery(mut self, wanted: bool) -> Builder {
+        self.sim.discovery = Some(wanted);
         self
     }
 
     /// Sets the kinds of faults: every seed has all of these, and no others. The list may be empty.
     ///
     /// [`Fault::Freeze`] is also aimed at the holders of locks and leases, and [`Fault::Isolate`] at holders and at writes in flight.
+    /// Further faults for programs come with `Freeze`, `Crash`, `Stop`, `LostClients` and `ClockStep`: the manual has the table.
     pub fn faults(mut self, faults: impl IntoIterator<Item = Fault>) -> Builder {
         self.sim.wishes.faults = Some(faults.into_iter().collect());
         self
@@ -184,7 +209,7 @@ impl Builder {
         self
     }
 
-    /// Sets the longest time of a fault that is not aimed; the default is 15 s. Half of all seeds have a pause or cut of at least half
+    /// Sets the longest time of a fault that is not aimed; the default is 15 s. Many seeds have a pause or cut of at least half
     /// this time, which ends with the faults at the latest.
     pub fn longest_fault(mut self, longest: Duration) -> Builder {
         self.sim.longest_fault = longest.min(LONGEST);
@@ -230,7 +255,8 @@ impl Builder {
     /// [`Impossible`] nodes or times.
     pub fn build(self) -> Result<Sim, Impossible> {
         let Wishes { nodes, hostile, .. } = self.sim.wishes;
-        if let Some(nodes) = nodes.filter(|nodes| !(1..=MAX_MEMBERS).contains(nodes)) {
+        let possible = if self.sim.discovery == Some(true) { 3..=MAX_REPLICAS } else { 1..=MAX_MEMBERS };
+        if let Some(nodes) = nodes.filter(|nodes| !possible.contains(nodes)) {
             return Err(Impossible::Nodes(nodes));
         }
         if let Some(time) = hostile.filter(|time| time.is_zero() || *time > LONGEST) {
@@ -256,6 +282,7 @@ impl Sim {
                 seed: 0,
                 wishes: Wishes { whole: true, ..Wishes::default() },
                 longest_fault: LONGEST_FAULT,
+                discovery: None,
                 planned_asks: false,
                 off: Vec::new(),
                 trace: false,
@@ -271,10 +298,17 @@ impl Sim {
 
     /// Runs a seed.
     pub fn run_seed(&self, seed: u64, program: &mut dyn Program) -> Outcome {
-        self.outcome(seed, self.plan(seed), program, Vec::new())
+        self.outcome(seed, self.plan_for(seed, program), program, Vec::new())
     }
 
-    /// Returns the plan of a seed. Its text is a schedule file.
+    fn plan_for(&self, seed: u64, program: &dyn Program) -> Plan {
+        let is_free =
+            self.wishes.nodes.is_none() && self.wishes.faults.is_none() && program.works_with_discovery();
+        Sim { discovery: self.discovery.or(Some(is_free && seed % 5 == 4)), ..self.clone() }.plan(seed)
+    }
+
+    /// Returns the plan of a seed. Its text is a schedule file. It suits any program, so it has discovery only if the builder says so;
+    /// [`Outcome::plan`] is the plan that was run.
     pub fn plan(&self, seed: u64) -> Plan {
         self.draw(&mut Choices::from_seed(seed))
     }
@@ -291,7 +325,8 @@ impl Sim {
     }
 
     fn draw(&self, choices: &mut Choices<'_>) -> Plan {
-        let mut plan = draw_for_program(choices, &self.wishes, self.longest_fault);
+        let mut plan =
+            draw_for_program(choices, &self.wishes, self.longest_fault, self.discovery == Some(true));
         // A program sends its requests through nodes.
         let is_asked = |ask: &Ask| self.planned_asks && ask.client < OUTSIDE;
         plan.deeds.retain(|deed| !matches!(&deed.what, What::Ask(ask) if !is_asked(ask)));
@@ -322,7 +357,7 @@ impl Sim {
     }
 
     /// Runs one seed after the other, each with a fresh program, up to the first that fails. Runs that one
-    /// again to record its events.
+    /// again to record its events. If the two runs differ, the violation says where.
     ///
     /// # Errors
     /// [`Impossible::Seeds`] if there are none.
@@ -336,24 +371,53 @@ impl Sim {
         }
         let mut hunted = Hunted::default();
         for seed in seeds {
-            let ran = self.ran(&self.plan(seed), &mut fresh(), Vec::new(), None);
+            let (mut program, mut first, mut second) = (fresh(), Journal::default(), Journal::default());
+            let plan = self.plan_for(seed, &program);
+            let ran = self.ran(&plan, &mut program, vec![&mut first], None);
+            drop(program);
             hunted.seeds += 1;
             hunted.simulated += ran.simulated;
             hunted.coverage.add(&ran.coverage);
-            if ran.violation.is_some() {
+            if let Some(violation) = ran.violation {
                 let told = Sim { trace: true, ..self.clone() };
-                hunted.failure = Some(told.run_seed(seed, &mut fresh()));
+                let mut failure = told.outcome(seed, plan, &mut fresh(), vec![&mut second]);
+                let violation = failure.violation.get_or_insert(violation);
+                if let Some(difference) = first.difference(&second).filter(|_| violation.rule != "P2") {
+                    violation.what += &format!("\n{difference}");
+                }
+                hunted.failure = Some(failure);
                 break;
             }
         }
         Ok(hunted)
     }
 
+    /// Runs a seed twice. If the program makes other calls the second time, returns the first of them, with the likely causes.
+    pub fn difference<P: Program>(&self, seed: u64, mut fresh: impl FnMut() -> P) -> Option<String> {
+        let [first, second] = [(); 2].map(|()| {
+            let (mut program, mut journal) = (fresh(), Journal::default());
+            self.ran(&self.plan_for(seed, &program), &mut program, vec![&mut journal], None);
+            journal
+        });
+        first.difference(&second)
+    }
+
     /// Shrinks a plan that fails, as long as it violates the same rule. Each attempt has a fresh program.
-    /// Returns `None` if the plan does not fail.
+    /// Returns `None` if the plan does not fail. The progress goes to the standard error stream.
     pub fn shrink<P: Program>(&self, plan: &Plan, mut fresh: impl FnMut() -> P) -> Option<Shrunk> {
         plan.check().ok()?;
-        let mut run = |plan: &Plan| self.ran(plan, &mut fresh(), Vec::new(), None);
+        let (mut tried, mut left, all) = (0_u64, plan.deeds.len(), plan.deeds.len());
+        let mut run = |plan: &Plan| {
+            let ran = self.ran(plan, &mut fresh(), Vec::new(), None);
+            left = if ran.violation.is_some() { plan.deeds.len() } else { left };
+            if tried.is_multiple_of(25) {
+                progress::show(&format!(
+                    "shrinking a failure: {left} of {all} faults and requests are left after {tried} tries"
+                ));
+            }
+            tried += 1;
+            ran
+        };
         shrink_by(plan, &mut run, &mut |tried| tried < self.tries)
     }
 
@@ -366,17 +430,22 @@ impl Sim {
         match self.hunt(seeds, &mut fresh) {
             Err(impossible) => panic!("{impossible}"),
             Ok(Hunted { failure: None, .. }) => {}
-            Ok(Hunted { failure: Some(failure), .. }) => match self.shrink(&failure.plan, fresh) {
-                None => panic!(
-                    "{failure}\nThe same seed then passed: the program takes time or chance from elsewhere than the simulator, \
-                     for example by a `select!` without `biased;`."
-                ),
-                Some(shrunk) => panic!(
-                    "{failure}\nThe smallest schedule that was found breaks it, too: {}\n\n{}\n\
-                     To see it again: Sim::run_seed({}, …), or Plan::parse of the schedule and Sim::run_plan.",
-                    shrunk.violation, shrunk.plan, failure.seed
-                ),
-            },
+            Ok(Hunted { failure: Some(failure), .. }) => {
+                // No fault causes P2 and P3, and a seed that does not repeat cannot be shrunk.
+                let is_of_faults =
+                    |it: &Violation| !["P2", "P3"].contains(&it.rule) && !it.what.contains(journal::DIFFERS);
+                let shrunk = failure
+                    .violation
+                    .as_ref()
+                    .filter(|it| is_of_faults(it))
+                    .and_then(|_| self.shrink(&failure.plan, fresh));
+                let Some(Shrunk { violation, plan, .. }) = shrunk else { panic!("{failure}") };
+                panic!(
+                    "seed {seed}: violated: {violation}\n\nThat is the run of the smallest schedule that was found:\n\n{plan}\n\
+                     To see it again: Sim::run_seed({seed}, …), or Plan::parse of the schedule and Sim::run_plan.",
+                    seed = failure.seed
+                )
+            }
         }
     }
 
@@ -401,9 +470,11 @@ impl Sim {
         checkers: Vec<&mut dyn Checker>,
         notes: Option<&mut Vec<Note>>,
     ) -> Ran {
+        let plan = &mut plan.clone();
+        plan.deeds.insert(0, ExtraSetting::DefaultLimits {}.deed());
         let mut invariants = invariants(plan).without(&self.off);
-        let mut setbacks = Setbacks::default();
-        let mut watchers = Watchers::new(vec![&mut invariants, &mut setbacks], None);
+        let mut story = Story::default();
+        let mut watchers = Watchers::new(vec![&mut invariants, &mut story], None);
         for checker in checkers {
             watchers.checkers.push(checker);
         }
@@ -411,8 +482,19 @@ impl Sim {
             watchers.notes = Some(Box::new(|note| notes.push(note)));
         }
         let mut ran = run_program(plan, program, watchers);
-        let violation = ran.violation.filter(|violation| !self.off.contains(&violation.rule));
-        ran.violation = violation.map(|violation| setbacks.explain(violation, Time(0) + ran.simulated));
+        ran.coverage.calls.unfinished_runs = (ran.violation.is_none() && !program.done()).into();
+        let calls = &ran.coverage.calls;
+        let is_empty = calls.accepted_writes == 0 && calls.mistakes >= MANY_MISTAKES;
+        let mut violation = (ran.violation.or_else(|| program.after_run().err()))
+            .or_else(|| {
+                is_empty
+                    .then(|| Violation::new("P3", format!("no write of the program was accepted: {calls}")))
+            })
+            .filter(|violation| !self.off.contains(&violation.rule));
+        if let Some(panic) = violation.as_mut().filter(|violation| violation.what.contains("Tokio 1.x")) {
+            panic.what += &format!("\n{TOKIO_REMEDY}");
+        }
+        ran.violation = violation.map(|violation| story.explain(violation, Time(0) + ran.simulated));
         ran
     }
 }

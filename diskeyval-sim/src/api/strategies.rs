@@ -96,7 +96,9 @@ impl Strategy for Plans {
         let seed = any::<u64>().new_tree(runner)?.current();
         let plan = match &self.0 {
             Source::Store(wishes) => draw(&mut Choices::from_seed(seed), wishes),
-            Source::Program(wishes) => draw_for_program(&mut Choices::from_seed(seed), wishes, LONGEST_FAULT),
+            Source::Program(wishes) => {
+                draw_for_program(&mut Choices::from_seed(seed), wishes, LONGEST_FAULT, false)
+            }
             Source::Sim(sim) => sim.plan(seed),
         };
         Ok(PlanTree { smaller: Smaller::than(plan) })

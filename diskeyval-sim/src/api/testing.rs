@@ -9,13 +9,15 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use diskeyval_core::host::NodeInfo;
-use diskeyval_core::{Answer, Limits, NodeId, Ticket};
+use diskeyval_core::{Answer, Event, Limits, NodeId, Ticket};
 use diskeyval_host::simulation::Context;
 
 use crate::Sim;
+use crate::scenario::run::caught;
+use crate::trace::observe::Violation;
 use crate::workload::clients::describe;
 use crate::workload::program::{BUDGET, Hands, Program, Wish};
-use crate::workload::tasks::{Place, Processes};
+use crate::workload::tasks::{Place, Processes, TOKIO_REMEDY};
 pub use cluster::{Cluster, JoinHandle};
 use cluster::{Service, Shared};
 
@@ -43,8 +45,8 @@ pub struct Test {
     shared: Rc<Shared>,
     processes: Processes,
     body: JoinHandle<()>,
-    /// For the process of each node that is up, how many of the services it has started.
-    started: BTreeMap<usize, usize>,
+    /// For the process of each node that is up, how many of the services it has started, and their version.
+    started: BTreeMap<usize, (usize, usize)>,
     /// What runs in the process of each remote client.
     clients: BTreeMap<u64, Service>,
 }
@@ -71,16 +73,22 @@ impl Test {
     /// Lets the test go on, and starts what it has asked for.
     fn go_on(&mut self, hands: &mut Hands<'_, '_>) {
         self.processes.run(hands, Place::Outside);
-        for (node, started) in &mut self.started {
+        for (node, (started, version)) in &mut self.started {
             let Some(process) = self.processes.get(Place::Node(*node)) else { continue };
             let mut asked = self.shared.asked.borrow_mut();
-            for service in &asked.services[*started..] {
+            for versions in &asked.services[*started..] {
+                let service = &versions[*version % versions.len()];
                 process.spawn(service(process.handle.clone()));
             }
             *started = asked.services.len();
             if !asked.calls.is_empty() && hands.leader() == Some(*node) {
                 asked.calls.drain(..).for_each(|call| process.spawn(call(process.handle.clone())));
             }
+        }
+        if !hands.conditions.has_versions
+            && self.shared.asked.borrow().services.iter().any(|versions| versions.len() > 1)
+        {
+            hands.wishes.push(Wish::HasVersions);
         }
         let clients = core::mem::take(&mut self.shared.asked.borrow_mut().new_clients);
         for (number, service) in clients {
@@ -108,7 +116,40 @@ impl Drop for Test {
     }
 }
 
+fn not_simulated(place: Place, what: &str) -> Violation {
+    Violation::new(
+        "P2",
+        format!("a task of {place} uses {what}, so the run does not test it. {TOKIO_REMEDY}"),
+    )
+}
+
 impl Program for Test {
+    fn works_with_discovery(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Violation> {
+        if let Some(panic) = cfg!(feature = "tokio").then(caught::swallowed).flatten() {
+            return Err(Violation::new("assert", panic));
+        }
+        self.shared.executor.escape.get().map_or(Ok(()), |(place, what)| Err(not_simulated(place, what)))
+    }
+
+    fn after_run(&mut self) -> Result<(), Violation> {
+        if !self.done() {
+            return Ok(());
+        }
+        self.clients.clear();
+        self.shared.asked.take();
+        self.processes
+            .end_all()
+            .map_or(Ok(()), |place| Err(not_simulated(place, "a timer or channel outside the simulation")))
+    }
+
+    fn event(&mut self, _: &mut Hands<'_, '_>, node: usize, _: &Event) {
+        self.processes.get(Place::Node(node)).into_iter().for_each(|process| process.look_at_tokio());
+    }
+
     fn listens(&self) -> bool {
         false
     }
@@ -120,7 +161,7 @@ impl Program for Test {
     fn up(&mut self, hands: &mut Hands<'_, '_>, node: usize) {
         let place = Place::Node(node);
         self.processes.begin(place, hands.machines.context(place).expect("it runs"));
-        self.started.insert(node, 0);
+        self.started.insert(node, (0, hands.conditions.deployed.contains(&node).into()));
         self.go_on(hands);
     }
 

@@ -317,6 +317,8 @@ impl World<'_> {
         if !self.clients[client].is_paused {
             self.clients[client].is_paused = true;
             self.tell_of_client(client, || format!("is paused for {lasting:?}"));
+            let number = self.clients[client].number;
+            self.narrate(|| format!("c{number} is paused for {lasting:.1?}"));
             self.schedule_in(lasting, Due::Client(client, ClientDue::Resume));
         }
     }
@@ -378,7 +380,10 @@ impl World<'_> {
     pub(super) fn pass_client_answer(&mut self, ticket: Ticket, answer: &Answer) {
         match self.own_answers.get_mut(&ticket) {
             Some(own) => *own = Some(answer.clone()),
-            None => self.with_program(|program, hands| program.client_answered(hands, ticket, answer)),
+            None => {
+                self.see_answer(ticket, answer);
+                self.with_program(|program, hands| program.client_answered(hands, ticket, answer));
+            }
         }
     }
 

@@ -70,6 +70,13 @@ pub(super) enum Undo {
         life: u32,
         lasting: Duration,
     },
+    /// The faults that are aimed at writers hit those whose moment has come.
+    Hit,
+    /// A program has had its time after SIGTERM.
+    EndOfGrace {
+        node: usize,
+        life: u32,
+    },
     /// A node that was asked to stop must have stopped by now.
     MustHaveStopped(usize),
     /// The process of a node that was asked to stop ends now, whether the node has stopped or not.

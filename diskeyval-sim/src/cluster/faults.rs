@@ -18,7 +18,7 @@ use crate::schedule::steps::{Action, Injection, StepKind, Victim};
 use crate::trace::notes::{What, name};
 
 /// How long a node may take to stop gracefully before its process is killed.
-const STOP_WITHIN: Duration = Duration::from_secs(3);
+pub(super) const STOP_WITHIN: Duration = Duration::from_secs(3);
 
 /// How long a snapshot may take, and the answer to a request to renew connections.
 const SNAPSHOT_WITHIN: Duration = Duration::from_secs(2);
@@ -102,8 +102,14 @@ impl World<'_> {
             Action::Isolate => self.isolate(one, lasting),
             Action::CutLink | Action::FlappingLink | Action::Hold | Action::SlowLink { .. }
                 if one == other => {}
-            Action::CutLink => self.cut(one, other),
+            Action::CutLink => {
+                self.narrate(|| format!("the connection of {} and {} breaks", name(one), name(other)));
+                self.cut(one, other);
+            }
             Action::FlappingLink => {
+                self.narrate(|| {
+                    format!("the connection of {} and {} keeps breaking", name(one), name(other))
+                });
                 (1..=8).for_each(|time| self.undo_in(lasting * time / 8, Undo::Cut(one, other)))
             }
             Action::Hold => self.block_for(|from, to| (from, to) == (one, other), lasting),
@@ -157,7 +163,14 @@ impl World<'_> {
                 self.go_on_with(Load::Writes { node: one, until: self.now + lasting, rate, size, keys });
             }
             Action::Burst { keys } => self.go_on_with(Load::Burst { node: one, left: keys, ttl: lasting }),
-            Action::Aimed(fault) => self.aims.push(Aim { fault, since: self.now, beyond: lasting }),
+            Action::Aimed(fault) => {
+                self.aims.push(Aim { fault, since: self.now, beyond: lasting, write: None })
+            }
+            Action::SlowTasks { delay } => self.slow_down_tasks(delay, lasting),
+            Action::DropRequests => self.drop_requests(lasting),
+            Action::Terminate => self.terminate(one, lasting),
+            Action::WrongTime { seconds } => self.set_time_of_day(one, seconds, lasting),
+            Action::Deploy => self.deploy(one, lasting),
         }
     }
 
@@ -188,6 +201,8 @@ impl World<'_> {
             Undo::Flap(node, peer) => self.cut(node, peer),
             Undo::Upgrade(node) if self.nodes[node].is_old => self.end(node, Death::Process, SHORTLY),
             Undo::Upgrade(_) => {}
+            Undo::Hit => self.hit_writers(),
+            Undo::EndOfGrace { node, life } if self.nodes[node].life == life => self.stop_for_program(node),
             Undo::MustHaveStopped(node) => self.look_at_stop(node),
             Undo::Exit { node, life, lasting } if self.nodes[node].life == life => {
                 self.end(node, Death::Process, lasting);
@@ -196,7 +211,7 @@ impl World<'_> {
                 self.end(node, Death::Crash, lasting);
             }
             // The process has already ended and another one runs.
-            Undo::Exit { .. } | Undo::Interrupt { .. } => {}
+            Undo::Exit { .. } | Undo::Interrupt { .. } | Undo::EndOfGrace { .. } => {}
         }
     }
 
@@ -216,6 +231,7 @@ impl World<'_> {
     // The network.
 
     pub(crate) fn isolate(&mut self, node: usize, lasting: Duration) {
+        self.narrate(|| format!("{} is cut off for {lasting:.1?}", name(node)));
         self.with_network(|network, _, _| network.isolate(node));
         self.undo_in(lasting, Undo::Rejoin(node));
     }
@@ -223,6 +239,18 @@ impl World<'_> {
     /// Blocks the directions that meet a condition.
     pub(super) fn block_for(&mut self, which: impl Fn(usize, usize) -> bool, lasting: Duration) {
         let pairs = self.network.pairs(which);
+        if !pairs.is_empty() {
+            let direction = |(from, to): &(usize, usize)| match pairs.contains(&(*to, *from)) {
+                true => (from < to).then(|| format!("{}<->{}", name(*from), name(*to))),
+                false => Some(format!("{}->{}", name(*from), name(*to))),
+            };
+            self.narrate(|| {
+                format!(
+                    "nothing passes {} for {lasting:.1?}",
+                    pairs.iter().filter_map(direction).collect::<Vec<_>>().join(", ")
+                )
+            });
+        }
         self.with_network(|network, _, _| network.block(&pairs));
         self.undo_in(lasting, Undo::Unblock(pairs));
     }
@@ -408,6 +436,7 @@ impl World<'_> {
             self.nodes[node].thawed_at = Time(u64::MAX);
             self.ready.retain(|other| *other != node);
             self.note(What::Freeze { node });
+            self.narrate(|| format!("{} is paused for {lasting:.1?}", name(node)));
             self.undo_in(lasting, Undo::Thaw(node));
         }
     }

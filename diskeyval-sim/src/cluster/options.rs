@@ -39,8 +39,15 @@ pub(crate) fn limits(log_bytes: usize) -> Limits {
 /// Returns the limits of the nodes of a run. Replicas probe each other, so they need more connections.
 pub(crate) fn limits_of(setting: &Setting, variants: &Variants) -> Limits {
     let mut limits = limits(setting.log_bytes);
+    let usual = Limits::default();
+    if variants.has_default_limits() {
+        // These refuse no call. A short log and a short history cause snapshots and gaps, as a long outage would.
+        let Limits { log_bytes, history_bytes, max_strangers, max_per_identity, .. } = limits;
+        limits = usual.clone();
+        (limits.log_bytes, limits.history_bytes) = (log_bytes, history_bytes);
+        (limits.max_strangers, limits.max_per_identity) = (max_strangers, max_per_identity);
+    }
     if variants.discovery.is_some() {
-        let usual = Limits::default();
         (limits.max_strangers, limits.max_per_identity) = (usual.max_strangers, usual.max_per_identity);
     }
     limits

@@ -14,9 +14,6 @@ use crate::workload::tasks::{Place, is_write};
 /// After this time, a timer that fired in a paused process is tried again.
 const PAUSED: Duration = Duration::from_millis(5);
 
-/// A node that its program has stopped starts again after this time.
-const RESTART: Duration = Duration::from_millis(200);
-
 impl World<'_> {
     /// Calls the program. Its requests are carried out at the end of the step.
     pub(crate) fn with_program(&mut self, call: impl FnOnce(&mut dyn Program, &mut Hands<'_, 'static>)) {
@@ -26,6 +23,7 @@ impl World<'_> {
             told: self.is_traced,
             at_rest: self.program_has_ended,
             has_aims: !self.aims.is_empty() || self.variants.discovery.is_some(),
+            conditions: &self.conditions,
             choices: &mut self.noise,
             next_ticket: &mut self.next_ticket,
             wishes: &mut self.wishes,
@@ -64,7 +62,8 @@ impl World<'_> {
                 }
                 Wish::Say { node, text } => self.note(What::Event { node, text }),
                 Wish::AddClient(client) => self.add_client(client),
-                Wish::Stop(node) => self.stop(node, RESTART),
+                Wish::Stop(node) => self.stop_for_program(node),
+                Wish::HasVersions => self.conditions.has_versions = true,
                 Wish::Holds { place, ttl, step } => {
                     self.count_during_change([None, Some("during a replacement: a lock or lease is held")]);
                     self.aim_at_holder(place, ttl, step);
@@ -90,6 +89,7 @@ impl World<'_> {
                 }
                 Wish::HasRead { place, ticket, request, answer } => {
                     self.trace_request(place.number(), place, ticket, &request);
+                    self.coverage.calls.count(&answer);
                     self.see_answer_of_handle(place, ticket, &request, &answer);
                 }
             }
@@ -151,6 +151,9 @@ impl World<'_> {
         if is_write(request) && !self.own_answers.contains_key(&ticket) {
             self.aim_at_write(place, budget);
         }
+        if self.kinds_of_keys.is_some() && !self.own_answers.contains_key(&ticket) {
+            self.aim_at_writer(place, ticket, request);
+        }
         if matches!(request, Request::Lease { .. } | Request::Lock(_)) {
             self.count_during_change([
                 Some("during a founding: a program asks for a lock or lease"),
@@ -193,13 +196,23 @@ impl World<'_> {
         }
         match self.own_answers.get_mut(&ticket) {
             Some(own) => *own = Some(answer.clone()),
-            None => self.with_program(|program, hands| program.answered(hands, node, ticket, answer)),
+            None => {
+                self.see_answer(ticket, answer);
+                self.with_program(|program, hands| program.answered(hands, node, ticket, answer));
+            }
         }
+    }
+
+    /// Counts an answer to the program, and shows it to the faults.
+    pub(super) fn see_answer(&mut self, ticket: Ticket, answer: &Answer) {
+        self.coverage.calls.count(answer);
+        self.follow_write(ticket, answer);
     }
 
     /// Lets the tasks of a process go on, if its driver has woken any.
     pub(super) fn wake_tasks(&mut self, place: Place) {
-        if self.driver(place).is_some_and(|driver| driver.context().needs_poll()) {
+        if !self.dies_unaware(place) && self.driver(place).is_some_and(|driver| driver.context().needs_poll())
+        {
             self.with_program(|program, hands| match place {
                 Place::Node(node) => program.wake_node(hands, node, 0),
                 _ => program.wake(hands, place.number()),

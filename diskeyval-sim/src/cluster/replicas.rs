@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use diskeyval_core::inspect::Members;
 use diskeyval_core::{Address, Incarnation, NodeId, Request};
-use diskeyval_host::simulation::node_of_superblock;
+use diskeyval_host::simulation::{Signalled, node_of_superblock};
 
 use super::load::Load;
 use super::process_runs::Death;
@@ -57,6 +57,7 @@ pub(crate) struct Environment {
 impl World<'_> {
     /// Begins a run with discovery.
     pub(super) fn begin_replicas(&mut self, discovery: Discovery) {
+        self.narrate(|| "replicas with drawn ids find each other by discovery".into());
         self.go_on_with(Load::Steady);
         if discovery.scenario == Scenario::Steady {
             for _ in 0..discovery.replicas {
@@ -149,7 +150,7 @@ impl World<'_> {
     pub(crate) fn stop_replica(&mut self, replica: usize, request: Request) {
         self.fleet.replicas[replica].should_run = false;
         let node = self.node_of(replica);
-        if self.is_up(node) {
+        if self.is_up(node) && self.signal(node) != Signalled::Program {
             self.ask_to_stop(node, request, Duration::ZERO);
         }
     }
@@ -220,6 +221,13 @@ impl World<'_> {
         let this = &self.nodes[node];
         let stored = this.disk.superblock().and_then(|bytes| node_of_superblock(&bytes));
         let node = if this.life == 0 || stored.is_some() { node } else { self.succeed(replica, node) };
+        if self
+            .variants
+            .discovery
+            .is_some_and(|discovery| replica >= discovery.replicas.max(discovery.voters()))
+        {
+            self.give_next_version(node);
+        }
         self.fleet.replicas[replica].resolved = None;
         self.schedule(self.now, Due::Resolve { node, life: self.nodes[node].life + 1 });
         Some(node)

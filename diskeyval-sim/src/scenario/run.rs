@@ -310,6 +310,7 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
                 small_changes::make_a_snapshot_due(world, core, bounds, writes)?
             }
             ExtraSetting::Quota { .. }
+            | ExtraSetting::DefaultLimits {}
             | ExtraSetting::NoLease { .. }
             | ExtraSetting::Discovery { .. }
             | ExtraSetting::Platform { .. } => {}

@@ -137,6 +137,16 @@ pub(crate) enum Action {
         keys: u32,
     },
     Aimed(Aimed),
+    // The programs of users.
+    SlowTasks {
+        delay: Duration,
+    },
+    DropRequests,
+    Terminate,
+    WrongTime {
+        seconds: i64,
+    },
+    Deploy,
 }
 
 /// A kind of damage.
@@ -170,6 +180,15 @@ pub(crate) enum Aimed {
     Holder { is_cut: bool, steps: u32, within: Duration },
     /// After so many writes, the next one gets no answer.
     Answer { writes: u32 },
+    /// The process is hit once its write to keys of a kind is committed.
+    Writer { kind: u32, hit: Hit },
+}
+
+/// What happens to a writer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Hit {
+    Pause { calls: u32 },
+    Crash { seen: bool },
 }
 
 impl Step {
@@ -295,6 +314,19 @@ fn extra_action(fault: ExtraFault) -> Action {
             Action::Aimed(Aimed::Holder { is_cut: true, steps, within })
         }
         ExtraFault::LoseAnswer { writes } => Action::Aimed(Aimed::Answer { writes }),
+        ExtraFault::PauseWriter { kind, calls } => {
+            Action::Aimed(Aimed::Writer { kind, hit: Hit::Pause { calls } })
+        }
+        ExtraFault::CrashWriter { kind, seen } => {
+            Action::Aimed(Aimed::Writer { kind, hit: Hit::Crash { seen } })
+        }
+        ExtraFault::SlowTasks { delay } => Action::SlowTasks { delay },
+        ExtraFault::DropRequests {} => Action::DropRequests,
+        ExtraFault::Terminate {} => Action::Terminate,
+        ExtraFault::WrongTime { seconds, ahead } => {
+            Action::WrongTime { seconds: i64::from(seconds) * if ahead { 1 } else { -1 } }
+        }
+        ExtraFault::Deploy {} => Action::Deploy,
     }
 }
 
@@ -383,6 +415,11 @@ impl Variants {
     /// Returns the leader priority of a node.
     pub(crate) fn priority_of(&self, node: usize) -> u8 {
         self.priorities.map_or(0, |first| [0, 1, 2][place((first + node as u64) % 3)])
+    }
+
+    /// Returns `true` in each run with the program of a user.
+    pub(crate) fn has_default_limits(&self) -> bool {
+        self.extras.contains(&ExtraSetting::DefaultLimits {})
     }
 
     /// Returns the quota of a node.

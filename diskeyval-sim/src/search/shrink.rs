@@ -2,9 +2,10 @@
 
 mod smaller;
 
-use crate::scenario::run::{Ran, Wanted, run_without};
+use crate::scenario::run::{Ran, Wanted, invariants, run_watched, run_without};
 use crate::schedule::plan::Plan;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Time, Violation};
+use crate::workload::story::Story;
 pub(crate) use smaller::Smaller;
 
 /// The result of shrinking.
@@ -21,7 +22,10 @@ pub struct Shrunk {
 /// Shrinks a plan with the standard clients; `None` if it does not fail. Calls `go_on` before each attempt
 /// with the number of attempts so far; `false` ends the search.
 pub fn shrink(plan: &Plan, off: &[&str], go_on: &mut dyn FnMut(u64) -> bool) -> Option<Shrunk> {
-    shrink_by(plan, &mut |plan| run_without(plan, Wanted::default(), off), go_on)
+    let shrunk = shrink_by(plan, &mut |plan| run_without(plan, Wanted::default(), off), go_on)?;
+    let (mut rules, mut story) = (invariants(&shrunk.plan).without(off), Story::default());
+    let ran = run_watched(&shrunk.plan, vec![&mut rules, &mut story], Wanted::default());
+    Some(Shrunk { violation: story.explain(shrunk.violation, Time(0) + ran.simulated), ..shrunk })
 }
 
 /// Shrinks a plan that fails when `run` runs it; `None` if it does not fail.

@@ -21,6 +21,7 @@ pub struct Coverage {
     /// Turns with no input, with one, and with several. A turn is too frequent to look up a name for it.
     turns: [u64; 3],
     named: BTreeMap<&'static str, u64>,
+    pub(crate) calls: super::calls::Calls,
 }
 
 /// The names of [`Coverage::turns`].
@@ -285,6 +286,7 @@ impl Coverage {
 
     /// Adds the counts of another run.
     pub fn add(&mut self, other: &Coverage) {
+        self.calls.add(&other.calls);
         if !other.words.is_empty() {
             self.words.resize(Word::KINDS.len(), [0; 4]);
             for (mine, its) in self.words.iter_mut().zip(&other.words) {
@@ -303,7 +305,7 @@ impl Coverage {
     /// Returns everything that should happen, with its count.
     pub fn rows(&self) -> Vec<(String, u64)> {
         let mut rows = Vec::new();
-        for fault in Fault::ALL.iter().map(|fault| fault.name()).chain(ExtraFault::NAMES.iter().copied()) {
+        for fault in Fault::ALL.iter().map(|fault| fault.name()).chain(ExtraFault::of_hunts()) {
             rows.push((format!("fault: {fault}"), self.named.get(fault).copied().unwrap_or(0)));
         }
         for (from, counts) in self.roles.iter().enumerate() {

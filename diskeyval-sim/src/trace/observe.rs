@@ -161,6 +161,12 @@ pub trait Checker {
         Ok(())
     }
 
+    /// A fault has hit, as a sentence for people.
+    #[doc(hidden)]
+    fn disturbed(&mut self, at: Time, text: &dyn Fn() -> String) {
+        let _ = (at, text);
+    }
+
     /// The program of a node no longer waits for a write. The node still answers it.
     fn dropped(&mut self, at: Time, node: usize, ticket: Ticket) -> Result<(), Violation> {
         let _ = (at, node, ticket);

@@ -42,7 +42,7 @@ use diskeyval_host::simulation::Context;
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::{self, Ask};
 use crate::trace::observe::{Time, Violation};
-use crate::workload::tasks::Place;
+use crate::workload::tasks::{Conditions, Place};
 
 /// A program that uses the store, on all nodes at once, with its own state beside it.
 ///
@@ -162,6 +162,17 @@ pub trait Program {
     fn finish(&mut self) -> Result<(), Violation> {
         Ok(())
     }
+
+    /// Returns `true` if nodes may come and go, so that some seeds have [discovery](crate::builder::Builder::discovery) by default.
+    fn works_with_discovery(&self) -> bool {
+        false
+    }
+
+    /// The run has passed, and its nodes are gone.
+    #[doc(hidden)]
+    fn after_run(&mut self) -> Result<(), Violation> {
+        Ok(())
+    }
 }
 
 /// What a program can do.
@@ -177,6 +188,7 @@ pub struct Hands<'h, 'c> {
     pub(crate) at_rest: bool,
     /// Whether the world wants to know when a process holds a lease or a lock.
     pub(crate) has_aims: bool,
+    pub(crate) conditions: &'h Conditions,
     pub(crate) choices: &'h mut Choices<'c>,
     pub(crate) next_ticket: &'h mut u64,
     pub(crate) wishes: &'h mut Vec<Wish>,
@@ -227,6 +239,8 @@ pub(crate) enum Wish {
     },
     /// Starts a client outside the cluster.
     AddClient(u64),
+    /// The program has a second version, which may be deployed.
+    HasVersions,
     /// Stops a node gracefully.
     Stop(usize),
     /// The program no longer waits for a write.
@@ -291,8 +305,8 @@ impl Hands<'_, '_> {
         self.ask_plainly(node, Request::Write(Command::Delete { key: bytes(key) }))
     }
 
-    /// Sends any request to a node, in the name of a client (which only the trace shows). In a simulation,
-    /// values have at most 32 KiB and keys 64 bytes. `budget` is the timeout: at most 6 seconds, or the run
+    /// Sends any request to a node, in the name of a client (which only the trace shows).
+    /// `budget` is the timeout: at most 6 seconds, or the run
     /// may report that the request was never answered.
     pub fn ask(&mut self, client: u64, node: usize, request: Request, budget: Duration) -> Option<Ticket> {
         if !self.is_up(node) || self.at_rest {

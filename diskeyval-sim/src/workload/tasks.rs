@@ -1,6 +1,8 @@
 //! Runs async functions on simulated time, in the processes of nodes and clients.
 
+mod conditions;
 mod process;
+mod runtime;
 
 use core::fmt;
 use core::future::Future;
@@ -9,14 +11,19 @@ use core::time::Duration;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
 
-use diskeyval_core::{Answer, Request, Ticket};
+use bytes::Bytes;
+use diskeyval_core::inspect::operation::{Effect, operations};
+use diskeyval_core::{Answer, Expiry, Request, Ticket};
 use diskeyval_host::simulation::Context;
 
 use crate::trace::notes::name;
 use crate::trace::observe::Time;
 use crate::workload::program::Hands;
+pub(crate) use conditions::Conditions;
 pub(crate) use process::Process;
+pub(crate) use runtime::TOKIO_REMEDY;
 
 /// A process that is paused is tried again after this time.
 const PAUSED: Duration = Duration::from_millis(5);
@@ -24,7 +31,7 @@ const PAUSED: Duration = Duration::from_millis(5);
 pub(crate) type Task = Pin<Box<dyn Future<Output = ()>>>;
 
 /// Where a process runs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Place {
     Node(usize),
     /// A client outside the cluster.
@@ -64,6 +71,23 @@ pub(crate) fn is_write(request: &Request) -> bool {
     matches!(request, Request::Write(_) | Request::Batch(_))
 }
 
+/// Returns the keys that a request changes, each with its new time to live.
+pub(crate) fn changed_keys(request: &Request) -> Vec<(Bytes, Option<Duration>)> {
+    match request {
+        Request::Write(command) => vec![(command.key().clone(), None)],
+        Request::Batch(batch) => operations(batch)
+            .filter_map(|op| match op.effect {
+                Effect::Set(_, Expiry::After(ttl)) | Effect::Expire(Expiry::After(ttl)) => {
+                    Some((op.key, Some(ttl)))
+                }
+                Effect::Check | Effect::CheckNone => None,
+                _ => Some((op.key, None)),
+            })
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
 /// Sees the requests of all processes, and their answers.
 pub(crate) trait CallLog {
     fn asked(&mut self, at: Time, place: Place, ticket: Ticket, request: &Request);
@@ -78,6 +102,12 @@ pub(crate) struct Executor {
     /// New tasks for that process.
     pub(crate) spawned: RefCell<Vec<Task>>,
     pub(crate) log: Option<Rc<RefCell<dyn CallLog>>>,
+    /// The tasks are those of a user, and may use anything.
+    pub(crate) is_of_user: bool,
+    /// A process that has used something that is not simulated, and what that is.
+    pub(crate) escape: Cell<Option<(Place, &'static str)>>,
+    /// While the clients of the service leave, the context of the process that runs.
+    pub(crate) dropping: RefCell<Option<Context>>,
 }
 
 /// The processes that are up.
@@ -101,6 +131,17 @@ impl Processes {
     /// Drops a process with its tasks.
     pub(crate) fn end(&mut self, place: Place) {
         self.all.remove(&place);
+    }
+
+    /// Drops all processes, after their nodes. Returns one that had a task whose waker something outside the simulation still holds.
+    pub(crate) fn end_all(&mut self) -> Option<Place> {
+        let links: Vec<_> = self.all.values().map(|process| Arc::downgrade(process.handle.link())).collect();
+        let remains: Vec<_> =
+            self.all.iter().map(|(place, process)| (*place, process.watch_wakers())).collect();
+        self.all.clear();
+        // A test may keep a node, whose timers then hold wakers, too.
+        let are_nodes_gone = links.iter().all(|link| link.strong_count() == 0);
+        remains.into_iter().find(|(_, is_held)| are_nodes_gone && is_held()).map(|(place, _)| place)
     }
 
     pub(crate) fn get(&mut self, place: Place) -> Option<&mut Process> {

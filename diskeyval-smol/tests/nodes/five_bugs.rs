@@ -14,7 +14,7 @@ fn each_bug_is_found_and_the_failure_lists_what_has_caused_it() {
         let hunted = sim.hunt(0..100, || Test::new(|cluster| service::test(cluster, Some(bug))));
         let failure = hunted.expect("there are seeds").failure.expect(symptom).to_string();
         let cause = match bug {
-            Bug::RepeatsUnknown => "unknown outcome of: batch of 1 operations, first on charges/",
+            Bug::RepeatsUnknown => "got `Unknown` for its write of `charges/",
             Bug::IgnoresToken => "lost a lease or lock of 10s",
             Bug::LeaderAsLock | Bug::ReadsThenWrites | Bug::IgnoresGap => "",
         };

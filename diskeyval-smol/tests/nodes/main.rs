@@ -2,6 +2,7 @@
 //!
 //! They are one program, so that they are linked once and wait side by side.
 
+mod aimed_faults;
 mod axum_service;
 #[path = "../common/mod.rs"]
 mod common;
@@ -10,6 +11,8 @@ mod examples;
 mod five_bugs;
 mod local_reads;
 mod no_threads;
+mod service_calls;
 mod simulated;
 mod simulated_calls;
 mod simulated_service;
+mod simulated_tokio;

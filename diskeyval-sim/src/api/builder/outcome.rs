@@ -4,6 +4,7 @@ use core::fmt;
 use core::time::Duration;
 
 use crate::schedule::plan::Plan;
+use crate::trace::calls::Calls;
 use crate::trace::coverage::Coverage;
 use crate::trace::notes::Note;
 use crate::trace::observe::Violation;
@@ -43,7 +44,19 @@ pub struct Hunted {
     pub failure: Option<Outcome>,
 }
 
+impl Hunted {
+    /// Returns how the calls of the program have ended in all runs.
+    pub fn calls(&self) -> &Calls {
+        &self.coverage.calls
+    }
+}
+
 impl Outcome {
+    /// Returns how the calls of the program have ended.
+    pub fn calls(&self) -> &Calls {
+        &self.coverage.calls
+    }
+
     /// Returns whether no rule was violated.
     pub fn passed(&self) -> bool {
         self.violation.is_none()
@@ -74,7 +87,12 @@ impl fmt::Display for Outcome {
         write!(f, "seed {}: ", self.seed)?;
         match &self.violation {
             Some(violation) => write!(f, "violated: {violation}"),
-            None => write!(f, "no rule is violated, in {:.3?} of simulated time", self.simulated),
+            None => write!(
+                f,
+                "no rule is violated, in {:.3?} of simulated time; {}",
+                self.simulated,
+                self.calls()
+            ),
         }
     }
 }
@@ -85,7 +103,7 @@ impl fmt::Display for Hunted {
         write!(f, "{seeds} seeds, {} simulated seconds: ", simulated.as_secs())?;
         match failure {
             Some(failure) => failure.fmt(f),
-            None => f.write_str("no rule is violated"),
+            None => write!(f, "no rule is violated; {}", self.calls()),
         }
     }
 }

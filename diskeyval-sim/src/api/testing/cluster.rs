@@ -2,7 +2,7 @@
 
 use core::cell::{Cell, RefCell};
 use core::future::{Future, poll_fn};
-use core::pin::Pin;
+use core::pin::{Pin, pin};
 use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 use std::rc::Rc;
@@ -43,8 +43,8 @@ pub(super) struct Shared {
 /// What a test has asked for.
 #[derive(Default)]
 pub(super) struct Asked {
-    /// What runs in the process of each node.
-    pub(super) services: Vec<Service>,
+    /// What runs in the process of each node, in one version or two.
+    pub(super) services: Vec<Vec<Service>>,
     /// What waits for a leader, to run there once.
     pub(super) calls: Vec<Box<dyn FnOnce(Handle) -> Task>>,
     pub(super) new_clients: Vec<(u64, Service)>,
@@ -55,7 +55,7 @@ impl Shared {
     pub(super) fn new() -> Shared {
         let calls = Rc::<RefCell<Calls>>::default();
         Shared {
-            executor: Rc::new(Executor { log: Some(calls.clone()), ..Executor::default() }),
+            executor: Rc::new(Executor { log: Some(calls.clone()), is_of_user: true, ..Executor::default() }),
             asked: RefCell::default(),
             calls,
             has_recovered: Cell::new(false),
@@ -105,7 +105,30 @@ impl Cluster {
         &self,
         service: impl Fn(N) -> F + 'static,
     ) {
-        self.shared.asked.borrow_mut().services.push(self::service(service));
+        self.shared.asked.borrow_mut().services.push(vec![self::service(service)]);
+    }
+
+    /// As [`on_each_node`](Cluster::on_each_node), with a rollout: nodes start with `old`, and are replaced one by one by processes that
+    /// run `new`. In some runs, both versions stay until the end.
+    pub fn roll_out<N: From<Handle>, F: Future<Output = ()> + 'static, G: Future<Output = ()> + 'static>(
+        &self,
+        old: impl Fn(N) -> F + 'static,
+        new: impl Fn(N) -> G + 'static,
+    ) {
+        self.shared.asked.borrow_mut().services.push(vec![service(old), service(new)]);
+    }
+
+    /// Runs the handler of a request to your service. During faults, its client may leave: the future is then dropped at one of its
+    /// `await`s, as a server does, and this returns `None`.
+    pub async fn request<T>(&self, handler: impl Future<Output = T>) -> Option<T> {
+        let (mut handler, executor) = (pin!(handler), &self.shared.executor);
+        let leaves =
+            || executor.dropping.borrow().as_ref().is_some_and(|it| it.system().random().is_multiple_of(6));
+        poll_fn(|context| match handler.as_mut().poll(context) {
+            Poll::Pending if leaves() => Poll::Ready(None),
+            polled => polled.map(Some),
+        })
+        .await
     }
 
     /// Starts a remote client, and runs a function in its process. It is dropped when the process dies, and called again in the next
@@ -137,8 +160,8 @@ impl Cluster {
         result.await
     }
 
-    /// Runs a future beside the caller, in the same process: it is paused with that process, and dies with it. Use this in the place
-    /// of `tokio::spawn`.
+    /// Runs a future beside the caller, in the same process: it is paused with that process, and dies with it. Unlike with
+    /// `tokio::spawn`, the future need not be `Send`.
     pub fn spawn<T: 'static>(&self, future: impl Future<Output = T> + 'static) -> JoinHandle<T> {
         let (sender, result) = JoinHandle::new(&self.shared);
         self.shared.executor.spawned.borrow_mut().push(Box::pin(async move { sender.send(future.await) }));

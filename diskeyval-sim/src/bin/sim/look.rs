@@ -1,5 +1,7 @@
 //! Runs one plan, and writes the requested files.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
@@ -9,7 +11,7 @@ use std::time::Instant;
 use diskeyval_sim::lines;
 use diskeyval_sim::notes::Note;
 use diskeyval_sim::picture::{Title, Verdict, draw};
-use diskeyval_sim::plan::Plan;
+use diskeyval_sim::plan::{Plan, What};
 use diskeyval_sim::run::{Ran, Wanted, run};
 
 use crate::args::LookArgs;
@@ -17,6 +19,7 @@ use crate::exit::{Failure, VIOLATED, say};
 
 /// Runs a plan. `command` is the command that runs it again.
 pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Result<ExitCode, Failure> {
+    say(faults(plan));
     say(settings(plan).join("\n"));
     let started = Instant::now();
     let ran = observe(plan, seed, command, args)?;
@@ -28,6 +31,20 @@ pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Re
     );
     say(&ran);
     Ok(tell(&ran, command))
+}
+
+/// Returns a line with the kinds of faults in a plan, the most frequent first.
+fn faults(plan: &Plan) -> String {
+    let mut counts = BTreeMap::<String, usize>::new();
+    for deed in plan.deeds.iter().filter(|deed| matches!(deed.what, What::Disturb(_))) {
+        if let ["at", _, name, ..] = deed.to_string().split(' ').collect::<Vec<_>>()[..] {
+            *counts.entry(name.into()).or_default() += 1;
+        }
+    }
+    let mut counts: Vec<_> = counts.into_iter().collect();
+    counts.sort_by_key(|(_, count)| Reverse(*count));
+    let kinds: Vec<String> = counts.iter().map(|(name, count)| format!("{count} {name}")).collect();
+    format!("faults: {}", if kinds.is_empty() { "none".into() } else { kinds.join(", ") })
 }
 
 /// Returns the lines of a schedule that are settings.

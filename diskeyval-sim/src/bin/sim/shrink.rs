@@ -8,6 +8,7 @@ use diskeyval_sim::plan::Plan;
 
 use crate::args::{ShrinkArgs, list_faults};
 use crate::exit::{Failure, VIOLATED, say};
+use crate::progress::Progress;
 use crate::run::read_plan;
 
 pub(crate) fn shrink(args: &ShrinkArgs) -> Result<ExitCode, Failure> {
@@ -29,7 +30,12 @@ pub(crate) fn shrink_plan(
     out: Option<&std::path::Path>,
     replay: &str,
 ) -> Result<ExitCode, Failure> {
-    let shrunk = diskeyval_sim::shrink::shrink(plan, &[], &mut |tried| tried < tries);
+    let progress = Progress::new();
+    let shrunk = diskeyval_sim::shrink::shrink(plan, &[], &mut |tried| {
+        progress.show(|| format!("shrinking: {tried} of at most {tries} tries"));
+        tried < tries
+    });
+    progress.clear();
     let Some(shrunk) = shrunk else {
         return Err(Failure::new(
             "this run violates no rule, so there is nothing to shrink: use the seed or schedule that failed, with the same options",

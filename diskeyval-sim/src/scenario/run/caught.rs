@@ -22,8 +22,14 @@ pub(crate) fn catch<T>(call: impl FnOnce() -> T) -> Result<T, String> {
             }
         }));
     });
+    SAID.take();
     CATCHING.set(true);
     let result = catch_unwind(AssertUnwindSafe(call));
     CATCHING.set(false);
     result.map_err(|_| SAID.take())
+}
+
+/// Returns the message of a panic that something else has caught during the call, as tokio does for its tasks.
+pub(crate) fn swallowed() -> Option<String> {
+    SAID.with_borrow(|said| (!said.is_empty()).then(|| said.clone()))
 }

@@ -2,11 +2,12 @@
 
 use core::time::Duration;
 
-use super::{Wishes, draw};
+use super::{Wishes, draw, replicas};
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::extra::ExtraFault;
 use crate::schedule::plan::{Ask, Deed, PROGRAMS, Plan, Request, Target, What};
+use crate::schedule::steps::Discovery;
 
 /// The longest fault that is not aimed, unless a test says otherwise. It outlasts a lock of ten seconds.
 pub(crate) const LONGEST_FAULT: Duration = Duration::from_secs(15);
@@ -33,8 +34,21 @@ pub(super) fn with_programs(mut plan: Plan, wishes: &Wishes) -> Plan {
 }
 
 /// Draws a plan for a program, with the requests of the standard clients.
-pub(crate) fn draw_for_program(choices: &mut Choices<'_>, wishes: &Wishes, longest: Duration) -> Plan {
+pub(crate) fn draw_for_program(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    longest: Duration,
+    has_discovery: bool,
+) -> Plan {
+    let draw = if has_discovery { replicas::draw_rollout } else { draw };
     let mut plan = draw(choices, &Wishes { whole: true, ..wishes.clone() });
+    // Under many faults, a program hardly gets to work. So some runs have only those that are aimed at it, and perhaps pauses.
+    let again = &mut Choices::from_seed(!plan.setting.noise);
+    let is_gentle = wishes.faults.is_none() && again.chance(1, 3);
+    if is_gentle {
+        let faults = Some(again.chance(1, 2).then_some(Fault::Freeze).into_iter().collect());
+        plan = draw(again, &Wishes { whole: true, faults, ..wishes.clone() });
+    }
     // A program must be able to finish, and so must the cluster that serves it.
     (plan.setting.ruin, plan.setting.doomed) = (false, false);
     // A member of an earlier release can prevent batches and locks for good.
@@ -47,7 +61,56 @@ pub(crate) fn draw_for_program(choices: &mut Choices<'_>, wishes: &Wishes, longe
     let choices = &mut Choices::from_seed(plan.setting.noise);
     set_lengths(choices, &mut plan.deeds, longest);
     aim_faults(choices, wishes, &mut plan);
+    disturb_program(choices, wishes, &mut plan, if is_gentle { 3 } else { 1 });
     plan
+}
+
+/// Adds the faults that only a program notices, each kind in so many fifths of the runs.
+/// Each needs its plain fault, if the kinds are given.
+fn disturb_program(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan, fifths: u64) {
+    type Draw = fn(&mut Choices<'_>) -> ExtraFault;
+    fn kind(choices: &mut Choices<'_>) -> u32 {
+        u32::try_from(choices.below(60)).expect("small")
+    }
+    let kinds: [(Fault, u64, Draw); 6] = [
+        (Fault::Freeze, 1, |it| ExtraFault::PauseWriter {
+            kind: kind(it),
+            calls: *it.pick(&[0, 0, 1, 2, 3]),
+        }),
+        (Fault::Crash, 4, |it| ExtraFault::CrashWriter { kind: kind(it), seen: it.chance(1, 2) }),
+        (Fault::Freeze, 2, |it| ExtraFault::SlowTasks {
+            delay: Duration::from_millis(*it.pick(&[2, 30, 300, 3_000])),
+        }),
+        (Fault::LostClients, 3, |_| ExtraFault::DropRequests {}),
+        (Fault::Stop, 2, |_| ExtraFault::Terminate {}),
+        (Fault::ClockStep, 2, |it| ExtraFault::WrongTime {
+            seconds: *it.pick(&[1, 30, 3_600, 200_000]),
+            ahead: it.chance(1, 2),
+        }),
+    ];
+    let allows = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
+    let (nodes, millis) =
+        (plan.setting.nodes, u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX).max(1));
+    for (needs, most, draw) in kinds {
+        let count = if allows(needs) && choices.chance(fifths, 5) { choices.between(1, most) } else { 0 };
+        for _ in 0..count {
+            let (at, target) =
+                (Duration::from_millis(choices.below(millis)), Target::Node(choices.place(nodes)));
+            let lasting = plan.setting.election_timeout * 4 + Duration::from_millis(choices.below(3_000));
+            let fault = draw(choices);
+            // A later crash would end a long pause.
+            let is_late = matches!(fault, ExtraFault::PauseWriter { .. }) && choices.chance(2, 3);
+            let at = if is_late { plan.setting.hostile - plan.setting.hostile / 20 - at / 10 } else { at };
+            plan.deeds.push(fault.deed(at, target, lasting));
+        }
+    }
+    // With discovery, the platform rolls out.
+    let has_discovery = Discovery::of(plan).is_some();
+    for node in (0..nodes).filter(|_| allows(Fault::Stop) && !has_discovery) {
+        let at = Duration::from_millis(choices.below(millis));
+        plan.deeds.push(ExtraFault::Deploy {}.deed(at, Target::Node(node), Duration::from_millis(200)));
+    }
+    plan.deeds.sort_by_key(|deed| deed.at);
 }
 
 /// Makes one pause or cut long, in half of all runs, and no fault too long.

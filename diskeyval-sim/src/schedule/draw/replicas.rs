@@ -79,6 +79,21 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     if has_programs { programs::with_programs(plan, wishes) } else { plan }
 }
 
+/// Draws a rollout for the program of a user.
+pub(super) fn draw_rollout(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
+    let replicas = wishes.nodes.unwrap_or_else(|| *choices.pick(&[3, 3, 4, 5]));
+    let setting = Setting { memory: false, ..draw_setting(choices, wishes, replicas) };
+    let (scenario, replicas) = (Scenario::Rollout, u32::try_from(replicas).expect("few"));
+    let mut deeds = vec![
+        ExtraSetting::Discovery { scenario, replicas, haste: 3, after: 0 }.deed(),
+        ExtraSetting::Platform { zones: 0, temporary: true }.deed(),
+    ];
+    draw_asks(choices, &setting, &mut deeds);
+    draw_faults(choices, wishes, &setting, &mut deeds);
+    deeds.retain(|deed| deed.at < setting.hostile);
+    Plan { setting, deeds }
+}
+
 fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes, replicas: usize) -> Setting {
     let (longest, slowest) =
         (*choices.pick(&[1_000, 3_000, 15_000]), *choices.pick(&[100, 1_000, 3_000, 15_000]));

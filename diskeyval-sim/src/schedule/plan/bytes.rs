@@ -12,7 +12,7 @@ use crate::schedule::draw::programs::{LONGEST_FAULT, draw_for_program};
 impl<'a> Arbitrary<'a> for Plan {
     fn arbitrary(bytes: &mut Unstructured<'a>) -> Result<Plan> {
         let bytes = bytes.bytes(bytes.len())?;
-        Ok(draw_for_program(&mut Choices::from_bytes(bytes), &Wishes::default(), LONGEST_FAULT))
+        Ok(draw_for_program(&mut Choices::from_bytes(bytes), &Wishes::default(), LONGEST_FAULT, false))
     }
 }
 

@@ -39,6 +39,22 @@ kinds! {
         LoseAnswer = "lose-answer" { writes: u32 },
         /// With discovery, the machine of the target vanishes. After the duration, the replica has a new one, with an empty volume.
         Reschedule = "reschedule" {},
+        /// The next process that sets a time to live for keys of a `kind` is paused after so many further `calls`, for the duration
+        /// longer than the key lives.
+        PauseWriter = "pause-writer" { kind: u32, calls: u32 },
+        /// The next process that writes keys of a `kind` dies when the write is committed: before its program has `seen` that, or
+        /// before its next call leaves.
+        CrashWriter = "crash-writer" { kind: u32, seen: bool },
+        /// Tasks run in a random order, and get some answers up to `delay` late.
+        SlowTasks = "slow-tasks" { delay: Duration },
+        /// The clients of a service leave, so that the futures of their requests are dropped.
+        DropRequests = "drop-requests" {},
+        /// The process of the target gets SIGTERM.
+        Terminate = "terminate" {},
+        /// The time of day of the target is so many `seconds` `ahead`, or else late.
+        WrongTime = "wrong-time" { seconds: u32 [0..=100_000_000], ahead: bool },
+        /// If the program has two versions, the target gets SIGTERM, and starts again with the second one.
+        Deploy = "deploy" {},
     }
 }
 
@@ -68,6 +84,8 @@ kinds! {
         Discovery = "discovery" { scenario: Scenario, replicas: u32 [1..=40], haste: u32 [1..=10], after: u32 [0..=100] },
         /// With discovery, the replicas are in so many `zones`, and their directories are declared `temporary`.
         Platform = "platform" { zones: u32 [0..=7], temporary: bool },
+        /// Keys, values and pending requests have the default limits, as in each run with the program of a user.
+        DefaultLimits = "default-limits" {},
     }
 }
 
@@ -79,6 +97,12 @@ pub(crate) enum Extra {
 }
 
 impl ExtraFault {
+    /// Returns the names of the faults that the seeds of `sim hunt` have. The later ones are drawn for the programs of users.
+    pub(crate) fn of_hunts() -> impl Iterator<Item = &'static str> {
+        let first = ExtraFault::PauseWriter { kind: 0, calls: 0 }.name();
+        ExtraFault::NAMES.iter().copied().take_while(move |name| *name != first)
+    }
+
     /// Returns the deed that begins this fault.
     pub(crate) fn deed(self, at: Duration, target: Target, lasting: Duration) -> Deed {
         Deed { at, what: Extra::Fault { fault: self, target, lasting }.pack() }
@@ -174,7 +198,7 @@ mod tests {
     fn the_reference_of_schedules_has_every_name() {
         let reference = include_str!("../../../../docs/schedules.md");
         for name in ExtraFault::NAMES.iter().chain(ExtraSetting::NAMES) {
-            assert!(reference.contains(&format!("- `{name} ")), "{name}");
+            assert!([' ', '`'].iter().any(|end| reference.contains(&format!("- `{name}{end}"))), "{name}");
         }
     }
 }

@@ -1,0 +1,85 @@
+//! The faults that only the program of a user notices: signals, a new version, slow tasks, a wrong time of day.
+
+use core::time::Duration;
+
+use diskeyval_host::simulation::Signalled;
+
+use super::faults::STOP_WITHIN;
+use super::process_runs::Death;
+use super::{Time, Undo, World};
+use crate::trace::notes::name;
+use crate::workload::tasks::Place;
+
+/// How long a program may take after SIGTERM before its node is stopped.
+const GRACE: Duration = Duration::from_secs(10);
+
+/// A node that its program has stopped starts again after this time.
+const RESTART: Duration = Duration::from_millis(200);
+
+impl World<'_> {
+    pub(super) fn end_of_fault(&self, lasting: Duration) -> Time {
+        (self.now + lasting).min(Time(0) + self.setting.hostile)
+    }
+
+    pub(super) fn slow_down_tasks(&mut self, delay: Duration, lasting: Duration) {
+        self.say(&[], || format!("for {lasting:.1?}, tasks run in another order, and up to {delay:?} late"));
+        self.conditions.slow_tasks = Some((self.end_of_fault(lasting), delay));
+    }
+
+    pub(super) fn drop_requests(&mut self, lasting: Duration) {
+        self.say(&[], || format!("for {lasting:.1?}, clients leave, and their requests are dropped"));
+        self.conditions.drops_requests = Some(self.end_of_fault(lasting));
+    }
+
+    pub(super) fn set_time_of_day(&mut self, node: usize, seconds: i64, lasting: Duration) {
+        self.say(&[node], || {
+            format!("the time of day of {} is off by {seconds:+} s, for {lasting:.1?}", name(node))
+        });
+        let end = self.end_of_fault(lasting);
+        self.conditions.wrong_times.insert(Place::Node(node), (end, seconds));
+    }
+
+    pub(super) fn deploy(&mut self, node: usize, lasting: Duration) {
+        if self.give_next_version(node) {
+            self.terminate(node, lasting);
+        }
+    }
+
+    /// Lets the next process of a node run the second version. Returns `false` if that changes nothing.
+    pub(super) fn give_next_version(&mut self, node: usize) -> bool {
+        let is_new = self.conditions.has_versions && self.conditions.deployed.insert(node);
+        if is_new {
+            self.say(&[node], || format!("{} gets the next version of the program", name(node)));
+        }
+        is_new
+    }
+
+    pub(super) fn terminate(&mut self, node: usize, lasting: Duration) {
+        // Without disks, the cluster may no longer be able to spare the node by the time that the program stops it.
+        match if self.setting.memory { Signalled::Nobody } else { self.signal(node) } {
+            Signalled::Nobody => self.die(node, Death::Process, lasting),
+            Signalled::Library => self.stop_for_program(node),
+            Signalled::Program => _ = self.prolong_faults(GRACE, STOP_WITHIN),
+        }
+    }
+
+    /// Sends SIGTERM to the process of a node.
+    pub(super) fn signal(&mut self, node: usize) -> Signalled {
+        let signalled =
+            self.nodes[node].driver.as_ref().map_or(Signalled::Nobody, |it| it.context().signal());
+        if signalled == Signalled::Program {
+            self.say(&[node], || format!("{} gets SIGTERM", name(node)));
+            let life = self.nodes[node].life;
+            self.undo_in(GRACE, Undo::EndOfGrace { node, life });
+            self.wake_program(node, life, 0);
+        }
+        signalled
+    }
+
+    pub(super) fn stop_for_program(&mut self, node: usize) {
+        if !self.nodes[node].stopping {
+            self.conduct.replicas.expect_writes_from(None);
+            self.stop(node, RESTART);
+        }
+    }
+}

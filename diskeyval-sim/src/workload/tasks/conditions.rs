@@ -1,0 +1,35 @@
+//! The faults under which the tasks of a program run at the moment.
+
+use core::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Place;
+use crate::trace::observe::Time;
+
+/// When each run begins, in seconds from 1970: 2030-01-01.
+const BEGINNING: u64 = 1_893_456_000;
+
+/// The world sets these, each with the time of its end.
+#[derive(Clone, Default, Hash)]
+pub(crate) struct Conditions {
+    /// The random numbers of all processes follow from this.
+    pub(crate) seed: u64,
+    pub(crate) slow_tasks: Option<(Time, Duration)>,
+    pub(crate) drops_requests: Option<Time>,
+    /// By how many seconds a time of day is ahead.
+    pub(crate) wrong_times: BTreeMap<Place, (Time, i64)>,
+    pub(crate) has_versions: bool,
+    /// The nodes that start with the second version of the program.
+    pub(crate) deployed: BTreeSet<usize>,
+}
+
+impl Conditions {
+    pub(super) fn longest_delay(&self, now: Time) -> Duration {
+        self.slow_tasks.filter(|(end, _)| now < *end).map_or(Duration::ZERO, |(_, delay)| delay)
+    }
+
+    pub(super) fn time_of_day(&self, place: Place, now: Time) -> Duration {
+        let ahead = self.wrong_times.get(&place).filter(|(end, _)| now < *end).map_or(0, |(_, ahead)| *ahead);
+        Duration::from_secs(BEGINNING.saturating_add_signed(ahead)) + now.since(Time(0))
+    }
+}

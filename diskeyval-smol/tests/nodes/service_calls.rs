@@ -1,0 +1,245 @@
+//! What a service needs of the handle: comparisons of typed values, TTLs, locks as conditions, registration.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use diskeyval_sim::testing::{Cluster, Test};
+use diskeyval_sim::{Sim, builder::Outcome, plan::Plan};
+use diskeyval_smol::{Added, AnyStore, Command, Error, Expect, Expiry, Node, Op, Read, Refusal};
+use serde::{Deserialize, Serialize};
+
+const S: Duration = Duration::from_secs(1);
+
+/// Runs a test on three nodes, with these further lines of a schedule.
+pub(crate) fn run<F: Future<Output = ()> + 'static>(lines: &str, body: impl FnOnce(Cluster) -> F) -> Outcome {
+    let plan = Plan::parse(&format!("diskeyval schedule 1\nnodes 3\ndelay 500us 1ms\n{lines}\n"))
+        .expect("a schedule");
+    Sim::builder().build().expect("possible").run_plan(&plan, &mut Test::new(body)).expect("possible")
+}
+
+pub(crate) fn at_leader(call: impl AsyncFnOnce(Node) -> Result<(), Error> + 'static) -> Outcome {
+    run("hostile 1s", |cluster| async move {
+        cluster.recovered().await;
+        cluster.on_leader(|node| call(node)).await.expect("no crash").expect("no error");
+    })
+}
+
+/// Runs a function at a node, and at a remote client.
+fn passes(call: impl AsyncFn(AnyStore) -> Result<(), Error> + Copy + 'static) {
+    let at_client = run("hostile 1s", |cluster| async move {
+        cluster.recovered().await;
+        let (done, is_done) = smol::channel::unbounded();
+        cluster.on_new_client(move |client| {
+            let done = done.clone();
+            async move { _ = done.try_send(call(client).await) }
+        });
+        is_done.recv().await.expect("no crash").expect("no error");
+    });
+    for outcome in [at_leader(async move |node| call(node.into()).await), at_client] {
+        assert!(outcome.passed(), "{outcome}");
+    }
+}
+
+#[test]
+fn what_was_read_matches_across_versions_and_nothing_else_does() {
+    #[derive(Serialize, Deserialize)]
+    struct Old {
+        prices: HashMap<u8, f64>,
+    }
+    #[derive(Clone, Serialize, Deserialize)]
+    struct New {
+        prices: HashMap<u8, f64>,
+        #[serde(default)]
+        discount: u8,
+    }
+    passes(async |node| {
+        let (old, new) = (node.typed_json::<Old>(), node.typed_json::<New>());
+        let prices: HashMap<u8, f64> =
+            (0..200).map(|cents| (cents, f64::from(cents) / 100.0 * 1.19)).collect();
+        old.set("hold", &Old { prices: prices.clone() }).await?;
+        let read = new.get("hold").await?.expect("it was set");
+        assert_eq!(read.prices, prices);
+        let other = New { discount: 5, ..read.clone() };
+        assert!(!new.compare_and_delete("hold", &other).await?.swapped());
+        assert!(new.clone().compare_and_set("hold", Some(&read), &other).await?.swapped());
+        assert!(!new.compare_and_delete("hold", &read).await?.swapped());
+        assert!(
+            old.compare_and_delete("hold", &old.get("hold").await?.expect("it is there")).await?.swapped()
+        );
+        Ok(())
+    });
+}
+
+#[test]
+fn a_value_that_could_not_be_read_is_refused() {
+    #[derive(Serialize, Deserialize)]
+    #[serde(untagged)]
+    enum Untagged {
+        Number(u8),
+    }
+    passes(async |node| {
+        let written = [
+            node.typed_json().set("k", &f64::NAN).await,
+            node.typed().update("k", |_| Untagged::Number(1)).await,
+        ];
+        assert!(
+            written.iter().all(|it| matches!(it, Err(Error::Refused(Refusal::Codec { .. })))),
+            "{written:?}"
+        );
+        assert!(!node.exists("k").await?);
+        Ok(())
+    });
+}
+
+/// The table of the manual.
+#[test]
+fn each_way_to_write_can_set_keep_and_drop_a_ttl() {
+    let outcome = at_leader(async |node| {
+        for (way, by_default) in
+            [None, None, None, None, Some(1), Some(1), Some(1), Some(1)].into_iter().enumerate()
+        {
+            let [set, keep, drop] =
+                [Expiry::After(S * 550), Expiry::Keep, Expiry::Never].map(|it| node.with_expiry(it));
+            for (handle, expected) in
+                [(node.clone(), by_default), (set, Some(5)), (keep, Some(1)), (drop, None)]
+            {
+                node.set_with("k", "1", S * 150).await?;
+                let typed = handle.typed_json::<u8>();
+                match way {
+                    0 => _ = handle.set("k", "2").await?,
+                    1 => _ = node.batch(typed.set_op("k", &2)?).await?,
+                    2 => node.transaction(|tx| typed.set_in(tx, "k", &2)).await?,
+                    3 => handle.transaction(|tx| tx.get("k").map(|_| tx.set("k", "2"))).await?,
+                    4 => _ = handle.compare_and_set("k", Expect::Value("1".into()), "2").await?,
+                    5 => _ = typed.compare_and_set("k", Some(&1), &2).await?,
+                    6 => _ = typed.update("k", |_| 2).await?,
+                    _ => _ = handle.add("k", 1).await?,
+                }
+                let left = node.view_with(Read::Linearizable).await?.expires_in(b"k");
+                assert_eq!(
+                    (typed.get("k").await?, left.map(|left| left.as_secs() / 100)),
+                    (Some(2), expected),
+                    "{way}"
+                );
+            }
+        }
+        let ended = node.with_expiry(diskeyval_smol::LeaseId(1));
+        assert_eq!(ended.add("k", 1).await, Err(Refusal::LeaseEnded.into()));
+        assert_eq!(ended.compare_and_set("new", Expect::Absent, "").await, Err(Refusal::LeaseEnded.into()));
+        Ok(())
+    });
+    assert!(outcome.passed(), "{outcome}");
+}
+
+#[test]
+fn a_counter_expires_from_its_creation() {
+    passes(async |node| {
+        for expected in [1, 2, 3, 1] {
+            assert!(
+                matches!(node.add_expiring("rate", 1, S * 5).await?, Added::Value { value, .. } if value == expected)
+            );
+            node.sleep(S * 2).await;
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn only_the_holder_passes_the_check_of_a_lock() {
+    passes(async |node| {
+        let lock = node.lock("job", S * 10).await?;
+        for is_held in [true, false] {
+            assert_eq!(node.batch([lock.check(), Op::add("batches", 1)]).await?.applied, is_held);
+            let ignoring = node.transaction(|tx| {
+                _ = lock.check_in(tx);
+                tx.set("held", is_held.to_string());
+                Ok::<(), Error>(())
+            });
+            assert_eq!(ignoring.await.err(), (!is_held).then(|| Refusal::LeaseEnded.into()));
+            for (key, _) in
+                node.scan(diskeyval_smol::KeyRange::prefix("lock/"), Read::Linearizable).await?.pairs
+            {
+                node.delete(key).await?;
+            }
+        }
+        assert_eq!((node.counter("batches").await?, node.get("held").await?), (1, Some("true".into())));
+        Ok(())
+    });
+}
+
+/// Each holder stores its token. A later revision never has a lower one.
+#[test]
+fn a_former_holder_cannot_change_the_store() {
+    let test = |checks: bool| {
+        Test::new(move |cluster| async move {
+            let tokens = std::rc::Rc::new(std::cell::RefCell::new(std::collections::BTreeMap::new()));
+            cluster.on_each_node(move |node: Node| {
+                let tokens = tokens.clone();
+                async move {
+                    let mut campaign = node.campaign("job", S * 3);
+                    while let Some(Ok(lock)) = campaign.next().await {
+                        node.sleep(S / 5).await;
+                        let ops = checks.then(|| lock.check()).into_iter().chain([Op::set("work", "")]);
+                        let written = node.batch(ops.collect::<Vec<_>>()).await.ok().filter(|it| it.applied);
+                        tokens.borrow_mut().extend(written.map(|it| (it.revision, lock.token())));
+                        assert!(tokens.borrow().values().is_sorted(), "a former holder has written");
+                    }
+                }
+            });
+            cluster.recovered().await;
+        })
+    };
+    let sim = Sim::builder().nodes(3).time(S * 8).build().expect("possible");
+    let failure = sim.hunt(0..100, || test(false)).expect("seeds").failure.expect("it has no check");
+    assert!(failure.to_string().contains("a former holder"), "{failure}");
+    sim.assert_clean(0..failure.seed + 3, || test(true));
+}
+
+#[test]
+fn a_registered_key_goes_and_returns_with_its_process() {
+    let outcome = run("hostile 25s\nat 6s isolate n1 n1 group 1 for 10s strength 0", |cluster| async move {
+        cluster.on_each_node(|node: Node| async move {
+            node.register(format!("replica/{}", node.id()), "", S * 3).await.expect("no refusal lasts");
+            assert_eq!(node.ended().await, Ok(()));
+        });
+        for (at, expected) in [(5, true), (15, false), (24, true)] {
+            cluster.sleep(S * at - cluster.now()).await;
+            let exists = cluster.on_leader(|node: Node| async move {
+                node.readiness().await.and(node.exists("replica/n1").await)
+            });
+            assert_eq!(exists.await, Some(Ok(expected)), "at {at} s");
+        }
+    });
+    assert!(outcome.passed(), "{outcome}");
+}
+
+#[test]
+fn programs_have_the_limits_of_production_and_may_repeat_values() {
+    let outcome = at_leader(async |node| {
+        node.set("k".repeat(500), vec![0; 300_000]).await?;
+        for write in (0..1000).map(|_| node.submit(Command::set("seat", ""))).collect::<Vec<_>>() {
+            write.await?;
+        }
+        _ = node.batch([Op::add("rate", 42), Op::expire("rate", S * 10)]).await?;
+        node.sleep(S * 9).await;
+        node.set("total", "42").await?;
+        node.sleep(S * 3).await;
+        Ok(())
+    });
+    assert!(outcome.passed() && outcome.calls().accepted == 1003, "{outcome}");
+}
+
+#[test]
+fn a_run_whose_writes_are_all_invalid_fails() {
+    let outcome = at_leader(async |node| {
+        for _ in 0..20 {
+            _ = node.batch(Op::add("rate", 1).expires(S)).await;
+        }
+        Ok(())
+    });
+    assert_eq!(
+        (outcome.violation.as_ref().map(|it| it.rule), outcome.calls().refused),
+        (Some("P3"), 20),
+        "{outcome}"
+    );
+}
