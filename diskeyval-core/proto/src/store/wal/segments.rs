@@ -82,8 +82,9 @@ impl Wal {
 
     /// Preallocates the next segment. It is the space that is left when the disk is full.
     pub(super) fn keep_spare(&mut self) {
-        // An opening must not wait for this.
-        if self.queue.durable == 0 || self.room.is_dormant {
+        // An opening must not wait for this. A dormant log tries again after a full disk, since its deadline says so.
+        let is_refused = matches!(self.room.spare, Spare::Refused { .. });
+        if self.queue.durable == 0 || self.room.is_dormant && !is_refused {
             return;
         }
         self.keep_reserve();
