@@ -130,10 +130,14 @@ fn copied_files_and_lists_are_identical() {
         );
     }
     let (readme, chapter) = (read("README.md"), read("docs/src/benchmarks.md"));
-    let is_rate = |line: &&str| ["| Writes, ", "| Reads, "].iter().any(|start| line.starts_with(start));
-    let rates: Vec<&str> = readme.lines().filter(is_rate).collect();
-    assert_eq!(rates.len(), 3, "the README has the rates of writes and reads");
-    assert!(rates.iter().all(|rate| chapter.contains(rate)), "docs/src/benchmarks.md has other rates");
+    let rows: Vec<&str> =
+        readme.lines().filter(|line| line.starts_with("| ") && line.contains(" caller")).collect();
+    assert_eq!(rows.len(), 4, "the README has the rates of a service");
+    for row in rows {
+        let has_rates =
+            |line: &str| row.split('|').skip(2).all(|rate| line.split('|').any(|cell| cell == rate));
+        assert!(chapter.lines().any(has_rates), "docs/src/benchmarks.md has other rates than {row}");
+    }
 }
 
 /// The table of names in certificates is in the code, and row by row above the tests.
