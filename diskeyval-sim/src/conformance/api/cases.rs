@@ -16,6 +16,7 @@ mod ranges;
 mod ready_parts;
 mod recordings;
 mod redis;
+mod services;
 mod start;
 
 use super::fixture::{Fixture, end_all};
@@ -45,6 +46,11 @@ pub(super) const CASES: &[Case] = &[
         "the-same-names",
         "The public methods of the product are those that this suite calls, and those that the manual lists for one product only.",
         start::the_same_names,
+    ),
+    case(
+        "calls-of-a-service",
+        "A service can set TTLs, write under a lock, register, and answer probes.",
+        services::calls_of_a_service,
     ),
     case(
         "what-is-wrong-with-a-configuration",

@@ -28,6 +28,8 @@ macro_rules! api_methods {
         fn metrics(&self) -> Metrics;
         async status(&self) -> Result<Status, Error>;
         fn ready(&self) -> bool;
+        async readiness(&self) -> Result<(), Error>;
+        async prometheus(&self) -> Result<String, Error>;
         fn fault(&self) -> Option<Fault>;
         async wait_leader(&self, timeout: Duration) -> Result<NodeId, Error>;
         async wait_ready(&self, timeout: Duration) -> Result<(), Error>;
@@ -80,6 +82,10 @@ macro_rules! api_methods {
             = self.0.transaction(|tx| self.0.typed().get_in(tx, key.clone())), "Typed::get_in";
         async typed_set_in(&self, key: Bytes, value: Parcel) -> Result<(), Error>
             = self.0.transaction(|tx| self.0.typed().set_in(tx, key.clone(), &value)), "Typed::set_in";
+        async typed_set_in_with(&self, key: Bytes, value: Parcel, expiry: Expiry) -> Result<(), Error>
+            = self.0.transaction(|tx| self.0.typed().set_in_with(tx, key.clone(), &value, expiry)), "Typed::set_in_with";
+        async typed_with_expiry(&self, key: Bytes, value: Parcel, expiry: Expiry) -> Result<Commit, Error>
+            = self.0.typed().with_expiry(expiry).set(key, &value), "Typed::with_expiry";
         async typed_mirror(&self, prefix: Bytes) -> Result<Mirror<Parcel>, Error>
             = self.0.typed().mirror(prefix), "Typed::mirror";
         fn typed_set_op(&self, key: Bytes, value: Parcel) -> Result<Op, Error>
@@ -118,6 +124,12 @@ macro_rules! api_methods {
         async set_with(&self, key: Bytes, value: Bytes, expiry: Expiry) -> Result<Commit, Error>;
         async expire(&self, key: Bytes, expiry: Expiry) -> Result<bool, Error>;
         async get_and_expire(&self, key: Bytes, expiry: Expiry) -> Result<Option<Versioned>, Error>;
+        fn with_expiry(&self, expiry: Expiry) -> $of;
+        async add_expiring(&self, key: Bytes, by: i64, ttl: Duration) -> Result<Added, Error>;
+        async register(&self, key: Bytes, value: Bytes, ttl: Duration) -> Result<(), Error>;
+        async ended(&self) -> Result<(), Fault>;
+        fn random_id(&self) -> u128;
+        fn time_of_day(&self) -> ::std::time::SystemTime;
         async lease(&self, ttl: Duration) -> Result<Lease, Error>;
         async lock(&self, name: Bytes, ttl: Duration) -> Result<Lock, Error>;
         async lock_timeout(&self, name: Bytes, ttl: Duration, timeout: Duration) -> Result<Option<Lock>, Error>;
@@ -198,6 +210,8 @@ macro_rules! api_methods {
 
     (Lock $then:ident $($with:tt)*) => { $then! { $($with)* { self Lock
         fn token(&self) -> u64;
+        fn check(&self) -> Op;
+        fn check_in(move self) -> Body = Box::new(move |tx: &mut _| self.0.check_in(tx).map(|()| 0_usize)) as Body;
         fn lease(&self) -> LeaseId = self.0.lease().id();
         fn is_lost(&self) -> bool;
         async wait_lost(&self, span: Duration) -> bool;

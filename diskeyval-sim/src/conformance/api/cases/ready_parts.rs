@@ -15,7 +15,7 @@ use super::super::calls::{Body, Change, Cluster, Parcel, TryChange, TryParcelCha
 use super::super::fixture::{Fixture, NAMES, end_all, free, port_of, refused, until, value};
 
 /// Three nodes that take batches.
-fn cluster(fixture: &Fixture<'_>) -> Cluster {
+pub(super) fn cluster(fixture: &Fixture<'_>) -> Cluster {
     let patient = |mut config: Config| {
         config.proposal_timeout = AGES;
         config
