@@ -107,6 +107,9 @@ async fn drop_calls_of_any_store(store: &AnyStore, backup: &diskeyval_smol::Back
         store.batch([Op::delete("k")]);
         store.submit_batch([Op::delete("k")]);
         store.add("n", 1);
+        store.add_expiring("n", 1, TTL);
+        store.within(moment * 20, store.register("k", "v", TTL));
+        store.within(moment, store.ended());
         store.counter("n");
         store.expire("k", TTL);
         store.get_and_expire("k", Expiry::Never);
@@ -176,6 +179,8 @@ fn calls_of_operators_can_be_dropped_anywhere() {
                 node.backup(Read::Linearizable);
                 node.snapshot();
                 node.status();
+            node.readiness();
+            node.prometheus();
                 node.members();
                 node.wait_open();
                 node.wait_leader(AGES);
