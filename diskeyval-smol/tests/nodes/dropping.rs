@@ -179,8 +179,8 @@ fn calls_of_operators_can_be_dropped_anywhere() {
                 node.backup(Read::Linearizable);
                 node.snapshot();
                 node.status();
-            node.readiness();
-            node.prometheus();
+                node.readiness();
+                node.prometheus();
                 node.members();
                 node.wait_open();
                 node.wait_leader(AGES);
