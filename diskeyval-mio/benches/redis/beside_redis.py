@@ -1,4 +1,4 @@
-"""Measures the Redis port of a leader and Redis in alternation: `python3 compare.py PATH/TO/diskeyval`.
+"""Measures the Redis port of a leader and Redis in alternation: `python3 beside_redis.py PATH/TO/diskeyval`.
 
 Needs Linux, redis-server, a C compiler, and the ports 19700 to 19735 of loopback.
 """
