@@ -330,6 +330,7 @@ mutants! {
     PromotesCopy, "promotes-copy", "A4", "An id that two processes have is admitted and promoted.";
     EndsWithoutHandover, "ends-without-handover", "A2", "A replica stops without handing its role over.";
     ReadyBeforeRepair, "ready-before-repair", "A2", "A new learner is ready although a voter is missing.";
+    ReleasesWhileVoterLags, "releases-while-voter-lags", "A2", "A voter that leaves stops before its removal, because another one lags for a moment.";
     FastestGetsTheVote, "fastest-gets-the-vote", "A6", "The best successor is passed over because it lags for a moment.";
     NewestGetsTheVote, "newest-gets-the-vote", "A6", "A learner that has just started is promoted before one that has run for long.";
     SuccessorIgnoresZones, "successor-ignores-zones", "A6", "A successor is chosen without regard to the zones of the other voters.";

@@ -135,7 +135,7 @@ pub(crate) struct Roles {
 impl Roles {
     /// Returns the first change that can begin at once.
     pub(crate) fn next_change(&self) -> Option<Choice> {
-        self.change_voters()
+        self.change_voters(Health::Ready)
             .or_else(|| self.remove_learner())
             .or_else(|| self.make_room())
             .or_else(|| self.admit())
@@ -176,7 +176,8 @@ impl Roles {
         })
     }
 
-    fn change_voters(&self) -> Option<Choice> {
+    /// The new voters need a majority whose health is `at_least`.
+    fn change_voters(&self, at_least: Health) -> Option<Choice> {
         if self.is_newly_led && self.successors(Health::Near).any(|learner| learner.health == Health::Near) {
             return None;
         }
@@ -200,7 +201,7 @@ impl Roles {
         next.extend(may_return.take(missing));
         // The last voter has to stay, and so do those without which the others are no majority.
         let has_majority = |next: &[&Observed]| {
-            next.iter().filter(|voter| voter.health == Health::Ready).count() > next.len() / 2
+            next.iter().filter(|voter| voter.health <= at_least).count() > next.len() / 2
         };
         for ending in voters().filter(|voter| voter.departure.is_some()) {
             if !has_majority(&next) && !is_among(&next, ending) {
@@ -269,9 +270,11 @@ impl Roles {
     /// Returns the members that are ending and need not wait, because nobody can succeed them. Call this if there is no change.
     pub(crate) fn without_successor(&self) -> impl Iterator<Item = &NodeId> {
         let may_come = self.successors(Health::Near).next().is_some();
+        // A voter that stops before its removal still counts, so it waits until those that stay have caught up.
+        let may_change = || self.change_voters(Health::Near).is_some() && !is(Mutant::ReleasesWhileVoterLags);
         self.members
             .iter()
-            .filter(move |member| member.departure.is_some() && !may_come)
+            .filter(move |member| member.departure.is_some() && !may_come && !may_change())
             .map(|member| &member.id)
     }
 

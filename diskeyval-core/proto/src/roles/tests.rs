@@ -150,3 +150,11 @@ fn an_absent_learner_goes_only_if_a_replica_needs_its_place() {
 fn a_voter_that_is_ending_waits_only_for_a_possible_successor() {
     assert_eq!(["A B C.", "A B C. d~"].map(|members| roles(members).without_successor().count()), [1, 0]);
 }
+
+#[test]
+fn a_voter_that_leaves_waits_for_voters_that_catch_up() {
+    let released = |members| roles(members).without_successor().count();
+    assert_eq!(["A! B< C", "A! B~ C", "A! B! C<"].map(released), [0, 0, 0]);
+    // Waiting would change nothing.
+    assert_eq!(["A! B? C", "A. B< C"].map(released), [1, 1]);
+}
