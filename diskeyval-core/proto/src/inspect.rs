@@ -191,9 +191,13 @@ impl Word {
             | Frame::ProbeDetails(_) => true,
             Frame::Raft(Received::Directive(Directive::Heartbeat(heartbeat), _)) => heartbeat.round == 0,
             Frame::Raft(Received::Pledge(Pledge::Confirmed { round, .. })) => *round == 0,
-            Frame::Service(Service::Program { .. } | Service::Lags { .. } | Service::Introduction(_), _) => {
-                true
-            }
+            Frame::Service(
+                Service::Program { .. }
+                | Service::Lags { .. }
+                | Service::Introduction(_)
+                | Service::HostName(_),
+                _,
+            ) => true,
             Frame::Goodbye { .. }
             | Frame::Removed { .. }
             | Frame::Raft(_)
@@ -267,6 +271,7 @@ impl Word {
                 | Service::Program { .. }
                 | Service::Lags { .. }
                 | Service::Introduction(_)
+                | Service::HostName(_)
                 | Service::Replicated { .. }
                 | Service::NotReconfigured { .. } => Claim::Other,
             },

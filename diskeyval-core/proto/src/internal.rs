@@ -29,13 +29,13 @@ pub use crate::mutants::Mutant;
 pub use crate::store::superblock::node_of_superblock;
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub use crate::tls::provider;
-pub use crate::types::config::{MIN_MEMORY, without_cluster};
+pub use crate::types::config::{MIN_MEMORY, options, without_cluster};
 pub use crate::types::{
-    Action, Age, BUCKETS, Begun, ChainLink, Condition, Kept, Latencies, Lookup, Lookups, Measured, Patch,
-    TOUCHED, TTLS, compact, counter, key_in_queue, millis, whole,
+    Action, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Kept, Latencies, Lifetime, Lookup,
+    Lookups, Measured, Patch, TOUCHED, TTLS, Tally, compact, counter, key_in_queue, millis, whole,
 };
 use crate::types::{
-    Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange,
+    Address, Batch, BatchResult, Cause, ClusterId, Config, ConfigError, Error, Instant, IntoBytes, KeyRange,
     LeaseAction, LeaseId, Limits, Op, Placeholder, Position, Redis, Refusal, Settings, Status, Update,
     Versioned,
 };
@@ -80,11 +80,16 @@ extend!(BackupExt for Backup {
 
 extend!(BatchExt for Batch {
     fn operations(&self) -> Vec<Op> { self.operations().collect() }
+    fn relayed(self) -> Batch { self.relayed() }
     fn linked(self, link: ChainLink) -> Batch { self.with_placeholder(Placeholder::Predecessor(link)) }
 });
 
 extend!(BatchResultExt for BatchResult {
     fn value_mut(&mut self) -> &mut Option<Bytes> { &mut self.value }
+});
+
+extend!(ConfigExt for Config {
+    fn warnings_mut(&mut self) -> &mut Vec<alloc::string::String> { &mut self.warnings }
 });
 
 extend!(EngineExt for Engine {
@@ -113,6 +118,9 @@ extend!(LimitsExt for Limits {
 
 extend!(OpExt for Op {
     fn new(key: impl IntoBytes, action: Action) -> Self { Op::new(key, action) }
+    fn set_with_any_ttl(key: impl IntoBytes, value: Bytes, ttl: Duration) -> Op {
+        Op::new(key, Action::Set(value, Duration::from_millis(millis(ttl)).max(TTLS[0]).into()))
+    }
     fn read_back(key: impl IntoBytes) -> Op { Op::read_back(key) }
     fn revoke(lease: LeaseId) -> Op { Op::lease(LeaseAction::Revoke(lease)) }
     fn with_condition(self, condition: Condition) -> Op { self.with_condition(condition) }
@@ -131,6 +139,7 @@ extend!(RedisExt for Redis {
 
 extend!(RequestExt for Request {
     fn begin(&self, now: Instant) -> Option<Begun> { self.begin(now) }
+    fn own_write_bytes(&self) -> Option<usize> { self.own_write_bytes() }
     fn has_effect(&self) -> bool { self.has_effect() }
     fn refused(&self, why: Error) -> Answer { self.refused(why) }
 });
@@ -142,13 +151,15 @@ extend!(SettingsExt for Settings {
 
 extend!(StatusExt for Status {
     fn latencies(&self) -> &Latencies { &self.latencies }
+    fn history_after(&self) -> u64 { self.history_after }
+    fn callers_mut(&mut self) -> &mut Vec<Caller> { &mut self.callers }
     fn age_of(&self, revision: u64) -> Age { self.revision_ages.of(revision) }
     fn latencies_mut(&mut self) -> &mut Latencies { &mut self.latencies }
 });
 
 extend!(UpdateExt for Update {
     fn of_present(key: Bytes, found: Versioned) -> Update {
-        Update { key, value: Some(found.value), revision: found.revision, previous: None, cause: Cause::Set }
+        Update::new(key, Some(found.value), found.revision, None, Cause::Set)
     }
 });
 
@@ -161,5 +172,7 @@ extend!(ViewExt for View {
     fn count(&self, range: &KeyRange) -> usize { self.count(range) }
     fn count_expiring(&self, range: &KeyRange) -> usize { self.count_expiring(range) }
     fn nth(&self, range: &KeyRange, place: usize) -> Option<&Bytes> { self.nth(range, place) }
+    fn lifetime_before(&self, update: &Update) -> Lifetime { self.lifetime_before(update) }
+    fn bytes_of(&self, key: &[u8], value: &[u8]) -> usize { self.bytes_of(key, value) }
     fn usage(&self) -> Usage { self.usage }
 });

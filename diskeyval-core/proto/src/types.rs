@@ -1,6 +1,7 @@
 //! Plain data that all parts share: names, ids, errors, log entries, configuration and status.
 
 mod batch;
+mod callers;
 mod command;
 mod compact;
 pub(crate) mod config;
@@ -32,6 +33,7 @@ pub use batch::{
 pub(crate) use batch::{
     ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, Placeholder, WriteResult,
 };
+pub use callers::{Caller, Callers, Tally};
 pub use command::{Command, Expect, Outcome, Versioned, counter};
 pub use compact::{TOUCHED, compact};
 pub(crate) use compact::{make_room, touch};
@@ -70,4 +72,5 @@ pub(crate) use stored_status::StoredRole;
 pub(crate) use stored_status::{StatusSupplement, StoredStatus};
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
-pub use update::{BadPosition, Cause, Position, Update};
+pub(crate) use update::PreviousEnd;
+pub use update::{BadPosition, Cause, Lifetime, Position, Update};

@@ -22,7 +22,7 @@ mod writes;
 pub(crate) use admission::{Caller, NO_CHANNEL};
 pub(crate) use call::{Call, Multi, Postponed, SMALL_REPLY};
 pub(crate) use flush::Flush;
-pub(crate) use hash_encoding::is_hash;
+pub(crate) use hash_encoding::{encode_hash, is_hash};
 pub(crate) use introspection::sentinel_info;
 pub(crate) use publish::{MESSAGES, Message};
 pub(crate) use shared::{CacheUpdate, Shared};

@@ -8,6 +8,7 @@ extern crate alloc;
 extern crate std;
 
 mod commands;
+pub mod copied;
 mod ids;
 #[cfg(any(test, feature = "inspect"))]
 mod local;

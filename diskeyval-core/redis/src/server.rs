@@ -25,6 +25,7 @@ mod sentinel;
 mod session;
 mod subscriptions;
 mod views;
+mod writers;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -33,7 +34,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::{Buf, BytesMut};
-use diskeyval_proto::internal::{BuildIdHasher, JournalPage, JournalScope, millis};
+use diskeyval_proto::internal::{BuildIdHasher, Callers, JournalPage, JournalScope, millis};
 use diskeyval_proto::{Batch, BatchResult, Error, Instant, NodeId, Read, View};
 use hashbrown::HashMap;
 
@@ -146,6 +147,8 @@ pub struct Server {
     deliveries: Deliveries,
     majority: Majority,
     sentinel: Sentinel,
+    /// What closed connections have written.
+    former_writers: Callers,
 }
 
 impl Server {
@@ -171,6 +174,7 @@ impl Server {
             deliveries: Deliveries::default(),
             majority: Majority::default(),
             sentinel: Sentinel::default(),
+            former_writers: Callers::default(),
         }
     }
 
@@ -219,7 +223,10 @@ impl Server {
     pub fn disconnect(&mut self, id: ClientId) {
         self.unsubscribe_all(id);
         self.end_priority(id);
-        self.buffered -= self.connections.remove(&id).map_or(0, |connection| connection.memory);
+        if let Some(connection) = self.connections.remove(&id) {
+            self.buffered -= connection.memory;
+            self.keep_tally(&connection);
+        }
         self.blocked.remove(&id);
         self.shared.disown(id);
         self.shared.clients = self.connections.len();

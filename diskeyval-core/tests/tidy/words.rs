@@ -31,7 +31,7 @@ const ABSENT: &[Absent] = &[
         // They name the type `Path`, and read the variables of the process for a configuration.
         but: &[
             "diskeyval-core/proto/src/types/config/paths.rs",
-            "diskeyval-core/proto/src/types/config/variables.rs",
+            "diskeyval-core/proto/src/types/config/options/variables.rs",
         ],
         words: &["extern crate std"],
         why: "without std, the compiler keeps sockets, files, threads and clocks out",

@@ -37,7 +37,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
-use diskeyval_proto::internal::RequestExt;
+use diskeyval_proto::internal::{Caller, RequestExt};
 
 pub use block_on::{Blocking, wait, without_waiting};
 pub use holders::{Holder, HolderWatcher};
@@ -110,6 +110,8 @@ pub struct Link {
     pub subscribers: Subscribers,
     /// How long a node with discovery may wait for a successor when it ends.
     pub(crate) handover: OnceLock<Duration>,
+    /// Lists the Redis clients that have written. It may wait for the thread of their port.
+    pub(crate) redis_writers: OnceLock<Box<dyn Fn() -> Vec<Caller> + Send + Sync>>,
     about: NodeInfo,
     clock: TimeSource,
     runtime: Box<dyn Runtime>,
@@ -175,6 +177,7 @@ impl Link {
             published,
             subscribers: Subscribers::new(limits),
             handover: OnceLock::new(),
+            redis_writers: OnceLock::new(),
             about,
             clock: runtime.clock(),
             runtime: Box::new(runtime),

@@ -119,11 +119,39 @@ pub fn save_chunks<E: From<BackupError>>(
     }
     let directory =
         path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut file = tempfile::Builder::new().prefix(".backup-").tempfile_in(directory).map_err(failed)?;
-    chunks.try_for_each(|chunk| file.write_all(&chunk?).map_err(failed))?;
-    file.as_file().sync_all().map_err(failed)?;
+    let mut write = |mut file: &File| {
+        chunks.try_for_each(|chunk| file.write_all(&chunk?).map_err(failed))?;
+        file.sync_all().map_err(failed)
+    };
+    #[cfg(target_os = "linux")]
+    if let Some((file, link)) = unnamed_file(directory) {
+        use rustix::fs::{AtFlags, CWD, linkat};
+        write(&file)?;
+        linkat(CWD, link, CWD, path, AtFlags::SYMLINK_FOLLOW).map_err(|error| failed(error.into()))?;
+        return sync(directory).map_err(failed);
+    }
+    // A kill leaves this file. With the same extension, whatever prunes old backups removes it.
+    let extension = path.extension().map(|extension| format!(".{}", extension.display())).unwrap_or_default();
+    let file = tempfile::Builder::new()
+        .prefix(".incomplete-")
+        .suffix(&extension)
+        .tempfile_in(directory)
+        .map_err(failed)?;
+    write(file.as_file())?;
     file.persist_noclobber(path).map_err(|error| failed(error.error))?;
     sync(directory).map_err(failed)
+}
+
+/// Creates a file that vanishes with this process, and returns the path by which it can be given a name. Not every file system can.
+#[cfg(target_os = "linux")]
+fn unnamed_file(directory: &Path) -> Option<(File, PathBuf)> {
+    use rustix::fd::AsRawFd;
+    use rustix::fs::{Mode, OFlags, open};
+
+    let file =
+        open(directory, OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR).ok()?;
+    let link = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
+    link.exists().then(|| (file.into(), link))
 }
 
 /// Makes the names in a directory durable, where the file system can do that.

@@ -4,21 +4,22 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 
-use diskeyval_proto::internal::{AddressExt, SettingsExt, pem};
+use diskeyval_proto::internal::{AddressExt, ConfigExt, SettingsExt, pem};
 #[cfg(unix)]
 use std::time::Duration;
 
 use rustls::crypto::CryptoProvider;
 use socket2::{Domain, Socket, Type};
+use tracing::{info, warn};
 
 use crate::driver::memory::with_memory;
 use crate::net::discovery::without_loopback;
 use crate::net::rotation::with_repeated_names;
-use crate::{Directory, Renewal, StartError, io_error_text};
+use crate::{Directory, Renewal, StartError, io_error_text, log, readable_secret_warning};
 use diskeyval_proto::identity::{Identity, of_certificate};
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    Address, ClientConfig, ClientSettings, Config, ConfigError, DialError, Seed, Settings, Tls,
+    Address, ClientConfig, ClientSettings, Config, ConfigError, DialError, Secret, Seed, Settings, Tls,
 };
 
 /// The number of connections that may wait to be accepted, if the operating system allows that many
@@ -153,6 +154,12 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
         config.host = local_addr.ip().to_string();
     }
     crate::choose_id(config)?;
+    for warning in std::mem::take(config.warnings_mut()) {
+        warn!(target: log::START, node = %config.node_id, "{warning}");
+    }
+    if let Some(discovery) = &mut config.discovery {
+        discovery.host_name = discovery.host_name.take().or_else(host_name);
+    }
     config.limits = with_memory(&config.limits);
     let mut settings = config.validate()?;
     settings.apply_later();
@@ -160,7 +167,39 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     let seed = seed()?;
     // This is last, since it creates a directory, and everything before can fail without a trace.
     let directory = config.persistence.as_ref().map(|kept| Directory::open(&kept.dir)).transpose()?;
+    log_start(config);
     Ok(PreparedNode { settings, policy, renewal, seed, local_addr, directory })
+}
+
+/// Logs what a wrong option would otherwise hide until it is too late.
+fn log_start(config: &Config) {
+    let node = &config.node_id;
+    match &config.persistence {
+        Some(kept) => {
+            let dir = std::path::absolute(&kept.dir).unwrap_or_else(|_| kept.dir.clone().into());
+            info!(target: log::START, %node, "this node keeps its data in {}", dir.display());
+        }
+        None => {
+            info!(target: log::START, %node, "this node has no directory: its data is in memory only, and lost when it stops")
+        }
+    }
+    if let Some(Secret::File(file)) = &config.tls_from
+        && let Some(warning) =
+            std::fs::metadata(file).ok().and_then(|found| readable_secret_warning(&found, file))
+    {
+        warn!(target: log::START, %node, "{warning}");
+    }
+}
+
+/// Returns the name of this machine, as far as it has the form of a zone.
+fn host_name() -> Option<String> {
+    #[cfg(unix)]
+    let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    #[cfg(not(unix))]
+    let name = std::env::var("COMPUTERNAME").ok()?;
+    let name: String =
+        name.chars().filter(|char| char.is_ascii_alphanumeric() || "._-".contains(*char)).take(63).collect();
+    (!name.is_empty()).then_some(name)
 }
 
 /// Binds a port for programs that are not members, with a long backlog and TCP keepalive.

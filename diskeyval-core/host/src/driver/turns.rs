@@ -13,7 +13,7 @@ use std::mem;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{
-    Begun, BuildIdHasher, EngineExt, Latencies, Measured, RequestExt, StatusExt,
+    Begun, BuildIdHasher, Caller, EngineExt, Latencies, Measured, RequestExt, StatusExt, Tally,
 };
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
@@ -165,8 +165,9 @@ pub struct Turns<R> {
     opening: Opening,
     time: TimeSource,
     messages: Vec<InboxMessage<R>>,
-    /// Receivers of outstanding answers, and whether the request can change anything.
-    tickets: Tickets<(R, bool, Option<Begun>)>,
+    tickets: Tickets<Outstanding<R>>,
+    /// The writes of this process, without those of its Redis clients.
+    own_writes: Tally,
     dropped_writes: DroppedWrites,
     /// The fsyncs in progress.
     syncs: Vec<(OpId, Begun)>,
@@ -189,6 +190,16 @@ pub struct Turns<R> {
     check_problems_at: Instant,
     recorders: Recorders,
     memory: Option<MemoryGauge>,
+}
+
+/// A request that the engine has not answered yet.
+#[derive(Debug)]
+struct Outstanding<R> {
+    reply: R,
+    /// Whether the request can change anything.
+    has_effect: bool,
+    is_own_write: bool,
+    begun: Option<Begun>,
 }
 
 /// Whether the engine is still reading its directory.
@@ -225,6 +236,7 @@ impl<R: Requester> Turns<R> {
             opening: if has_disk { Opening::MayBeDone } else { Opening::Done },
             messages: Vec::new(),
             tickets: Tickets::default(),
+            own_writes: Tally::default(),
             dropped_writes: DroppedWrites::default(),
             syncs: Vec::new(),
             latencies: Latencies::default(),
@@ -339,7 +351,16 @@ impl<R: Requester> Turns<R> {
                     }
                     let is_dropped = matches!(request, Request::Write(_) | Request::Batch(_))
                         && reply.report_drop(self.tickets.next(), &self.dropped_writes);
-                    let ticket = self.tickets.issue((reply, has_effect, request.begin(now)));
+                    let (begun, bytes) = (request.begin(now), request.own_write_bytes());
+                    if let (Some(begun), Some(bytes)) = (&begun, bytes) {
+                        self.own_writes.note_write(begun.key(), bytes);
+                    }
+                    let ticket = self.tickets.issue(Outstanding {
+                        reply,
+                        has_effect,
+                        is_own_write: bytes.is_some(),
+                        begun,
+                    });
                     feed(Input::Ask { ticket, request, budget });
                     if !is_dropped {
                         continue;
@@ -387,6 +408,8 @@ impl<R: Requester> Turns<R> {
                         status.redis_certificates =
                             redis.map(|files| files.certificates()).unwrap_or_default();
                         status.latencies_mut().add(&mut self.latencies, now);
+                        let (name, tally) = (self.node.to_string(), self.own_writes);
+                        status.callers_mut().push(Caller { kind: "local", name, tally });
                     }
                     if let Answer::Backup(Ok(backup)) = &mut answer {
                         backup.set_date(self.time.date_of(now));
@@ -397,7 +420,13 @@ impl<R: Requester> Turns<R> {
                     if matches!(answer, Answer::Stopped) {
                         end.get_or_insert(StopReason::Stopped);
                     }
-                    if let Some((reply, _, begun)) = self.tickets.redeem(ticket) {
+                    if let Some(Outstanding { reply, is_own_write, begun, .. }) = self.tickets.redeem(ticket)
+                    {
+                        if let Answer::Written(Err(Error::Refused(_)))
+                        | Answer::Batched(Err(Error::Refused(_))) = answer
+                        {
+                            self.own_writes.refusals += u64::from(is_own_write);
+                        }
                         self.ended.extend(begun);
                         has_watches |= matches!(answer, Answer::Watched(_));
                         self.answers.push((reply, Ok(answer)));
@@ -491,7 +520,7 @@ impl<R: Requester> Turns<R> {
                 answers.push((reply, Err(Error::Refused(end.refusal()))));
             }
         }
-        for (reply, has_effect, _) in self.tickets.all() {
+        for Outstanding { reply, has_effect, .. } in self.tickets.all() {
             let error = if has_effect { Error::Unknown(end.doubt()) } else { Error::Refused(end.refusal()) };
             answers.push((reply, Err(error)));
         }

@@ -19,7 +19,9 @@ const DIGITS: usize = 64;
 /// A rotation needs two. Each costs a check in every handshake.
 const MAX_SECRETS: usize = 4;
 
-const REMEDY: &str = "`diskeyval secret > FILE` makes one";
+/// A new secret in place of a damaged one would lock the node out of its cluster.
+const REMEDY: &str =
+    "copy the secret from another replica; for a new cluster, `diskeyval secret NEW_FILE` makes one";
 
 /// Returns a new secret for a cluster: 64 hexadecimal digits.
 ///
@@ -27,6 +29,17 @@ const REMEDY: &str = "`diskeyval secret > FILE` makes one";
 /// The machine has no random numbers.
 pub fn new_secret() -> Result<String, StartError> {
     Ok(hex(&seed()?.0))
+}
+
+/// Returns a warning if every user can read this file with a secret.
+pub fn readable_secret_warning(file: &std::fs::Metadata, name: &str) -> Option<String> {
+    #[cfg(unix)]
+    let is_readable = std::os::unix::fs::MetadataExt::mode(file) & 0o004 != 0;
+    #[cfg(not(unix))]
+    let is_readable = false;
+    (file.is_file() && is_readable).then(|| {
+        format!("every user of this machine can read the secret, and so act as a node: `chmod o-r {name}`")
+    })
 }
 
 pub(crate) fn hex(bytes: &[u8]) -> String {
@@ -47,7 +60,8 @@ impl Secrets {
             Secret::Text(text) => Secrets::parse(text).map_err(bad),
             Secret::File(path)
                 if path.bytes().filter(u8::is_ascii_hexdigit).count() >= DIGITS / 2
-                    && !path.contains('/') =>
+                    && !path.contains(['/', '\\'])
+                    && !Path::new(path).exists() =>
             {
                 Err(bad("a secret was given in place of the name of its file: write it to a file"))
             }
@@ -65,7 +79,7 @@ impl Secrets {
         let mut secrets = Vec::new();
         for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
             let words = line.split('#').take(1).flat_map(|line| line.split([',', ' ', '\t', '\r']));
-            for word in words.filter(|word| !word.is_empty()) {
+            for word in words.flat_map(split_glued) {
                 secrets.push(decode(word).map_err(|why| format!("line {number} {why}; {REMEDY}"))?);
             }
         }
@@ -99,6 +113,15 @@ impl Secrets {
         let all: Vec<_> = self.0.iter().map(derived::authority).collect::<Result<_, _>>().map_err(bad)?;
         Ok((all.iter().map(|ca| ca.pem()).collect(), all[0].key().serialize_pem()))
     }
+}
+
+/// Returns the secrets in a word. Appending to a file without a final newline puts two on one line.
+fn split_glued(mut word: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let first;
+        (first, word) = word.split_at_checked(DIGITS).unwrap_or((word, ""));
+        (!first.is_empty()).then_some(first)
+    })
 }
 
 /// Refuses what a person has made up. Any client that can connect sees a certificate, and can test guesses against it.
@@ -213,6 +236,8 @@ mod tests {
         ] {
             assert_eq!(hash(&text), hash(SECRET));
         }
+        let other = new_secret().expect("random numbers");
+        assert_eq!(hash(&format!("{SECRET}{other}\n")), hash(&format!("{SECRET}\n{other}\n")));
     }
 
     #[test]

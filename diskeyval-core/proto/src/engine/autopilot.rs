@@ -48,6 +48,8 @@ pub(super) struct Autopilot {
     observations: Observations,
     /// What members have said about themselves, and when.
     introductions: BTreeMap<NodeId, (Introduction, Instant)>,
+    /// The hosts of those replicas. A name stays while its member is silent, which is when people need it.
+    host_names: BTreeMap<NodeId, String>,
     /// The linked members that are ending, and since when.
     pub(super) departures: BTreeMap<NodeId, (Departure, Instant)>,
     pub(super) handover: Option<Handover>,
@@ -68,6 +70,7 @@ impl Autopilot {
             ),
             observations: Observations::default(),
             introductions: BTreeMap::new(),
+            host_names: BTreeMap::new(),
             departures: BTreeMap::new(),
             handover: None,
             has_settled: settings.discovery.is_none(),
@@ -245,6 +248,22 @@ impl Engine {
     pub(super) fn introduce_self(&mut self, peer: &NodeId) {
         if let Some(said) = self.transport.replicas().map(|replicas| replicas.introduction(self.now)) {
             self.transport.send_service(peer, Service::Introduction(said), &[]);
+        }
+        if let Some(name) = self.host_name_of(&self.own.id) {
+            self.transport.send_service(peer, Service::HostName(name), &[]);
+        }
+    }
+
+    pub(super) fn note_host_name(&mut self, peer: &NodeId, name: String) {
+        let Autopilot { host_names, introductions, .. } = &mut self.autopilot;
+        host_names.insert(peer.clone(), name);
+        host_names.retain(|id, name| introductions.contains_key(id) && is_zone(name));
+    }
+
+    pub(super) fn host_name_of(&self, id: &NodeId) -> Option<String> {
+        match *id == self.own.id {
+            true => self.autopilot.discovery.as_ref()?.host_name.clone(),
+            false => self.autopilot.host_names.get(id).cloned(),
         }
     }
 

@@ -23,9 +23,9 @@ use crate::transport::{
     ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport, WriteRejection,
 };
 use crate::types::{
-    Action, Asker, Batch, Begun, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry,
-    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Level, Limits, Lookups, MAX_FRAME,
-    MAX_OPERATIONS, Measured, Op, OpResult, Operations, Payload, Refusal, Update, Write,
+    Action, Asker, Batch, Begun, Caller, Callers, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId,
+    Content, Entry, Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Level, Limits, Lookups,
+    MAX_FRAME, MAX_OPERATIONS, Measured, Op, OpResult, Operations, Payload, Refusal, Tally, Update, Write,
 };
 
 /// The longest time that a request may take.
@@ -60,6 +60,8 @@ pub(super) struct Clients {
     /// When this node last knew a leader.
     knew_leader: Instant,
     pub(super) latencies: Latencies,
+    /// The writes of remote clients, and those of observers.
+    writers: [Callers; 2],
 }
 
 #[derive(Clone, Copy, Debug, Default, Hash)]
@@ -109,6 +111,16 @@ impl Asked {
 }
 
 impl Clients {
+    pub(super) fn callers(&self) -> Vec<Caller> {
+        self.writers[0].list("client").chain(self.writers[1].list("observer")).collect()
+    }
+
+    fn tally(&mut self, conn: ConnId, server: &Server<'_>, change: impl FnOnce(&mut Tally)) {
+        if let Some((name, _)) = server.transport.clients.client(conn) {
+            self.writers[usize::from(server.transport.clients.is_observer(conn))].update(name, change);
+        }
+    }
+
     fn ticket(&mut self, conn: ConnId, asked: Asked) -> Asker {
         self.last_asked += 1;
         self.key_bytes += asked.key_bytes();
@@ -202,6 +214,9 @@ impl Clients {
                     server.transport.close_client(conn, CloseReason::Malformed);
                     return None;
                 };
+                self.tally(conn, server, |tally| {
+                    tally.note_write(operations.first_key(), operations.bytes.len())
+                });
                 let may_write =
                     server.check_writes(conn, &operations).map_err(|why| Failure::Refused(why, false));
                 // The oldest pending write of a client ends all results before it.
@@ -210,6 +225,7 @@ impl Clients {
                 if let Err(failure) =
                     may_write.and_then(|()| self.check_count(conn)).and_then(|()| has_room())
                 {
+                    self.tally(conn, server, |tally| tally.refusals += 1);
                     let result = Err(failure);
                     server.transport.clients.answer(conn, ClientMessage::Written { seq, attempt, result });
                     return None;
@@ -374,6 +390,9 @@ impl Clients {
                 server.transport.clients.answer(conn, ClientMessage::Session(session));
             }
             (Asked::Write { seq, attempt, .. }, Answer::Batched(mut result)) => {
+                if let Err(Error::Refused(_)) = result {
+                    self.tally(conn, server, |tally| tally.refusals += 1);
+                }
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
                 let why = result
                     .as_ref()

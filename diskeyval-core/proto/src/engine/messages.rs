@@ -146,6 +146,7 @@ impl Engine {
             }
             Service::Ending { leaves } => self.peer_is_ending(from, leaves),
             Service::Introduction(said) => self.note_introduction(from, said),
+            Service::HostName(name) => self.note_host_name(from, name),
             Service::NoSuccessor => self.no_successor(from),
             Service::Program { version, uses_lease_reads } => {
                 self.peer_facts.note_version(from, version);

@@ -72,6 +72,8 @@ pub(super) fn status(engine: &Engine) -> Status {
         redis_certificates: alloc::vec::Vec::new(),
         discovery: engine.discovery_status(),
         latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
+        history_after: engine.served().watches.history.complete_after(),
+        callers: engine.clients.callers(),
         revision_ages: engine.revision_ages.as_of(engine.now),
     };
     match engine.observed_members() {
@@ -99,6 +101,7 @@ fn of_an_observer(engine: &Engine, members: &Membership, own: Status) -> Status 
         lag: None,
         snapshot_bytes: None,
         zone: engine.zone_of(&seat.id),
+        host_name: engine.host_name_of(&seat.id),
     };
     let others = members.members().filter(|seat| seat.id != own.node_id).map(describe);
     let mut members: Vec<MemberStatus> =
@@ -166,6 +169,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         lag: lag(&engine.own.id, own_part),
         snapshot_bytes: engine.snapshots.received_bytes(),
         zone: engine.zone_of(&engine.own.id),
+        host_name: engine.host_name_of(&engine.own.id),
     };
     let peers = engine.transport.peers().map(|peer| {
         let progress = engine.raft.progress(peer.id);
@@ -198,6 +202,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
             lag: lag(peer.id, part(configuration, peer.id)),
             snapshot_bytes: engine.snapshots.bytes_sent_to(peer.id),
             zone: engine.zone_of(peer.id),
+            host_name: engine.host_name_of(peer.id),
         }
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();

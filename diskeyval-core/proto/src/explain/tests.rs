@@ -125,7 +125,7 @@ fn the_least_quota_is_a_warning_at_80_percent_and_a_problem_at_95() {
         (
             |all| fill(all, 800),
             "there is a leader, node-1, in term 7, and nothing is wrong; the keys take 80 % of the quota of node-3 (800 of 1000 \
-             bytes), and writes that do not fit are refused as out of memory: delete keys, or give node-3 more memory",
+             bytes), and writes that do not fit are refused as out of memory: delete keys (`usage` and `clients` show whose), or give node-3 more memory",
         ),
         (
             |all| fill(all, 950),

@@ -167,7 +167,7 @@ impl fmt::Display for Finding {
             Finding::NearQuota { node, used, quota } => write!(
                 f,
                 "the keys take {} % of the quota of {node} ({used} of {quota} bytes), and writes that do not fit are refused as out of \
-                 memory: delete keys, or give {node} more memory",
+                 memory: delete keys (`usage` and `clients` show whose), or give {node} more memory",
                 super::quota::percent(*used, *quota)
             ),
             Finding::OtherCluster { why, .. } | Finding::DiscoveryObstacle { why, .. } => f.write_str(why),

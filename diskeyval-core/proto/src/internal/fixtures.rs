@@ -106,7 +106,7 @@ pub fn view_of(pairs: impl IntoIterator<Item = (Bytes, Versioned)>, position: Po
 
 /// Returns the update that deletes a key.
 pub fn deletion(key: &'static str, revision: u64) -> Update {
-    Update { key: key.into(), value: None, revision, previous: None, cause: Cause::Deleted }
+    Update::new(key.into(), None, revision, None, Cause::Deleted)
 }
 
 /// Returns the operations of a batch, and panics if a node would refuse the batch.
@@ -146,6 +146,7 @@ pub fn node(number: usize) -> Status {
         lag: None,
         snapshot_bytes: None,
         zone: None,
+        host_name: None,
         matched: leads.then_some(Index(100)),
         heard: None,
     };
@@ -176,6 +177,8 @@ pub fn node(number: usize) -> Status {
         redis_certificates: alloc::vec::Vec::new(),
         discovery: None,
         latencies: Default::default(),
+        history_after: 0,
+        callers: Vec::new(),
         revision_ages: Default::default(),
     }
 }

@@ -39,6 +39,16 @@ impl Request {
         })
     }
 
+    /// Returns the size of a write of the program itself.
+    #[inline]
+    pub(crate) fn own_write_bytes(&self) -> Option<usize> {
+        match self {
+            Request::Write(command) => Some(command.payload()),
+            Request::Batch(batch) if !batch.is_relayed => Some(batch.size()),
+            _ => None,
+        }
+    }
+
     pub(crate) fn needs(&self) -> Needs {
         match self {
             Request::View | Request::Status | Request::Stop | Request::Leave | Request::Discovered { .. } => {

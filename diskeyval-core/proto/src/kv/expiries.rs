@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_128, xxh3_128_with_seed};
 
 use super::map::{Map, Touch};
 use crate::mutants::{Mutant, is};
-use crate::types::{LeaseId, TOUCHED, compact, state_bytes};
+use crate::types::{LeaseId, PreviousEnd, TOUCHED, compact, state_bytes};
 
 /// As many keys expire at once, and those that share a lease with the last one.
 pub(crate) const MOST_AT_ONCE: usize = 4096;
@@ -51,6 +51,17 @@ pub(crate) enum KeyExpiry {
 }
 
 impl Touch for KeyExpiry {}
+
+impl From<Option<KeyExpiry>> for PreviousEnd {
+    #[inline]
+    fn from(expiry: Option<KeyExpiry>) -> PreviousEnd {
+        match expiry {
+            None => PreviousEnd::NEVER,
+            Some(KeyExpiry::At(time)) => PreviousEnd::at(time),
+            Some(KeyExpiry::With(_)) => PreviousEnd::WITH_LEASE,
+        }
+    }
+}
 
 /// A lease, with times in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -123,6 +123,11 @@ impl History {
         }
     }
 
+    /// Returns the revision after which every update is here.
+    pub(crate) fn complete_after(&self) -> u64 {
+        self.complete_after
+    }
+
     /// Whether every update after a revision is here.
     pub(crate) fn reaches_back_to(&self, revision: u64) -> bool {
         revision >= self.complete_after
@@ -177,13 +182,7 @@ mod tests {
     use crate::types::Cause;
 
     fn push(history: &mut History, key: &'static str, revision: u64, size: usize) {
-        let update = Update {
-            key: key.into(),
-            value: Some(alloc::vec![0; size].into()),
-            revision,
-            previous: None,
-            cause: Cause::Set,
-        };
+        let update = Update::new(key.into(), Some(alloc::vec![0; size].into()), revision, None, Cause::Set);
         history.go_on_to(Index(revision));
         history.push(update);
     }

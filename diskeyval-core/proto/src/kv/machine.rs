@@ -20,7 +20,8 @@ use crate::kv::{Expiries, Growth, Usage, View, growth, lock_keys};
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Cause, ClusterId, Command, Content, Expect, Index, LeaseId, Level, Membership, Op, Outcome, Owner,
-    Payload, Position, SessionId, TOUCHED, Update, Versioned, Write, WriteResult, compact, state_bytes,
+    Payload, Position, PreviousEnd, SessionId, TOUCHED, Update, Versioned, Write, WriteResult, compact,
+    state_bytes,
 };
 
 /// States are compared at every multiple of this index.
@@ -146,8 +147,11 @@ impl Machine {
                 let mut updates = Vec::with_capacity(due.len());
                 for keys in due.chunks(TOUCHED) {
                     self.map.touch(keys.iter().map(|key| &key[..]));
-                    updates
-                        .extend(keys.iter().filter_map(|key| self.remove(key.clone(), at.0, Cause::Expired)));
+                    updates.extend(
+                        keys.iter().filter_map(|key| {
+                            self.remove(key.clone(), at.0, Cause::Expired, PreviousEnd::PAST)
+                        }),
+                    );
                 }
                 updates.iter().for_each(|update| self.deletions.push(at.0, &update.key));
                 Applied::Expired { updates }
@@ -192,12 +196,12 @@ impl Machine {
     fn execute(&mut self, revision: u64, command: Command) -> (Outcome, Option<Update>) {
         match command {
             Command::Set { key, value } => {
-                self.never_expires(&key);
+                let previous_end = self.never_expires(&key).into();
                 let previous = self.put(&key, value.clone(), revision);
                 let cause = Cause::Set;
                 (
                     Outcome::Set { revision },
-                    Some(Update { key, value: Some(value), revision, previous, cause }),
+                    Some(Update { key, value: Some(value), revision, previous, cause, previous_end }),
                 )
             }
             Command::Delete { key } => {
@@ -216,9 +220,10 @@ impl Machine {
                     Expect::Value(_) => apart(&key, &value),
                     Expect::Absent | Expect::Revision(_) => (key, value),
                 };
-                self.never_expires(&key);
+                let previous_end = self.never_expires(&key).into();
                 let previous = self.put(&key, value.clone(), revision);
-                let update = Update { key, value: Some(value), revision, previous, cause: Cause::Set };
+                let update =
+                    Update { key, value: Some(value), revision, previous, cause: Cause::Set, previous_end };
                 (Outcome::Swapped { revision }, Some(update))
             }
         }
@@ -256,16 +261,22 @@ impl Machine {
 
     /// Deletes a key, if it exists.
     fn delete(&mut self, key: Bytes, revision: u64) -> Option<Update> {
-        self.never_expires(&key);
-        self.remove(key, revision, Cause::Deleted)
+        let previous_end = self.never_expires(&key).into();
+        self.remove(key, revision, Cause::Deleted, previous_end)
     }
 
     /// Deletes a key that does not expire.
-    fn remove(&mut self, key: Bytes, revision: u64, cause: Cause) -> Option<Update> {
+    fn remove(
+        &mut self,
+        key: Bytes,
+        revision: u64,
+        cause: Cause,
+        previous_end: PreviousEnd,
+    ) -> Option<Update> {
         let former = self.map.remove(&key)?;
         self.subtract(&key, &former);
         self.replaced += COPIED_BY_CHANGE;
-        Some(Update { key, value: None, revision, previous: Some(former), cause })
+        Some(Update { key, value: None, revision, previous: Some(former), cause, previous_end })
     }
 
     pub(crate) fn get(&self, key: &[u8]) -> Option<&Versioned> {
@@ -503,7 +514,7 @@ fn apart(key: &[u8], value: &[u8]) -> (Bytes, Bytes) {
 
 /// Used by a mutant only.
 fn repeated_update(command: Command, revision: u64) -> Option<Update> {
-    let update = |key, value, cause| Update { key, value, revision, previous: None, cause };
+    let update = |key, value, cause| Update::new(key, value, revision, None, cause);
     match command {
         Command::Set { key, value } => Some(update(key, Some(value), Cause::Set)),
         Command::Delete { key } => Some(update(key, None, Cause::Deleted)),

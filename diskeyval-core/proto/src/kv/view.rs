@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::Expiries;
 use super::deletions::Deletions;
 use super::map::Map;
-use crate::types::{KeyRange, Position, Versioned};
+use crate::types::{KeyRange, Lifetime, Position, Update, Versioned, state_bytes};
 
 /// Snapshot of all keys at one moment. Later writes do not change it. Creating and cloning one copies no
 /// data.
@@ -91,6 +91,17 @@ impl View {
     /// Returns `true` if a key ends with a lease.
     pub(crate) fn has_lease(&self, key: &[u8]) -> bool {
         matches!(self.expiries.get(key), Some(super::expiries::KeyExpiry::With(_)))
+    }
+
+    /// Returns for how long the previous value of an update would still live.
+    pub(crate) fn lifetime_before(&self, update: &Update) -> Lifetime {
+        update.previous_end.left(self.time)
+    }
+
+    /// Returns what a key with its value counts for the quota.
+    pub(crate) fn bytes_of(&self, key: &[u8], value: &[u8]) -> usize {
+        let expiry = self.expiries.get(key).map_or(0, |_| state_bytes::of_expiry(key.len()));
+        state_bytes::of_pair(key.len(), value.len()) + expiry
     }
 
     /// Returns `true` if an operation adds a key, or makes a value longer.

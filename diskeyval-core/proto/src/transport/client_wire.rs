@@ -425,7 +425,7 @@ enum Reason {
 }
 
 impl From<Update> for Change {
-    fn from(Update { key, value, revision, previous, cause }: Update) -> Change {
+    fn from(Update { key, value, revision, previous, cause, .. }: Update) -> Change {
         let cause = match cause {
             Cause::Set => Reason::Set,
             Cause::Added => Reason::Added,
@@ -446,6 +446,6 @@ impl From<Change> for Update {
             Reason::Deleted => Cause::Deleted,
             Reason::Expired => Cause::Expired,
         };
-        Update { key, value, revision, previous: previous.map(Versioned::from), cause }
+        Update::new(key, value, revision, previous.map(Versioned::from), cause)
     }
 }

@@ -106,7 +106,7 @@ impl Frame {
                 Service::Program { .. } => 41,
                 Service::Replicated { .. } => 42,
                 Service::Lags { .. } => 43,
-                Service::Introduction(_) => 45,
+                Service::Introduction(_) | Service::HostName(_) => 45,
             },
         }
     }

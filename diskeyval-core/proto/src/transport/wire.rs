@@ -149,13 +149,15 @@ pub(crate) enum Service {
     },
     /// My zone and my uptime. Only with discovery. Requires version 5.
     Introduction(Introduction),
+    /// The name of my host, for people. It follows the introduction. Requires version 5.
+    HostName(String),
 }
 
 impl Service {
     /// Returns the first protocol version that has this message.
     pub(crate) fn version(&self) -> u16 {
         match self {
-            Service::Introduction(_) => 5,
+            Service::Introduction(_) | Service::HostName(_) => 5,
             Service::Limits { .. }
             | Service::OutOfMemory { .. }
             | Service::Ending { .. }
@@ -194,6 +196,7 @@ impl Service {
             | Service::Lags { .. }
             | Service::Replicated { .. }
             | Service::Introduction(_)
+            | Service::HostName(_)
             | Service::TooNew { .. } => false,
         }
     }
@@ -493,6 +496,7 @@ mod tests {
         let introduction = Introduction { zone: Some("z".into()), uptime: 5 };
         let said = body(|b| write_service(b, Service::Introduction(introduction.clone()), &[]));
         assert_eq!(said[..], [7, 22, 1, 1, b'z', 5]);
+        assert_eq!(body(|b| write_service(b, Service::HostName("h".into()), &[]))[..], [7, 23, 1, b'h']);
         let addresses = alloc::vec![(Address::new("h", 2).expect("an address"), 3)];
         let details = body(|b| write_probe_details(b, ProbeDetails { introduction, addresses }));
         assert_eq!(details[..], [11, 1, 1, b'z', 5, 1, 3, b'h', b':', b'2', 3]);

@@ -7,12 +7,12 @@ mod clients;
 mod discovery;
 mod limits;
 mod members;
+pub mod options;
 #[cfg(feature = "paths")]
 mod paths;
 mod redis;
 mod secret;
 mod tls;
-mod variables;
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -168,6 +168,9 @@ pub struct Config {
     /// Limits on memory, disk and connections.
     #[serde(default)]
     pub limits: Limits,
+    /// What is doubtful about the variables that the configuration was read from. The node logs that at its start.
+    #[serde(skip)]
+    pub(crate) warnings: Vec<String>,
 }
 
 /// Older versions refuse options that they do not know: only another value than the default is written.
@@ -289,6 +292,7 @@ impl Config {
             hold_level: false,
             record: None,
             limits: Limits::default(),
+            warnings: Vec::new(),
         })
     }
 

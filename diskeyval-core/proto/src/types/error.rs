@@ -252,7 +252,7 @@ impl fmt::Display for Refusal {
             }
             Refusal::NoQuorum { why } => write!(f, "no quorum: {why}"),
             Refusal::LogFull { limit } => {
-                write!(f, "the log holds all the {limit} bytes that `log_bytes` allows; reads go on")
+                write!(f, "the log holds all the {limit} bytes that `logBytes` allows; reads go on")
             }
             Refusal::NotAdmitted { why } => write!(f, "not admitted: {why}"),
             Refusal::DiskFull => f.write_str(

@@ -44,9 +44,30 @@ impl Measured {
 
     /// Begins to measure an operation on a key.
     pub fn begin(self, key: &[u8], at: Instant) -> Begun {
+        Begun { what: self, at, key: KeyStart::of(key) }
+    }
+}
+
+/// The beginning of a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct KeyStart([u8; KEY], u8);
+
+impl KeyStart {
+    #[inline]
+    pub(super) fn of(key: &[u8]) -> KeyStart {
         let (mut start, len) = ([0; KEY], key.len().min(KEY));
         start[..len].copy_from_slice(&key[..len]);
-        Begun { what: self, at, key: (start, u8::try_from(len).unwrap_or_default()) }
+        KeyStart(start, u8::try_from(len).unwrap_or_default())
+    }
+
+    pub(super) fn bytes(&self) -> &[u8] {
+        &self.0[..usize::from(self.1)]
+    }
+}
+
+impl Default for KeyStart {
+    fn default() -> KeyStart {
+        KeyStart::of(b"")
     }
 }
 
@@ -57,13 +78,13 @@ pub struct Begun {
     pub what: Measured,
     /// When the operation began.
     pub at: Instant,
-    key: ([u8; KEY], u8),
+    key: KeyStart,
 }
 
 impl Begun {
     /// Returns the beginning of its first key.
     pub fn key(&self) -> &[u8] {
-        &self.key.0[..usize::from(self.key.1)]
+        self.key.bytes()
     }
 }
 

@@ -85,6 +85,11 @@ pub struct Status {
     pub(crate) latencies: alloc::boxed::Box<super::Latencies>,
     #[serde(skip)]
     pub(crate) revision_ages: super::RevisionAges,
+    /// The history of watches has every update after this revision.
+    #[serde(skip)]
+    pub(crate) history_after: u64,
+    #[serde(skip)]
+    pub(crate) callers: Vec<super::Caller>,
 }
 
 /// What a node with [`Discovery`](crate::Discovery) has found and decided, in words for people.
@@ -289,6 +294,9 @@ pub struct MemberStatus {
     /// Its [zone](crate::Discovery::zone), if it has told this node one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
+    /// The [name of its host](crate::Discovery::host_name), if it has told this node one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub host_name: Option<String>,
 }
 
 fn as_text<S: serde::Serializer>(value: &impl fmt::Display, serializer: S) -> Result<S::Ok, S::Error> {

@@ -55,6 +55,10 @@ pub(crate) struct StoredStatus {
     latencies: Box<Latencies>,
     #[serde(skip)]
     revision_ages: RevisionAges,
+    #[serde(skip)]
+    history_after: u64,
+    #[serde(skip)]
+    callers: Vec<super::Caller>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -115,6 +119,8 @@ struct StoredMember {
     snapshot_bytes: Option<u64>,
     #[serde(skip)]
     zone: Option<String>,
+    #[serde(skip)]
+    host_name: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]

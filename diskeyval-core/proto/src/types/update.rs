@@ -2,7 +2,9 @@
 
 use alloc::string::String;
 use core::fmt;
+use core::hash::{Hash, Hasher};
 use core::str::FromStr;
+use core::time::Duration;
 
 use bytes::Bytes;
 
@@ -22,6 +24,71 @@ pub struct Update {
     pub previous: Option<Versioned>,
     /// What has caused the update.
     pub cause: Cause,
+    pub(crate) previous_end: PreviousEnd,
+}
+
+/// When the previous value of an update would have expired, in seconds of the cluster's clock. Only the node that has applied an
+/// update knows that, so comparisons ignore it. It fits into the padding of an update.
+#[derive(Clone, Copy, Debug, Eq)]
+pub(crate) struct PreviousEnd(u32);
+
+/// What is left of the life of an earlier value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lifetime {
+    /// The value had no time to live.
+    Unlimited,
+    /// The value belonged to a lease.
+    Leased,
+    /// The value would live for so long.
+    Left(Duration),
+    /// The value would have expired by now.
+    Over,
+}
+
+impl PreviousEnd {
+    pub(crate) const NEVER: PreviousEnd = PreviousEnd(u32::MAX);
+    pub(crate) const WITH_LEASE: PreviousEnd = PreviousEnd(u32::MAX - 1);
+    pub(crate) const PAST: PreviousEnd = PreviousEnd(0);
+    const LATEST: u32 = u32::MAX - 2;
+
+    /// Rounds a time in milliseconds down.
+    pub(crate) fn at(time: u64) -> PreviousEnd {
+        PreviousEnd(u32::try_from(time / 1000).unwrap_or(u32::MAX).min(Self::LATEST))
+    }
+
+    /// Returns what is left at a time in milliseconds.
+    pub(crate) fn left(self, time: u64) -> Lifetime {
+        match (u64::from(self.0) * 1000).saturating_sub(time) {
+            _ if self.0 == Self::NEVER.0 => Lifetime::Unlimited,
+            _ if self.0 == Self::WITH_LEASE.0 => Lifetime::Leased,
+            0 => Lifetime::Over,
+            left => Lifetime::Left(Duration::from_millis(left)),
+        }
+    }
+}
+
+impl PartialEq for PreviousEnd {
+    fn eq(&self, _: &PreviousEnd) -> bool {
+        true
+    }
+}
+
+impl Hash for PreviousEnd {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+impl Update {
+    /// Creates the update of a key whose previous value did not expire.
+    #[inline(always)]
+    pub(crate) fn new(
+        key: Bytes,
+        value: Option<Bytes>,
+        revision: u64,
+        previous: Option<Versioned>,
+        cause: Cause,
+    ) -> Update {
+        Update { key, value, revision, previous, cause, previous_end: PreviousEnd::NEVER }
+    }
 }
 
 /// What has caused an [`Update`].

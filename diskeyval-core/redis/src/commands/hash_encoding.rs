@@ -41,6 +41,14 @@ pub(crate) fn is_hash(value: &[u8]) -> bool {
     value.starts_with(MARK)
 }
 
+/// Returns the value of a new hash with these fields and their values.
+pub(crate) fn encode_hash(fields: &[[Bytes; 2]]) -> Bytes {
+    let empty =
+        Hash { stored: Bytes::from_static(EMPTY), len: 0, records: EMPTY.len()..EMPTY.len(), bits: None };
+    let changes: Vec<_> = fields.iter().map(|[field, value]| (field, Some(value))).collect();
+    empty.edit(&changes, usize::MAX).0.value
+}
+
 /// Checks that a string would not be taken for a hash.
 pub(super) fn check_string(value: &[u8]) -> Result<(), Failure> {
     if is_hash(value) {

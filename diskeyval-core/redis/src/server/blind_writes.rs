@@ -116,10 +116,10 @@ impl Server {
         writes.bytes += bytes;
         writes.parts.push(Part { client: id, reply, operations: ops.len() });
         writes.ops.append(&mut ops);
-        self.connections
-            .get_mut(&id)
-            .into_iter()
-            .for_each(|connection| connection.activity = Activity::Writing(writes.number));
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.activity = Activity::Writing(writes.number);
+            connection.count_write(words, 1);
+        }
         Gathered::Yes
     }
 
@@ -214,6 +214,11 @@ impl Server {
                 (reply, Ok(_)) => reply.reply(own, holds_hash),
                 (_, Err(error)) => Reply::Error(reply_text(error)),
             };
+            if let Reply::Error(_) = reply
+                && let Some(connection) = self.connections.get_mut(&client)
+            {
+                connection.tally.refusals += 1;
+            }
             self.finish(client, &reply);
         }
     }

@@ -276,6 +276,7 @@ impl Server {
         connection.session.caller.keyspace.database = database;
         connection.max_pipelined = (2 * connection.max_pipelined).min(MAX_OPERATIONS);
         self.shared.requests += requests.len();
+        requests.iter().for_each(|(request, _)| connection.count_committed(request, false));
         for (request, mut reply) in requests {
             if let (Request::Multi(multi), Reply::Array(replies)) = (request, &mut reply) {
                 for (words, reply) in multi.commands.iter().zip(replies) {
@@ -292,6 +293,9 @@ impl Server {
 
     fn fail(&mut self, attempt: Attempt, why: &Failure) {
         self.end_retries(attempt.client);
+        if let Some(connection) = self.connections.get_mut(&attempt.client) {
+            attempt.requests.iter().for_each(|(request, _)| connection.count_committed(request, true));
+        }
         attempt.requests.iter().for_each(|_| self.finish(attempt.client, &Reply::Error(why.clone())));
         self.set_idle(attempt.client);
     }

@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
+use diskeyval_proto::internal::Tally;
 use diskeyval_proto::{Instant, MAX_OPERATIONS};
 
 use super::session::Session;
@@ -44,6 +45,7 @@ pub(super) struct Connection {
     pub(super) last_delivery: u64,
     /// The memory that the connection took when it was last measured.
     pub(super) memory: usize,
+    pub(super) tally: Tally,
 }
 
 #[derive(Debug)]
@@ -98,6 +100,7 @@ impl Connection {
             was_aborted: false,
             last_delivery: 0,
             memory: 0,
+            tally: Tally::default(),
         }
     }
 

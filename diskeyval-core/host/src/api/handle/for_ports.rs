@@ -5,7 +5,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{JournalPage, JournalScope};
+use diskeyval_proto::internal::{JournalPage, JournalScope, StatusExt};
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
     BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
@@ -187,7 +187,11 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn status(&self) -> Result<Status, Error> {
-        wait(self.as_ref().status())
+        let mut status = wait(self.as_ref().status())?;
+        status
+            .callers_mut()
+            .extend(self.as_ref().link.redis_writers.get().into_iter().flat_map(|list| list()));
+        Ok(status)
     }
 
     fn metrics(&self) -> Metrics {

@@ -22,8 +22,8 @@ impl Turns<Promise> {
     /// Returns a copy between two turns, with its own clock. It remembers nothing that only goes to a log.
     pub(crate) fn copy(&self, time: TimeSource) -> Turns<Promise> {
         let waiting = self.tickets.waiting.iter();
-        let waiting = waiting
-            .map(|(ticket, (reply, has_effect, begun))| (*ticket, (reply.copy(), *has_effect, *begun)));
+        let waiting =
+            waiting.map(|(ticket, one)| (*ticket, super::Outstanding { reply: one.reply.copy(), ..*one }));
         Turns {
             node: self.node.clone(),
             engine: match &self.engine {
@@ -55,7 +55,7 @@ impl Hash for Turns<Promise> {
             Driven::Node(engine) => engine.hash(state),
             Driven::Client(engine) => engine.hash(state),
         }
-        let waiting = self.tickets.waiting.iter().map(|(ticket, (reply, ..))| (*ticket, reply.ticket()));
+        let waiting = self.tickets.waiting.iter().map(|(ticket, one)| (*ticket, one.reply.ticket()));
         let mut waiting: Vec<_> = waiting.collect();
         waiting.sort_unstable();
         (self.opening, self.stop_by, self.resume_at, self.tickets.last, waiting).hash(state);

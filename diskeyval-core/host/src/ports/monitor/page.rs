@@ -115,8 +115,14 @@ fn member(status: &Status, member: &MemberStatus) -> String {
     let troubles: String =
         troubles.iter().map(|why| format!("<small class=trouble>{}</small>", escape(why))).collect();
     let version = escape(&member.version.as_deref().unwrap_or("?"));
-    let (name, address) = (escape(&member.node_id), escape(&member.address));
-    format!("<tr><td><b>{name}</b><small>{address}</small>{troubles}<td>{role}<td>{version}<td>{lag}</tr>")
+    let (id, address) = (escape(&member.node_id), escape(&member.address));
+    let name = member
+        .host_name
+        .as_ref()
+        .map_or_else(|| format!("<b>{id}</b>"), |host| format!("<b>{}</b><small>{id}</small>", escape(host)));
+    let zone =
+        member.zone.as_ref().map(|zone| format!("<small>zone {}</small>", escape(zone))).unwrap_or_default();
+    format!("<tr><td>{name}<small>{address}</small>{troubles}<td>{role}{zone}<td>{version}<td>{lag}</tr>")
 }
 
 fn certificates(status: &Status) -> String {

@@ -434,6 +434,14 @@ impl Listener {
             self.wakeup.close();
             return 0;
         };
+        if let Some(handle) = node.redis_handle() {
+            handle.link().redis_writers.get_or_init(|| {
+                let listener = self.itself.clone();
+                Box::new(move || {
+                    listener.upgrade().map(|listener| lock(&listener).server.writers()).unwrap_or_default()
+                })
+            });
+        }
         let mut waiting = 0;
         for (number, ask) in asks {
             if let Ask::Run(job) = ask {

@@ -40,6 +40,7 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
             lag: None,
             snapshot_bytes: None,
             zone: None,
+            host_name: None,
             matched,
             heard,
         },
@@ -85,6 +86,8 @@ fn some_status() -> impl Strategy<Value = Status> {
             redis_certificates: alloc::vec::Vec::new(),
             discovery: None,
             latencies: Default::default(),
+            history_after: 0,
+            callers: Vec::new(),
             revision_ages: Default::default(),
         },
     )

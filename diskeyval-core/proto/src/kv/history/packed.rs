@@ -6,7 +6,7 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use crate::types::{Cause, Update, Versioned, compact};
+use crate::types::{Cause, PreviousEnd, Update, Versioned, compact};
 
 /// The size of a chunk.
 const CHUNK: usize = 4096;
@@ -26,6 +26,7 @@ pub(super) struct Packed {
     value_len: Option<u16>,
     previous_len: Option<u16>,
     cause: Cause,
+    previous_end: PreviousEnd,
 }
 
 impl Packed {
@@ -74,6 +75,7 @@ impl Chunks {
             value_len: value.map(|value| value.len() as u16),
             previous_len: previous.map(|value| value.len() as u16),
             cause: update.cause,
+            previous_end: update.previous_end,
         })
     }
 
@@ -94,7 +96,14 @@ impl Chunks {
         let previous = packed
             .previous_len
             .map(|_| Versioned { value: compact(&[previous]), revision: packed.previous_revision });
-        Update { key, value, revision: packed.revision, previous, cause: packed.cause }
+        Update {
+            key,
+            value,
+            revision: packed.revision,
+            previous,
+            cause: packed.cause,
+            previous_end: packed.previous_end,
+        }
     }
 
     /// Frees the chunks before that of an update.
@@ -117,7 +126,7 @@ mod tests {
         let previous =
             option::of((bytes(), any::<u64>()).prop_map(|(value, revision)| Versioned { value, revision }));
         (bytes(), option::of(bytes()), any::<u64>(), previous).prop_map(|(key, value, revision, previous)| {
-            Update { key, value, revision, previous, cause: Cause::Added }
+            Update::new(key, value, revision, previous, Cause::Added)
         })
     }
 

@@ -12,7 +12,8 @@ use crate::kv::expiries::KeyExpiry;
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction, LeaseId, Op,
-    OpResult, Operations, SessionId, TOUCHED, Update, Versioned, WriteResult, compact, counter, millis,
+    OpResult, Operations, PreviousEnd, SessionId, TOUCHED, Update, Versioned, WriteResult, compact, counter,
+    millis,
 };
 
 /// The longest value that is read back. Thousands of answers can wait at once.
@@ -60,7 +61,12 @@ impl Changes {
             match places.get(&update.key) {
                 // Only the value before the batch stays. The key of the first change shares the memory of its value.
                 Some(place) => {
-                    updates[*place] = Update { previous: updates[*place].previous.take(), ..update }
+                    let first = &mut updates[*place];
+                    *first = Update {
+                        previous: first.previous.take(),
+                        previous_end: first.previous_end,
+                        ..update
+                    };
                 }
                 None => {
                     places.insert(update.key.clone(), updates.len());
@@ -282,7 +288,10 @@ impl Machine {
         let (key, value) =
             if matches!(action, Action::Set(..)) { apart(key, &value) } else { beside(key, value) };
         let previous = self.put(&key, value.clone(), revision);
-        changes.note(Update { key, value: Some(value), revision, previous, cause }, end);
+        changes.note(
+            Update { key, value: Some(value), revision, previous, cause, previous_end: end.into() },
+            end,
+        );
         result
     }
 
@@ -332,7 +341,9 @@ impl Machine {
                 let found = keys.is_some();
                 changes.ended.push(lease);
                 for key in keys.into_iter().flatten() {
-                    self.delete(key, revision).into_iter().for_each(|update| changes.note(update, None));
+                    if let Some(update) = self.delete(key, revision) {
+                        changes.note(Update { previous_end: PreviousEnd::WITH_LEASE, ..update }, None);
+                    }
                 }
                 OpResult::Deleted { found }
             }
@@ -404,7 +415,7 @@ mod tests {
         assert_eq!((result.revision, result.applied, &result.results[..]), (3, true, &expected[..]));
         assert_eq!(keys(&machine), [("a", "5", 3)]);
         let (key, value, cause) = (bytes("a"), Some(bytes("5")), Cause::Added);
-        let update = Update { key, value, revision: 3, previous: None, cause };
+        let update = Update::new(key, value, 3, None, cause);
         assert_eq!(updates, [update], "one update for each key that is another one now");
         assert_eq!(machine.level(), Level::Two);
     }

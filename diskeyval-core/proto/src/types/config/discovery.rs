@@ -27,6 +27,10 @@ pub struct Discovery {
     /// spreads the voters evenly over the zones. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
+    /// The name of the machine or container, which `status` and the status page show beside the drawn id. It has the form of a
+    /// zone. Default: adapters ask the operating system.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host_name: Option<String>,
     /// The directory does not outlive the replica. A replica that ends then leaves the cluster, as a memory-only one does.
     /// Default: false.
     #[doc(alias = "ephemeral")]
@@ -82,6 +86,7 @@ impl Discovery {
             voters: default_voters(),
             replace_after: default_replace_after(),
             zone: None,
+            host_name: None,
             temporary: false,
             handover: default_handover(),
         })
@@ -114,6 +119,9 @@ impl Discovery {
         }
         if !self.zone.as_deref().is_none_or(is_zone) {
             return bad("its `zone` must have 1 to 63 letters, digits, `.`, `_` or `-`");
+        }
+        if !self.host_name.as_deref().is_none_or(is_zone) {
+            return bad("its `hostName` must have 1 to 63 letters, digits, `.`, `_` or `-`");
         }
         Ok(())
     }

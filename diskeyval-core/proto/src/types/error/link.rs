@@ -207,7 +207,9 @@ impl fmt::Display for CloseReason {
             CloseReason::Starting => f.write_str("the node is only just starting"),
             CloseReason::Stopping => f.write_str("the node stops"),
             CloseReason::Goodbye(why) => write!(f, "it closed: {why}"),
-            CloseReason::Broken(why) => write!(f, "the connection broke: {why}"),
+            // A client wraps the reason of its adapter.
+CloseReason::Broken(why) if why.starts_with("the connection broke") => f.write_str(why),
+CloseReason::Broken(why) => write!(f, "the connection broke: {why}"),
         }
     }
 }

@@ -1,0 +1,77 @@
+//! Counts the writes of each client, for operators.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+
+use bytes::Bytes;
+use diskeyval_proto::internal::Caller;
+
+use super::Server;
+use super::connection::{Connection, Request};
+use crate::commands::{Run, table};
+
+/// The most open connections that are listed.
+const MAX_LISTED: usize = 256;
+
+const KIND: &str = "redis";
+
+impl Connection {
+    /// Counts a command that writes. `key` is the place of its first key.
+    #[inline]
+    pub(super) fn count_write(&mut self, words: &[Bytes], key: usize) {
+        self.tally.note_write(words.get(key).map_or(&[], |key| key), words[1..].iter().map(Bytes::len).sum());
+    }
+
+    /// Counts the writes in a request that was part of a commit.
+    pub(super) fn count_committed(&mut self, request: &Request, is_refused: bool) {
+        let commands = match request {
+            Request::Command(words) => core::slice::from_ref(words),
+            Request::Multi(multi) => &multi.commands[..],
+            Request::Refused(_) | Request::Invalid(_) => &[],
+        };
+        for words in commands {
+            match table::of(words).map(|command| command.run) {
+                Ok(Run::Write(_) | Run::Update(_)) => self.count_write(words, 1),
+                // Without keys, an argument would be taken for one.
+                Ok(Run::Script) => self.count_write(
+                    words,
+                    if words.get(2).is_some_and(|keys| keys == "0") { usize::MAX } else { 3 },
+                ),
+                _ => continue,
+            }
+            self.tally.refusals += u64::from(is_refused);
+        }
+    }
+
+    /// Returns the user, the address, and the name that the client has given itself.
+    fn describe(&self, address: &str) -> String {
+        let (user, name) = (self.session.user_name(), String::from_utf8_lossy(&self.session.name));
+        format!("{user}@{address} {name:.64}").trim_end().into()
+    }
+}
+
+impl Server {
+    /// Keeps the tally of a closed connection, together with those of the same user, host and name.
+    pub(super) fn keep_tally(&mut self, closed: &Connection) {
+        if closed.tally.writes > 0 {
+            let address = &closed.session.endpoints.client;
+            let host = address.rsplit_once(':').map_or(&address[..], |(host, _)| host);
+            self.former_writers.update(&closed.describe(host), |tally| tally.add(&closed.tally));
+        }
+    }
+
+    /// Returns the clients that have written the most bytes.
+    pub fn writers(&self) -> Vec<Caller> {
+        let mut open: Vec<&Connection> =
+            self.connections.values().filter(|one| one.tally.writes > 0).collect();
+        open.sort_unstable_by_key(|one| (Reverse(one.tally.bytes), one.session.caller.id));
+        let listed = |one: &Connection| Caller {
+            kind: KIND,
+            name: one.describe(&one.session.endpoints.client),
+            tally: one.tally,
+        };
+        open.into_iter().take(MAX_LISTED).map(listed).chain(self.former_writers.list(KIND)).collect()
+    }
+}
