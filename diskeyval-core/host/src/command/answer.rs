@@ -186,7 +186,7 @@ pub(super) fn answer_while(
             Ok(()) => Ok("ok".to_owned()),
             Err(error) => Ok(text::one_line(&format!("refused: {error}"))),
         },
-        Request::Help => Ok(help()),
+        Request::Help => Ok(super::list_in_one_line()),
         Request::Quit => {
             node.quit();
             Ok(BYE.to_owned())
@@ -270,19 +270,6 @@ fn leader(node: &impl Operate) -> String {
     let leader = node.leader_id();
     let is_leader = leader.as_ref() == Some(node.id());
     json(&Leader { leader: leader.map(|id| id.to_string()), is_leader })
-}
-
-fn help() -> String {
-    let forms: Vec<_> = super::all_commands()
-        .map(|[form, _, answers]| match answers {
-            "" => form.to_owned(),
-            answers => format!("{form} -> {answers}"),
-        })
-        .collect();
-    format!(
-        "commands: {}; else refused: WHY, unknown: WHY (writes, transfer, changes of members) or error: WHY",
-        forms.join("; ")
-    )
 }
 
 /// Returns all keys with their values, as one JSON object.

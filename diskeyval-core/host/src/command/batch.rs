@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
+use diskeyval_proto::internal::OpExt;
 use diskeyval_proto::{Batch, BatchResult, Error, Expect, Op, OpResult};
 use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde::ser::Serializer;
@@ -98,10 +100,14 @@ fn operation(given: Value) -> Result<Op, String> {
         (Some(_), Some(_)) => return Err("`hex` takes the place of `value`".to_owned()),
     };
     let op = if let Some(key) = fields.text("set")? {
-        let set = Op::set(key, value.ok_or("`set` needs a `value`")?);
+        let value = value.ok_or("`set` needs a `value`")?;
         match fields.0.remove("seconds") {
-            Some(given) => set.expires(expiry::seconds(given.to_string().as_bytes())?),
-            None => set,
+            Some(given) => Op::set(key, value).expires(expiry::seconds(given.to_string().as_bytes())?),
+            // For `import`: Redis clients can give a key more than ten years.
+            None => match fields.number("milliseconds", |given| given.as_i64()?.try_into().ok())? {
+                Some(ttl) => Op::set_with_any_ttl(key, value.into(), Duration::from_millis(ttl)),
+                None => Op::set(key, value),
+            },
         }
     } else if let Some(key) = fields.text("check")? {
         let revision = fields.number("revision", Value::as_u64)?;
@@ -127,7 +133,17 @@ fn operation(given: Value) -> Result<Op, String> {
     }
 }
 
-fn from_hex(digits: &[u8]) -> Option<Vec<u8>> {
+/// Returns two hexadecimal digits for each byte.
+pub fn to_hex(bytes: &[u8]) -> String {
+    bytes
+        .iter()
+        .flat_map(|byte| [byte >> 4, byte & 15])
+        .filter_map(|digit| char::from_digit(digit.into(), 16))
+        .collect()
+}
+
+/// Returns the bytes for two hexadecimal digits each.
+pub fn from_hex(digits: &[u8]) -> Option<Vec<u8>> {
     let (pairs, []) = digits.as_chunks() else { return None };
     let digit = |byte: u8| char::from(byte).to_digit(16);
     pairs.iter().map(|[high, low]| u8::try_from(digit(*high)? << 4 | digit(*low)?).ok()).collect()
@@ -195,7 +211,7 @@ mod tests {
             Op::check("c", Expect::value("x")),
             Op::set([0xff], ""),
             Op::set("h", [0, 0xff]),
-            Op::set("s", "1").expires(std::time::Duration::from_millis(1500)),
+            Op::set("s", "1").expires(Duration::from_millis(1500)),
             Op::add("n", -5),
             Op::delete("d"),
         ]);

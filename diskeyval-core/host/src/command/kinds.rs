@@ -1,14 +1,13 @@
-//! All commands. [`Request`] was released as an exhaustive enum, so a new command is a variant of [`Command`].
+//! The commands that a node answers with one line, as programs see them.
 
 use diskeyval_proto::internal::StatusExt;
 
 use super::answer::{
     Awaited, Operate, answer_while, error_reply, failed, json, not_for_clients, wait_for_start,
 };
-use super::for_callers::{CALLER_COMMANDS, CallerCommand};
-use super::request::{COMMANDS, Request};
-use super::words::Words;
-use super::{Response, health, locks, ranges, reports};
+use super::request::Request;
+use super::row::{Action, Group};
+use super::{Arguments, Call, Response, health, locks, ranges, reports};
 
 /// A command of an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,17 +37,14 @@ pub enum Command {
         /// The prefix, which is not empty.
         prefix: Vec<u8>,
     },
+    /// Any other command.
+    #[doc(hidden)]
+    Further(Further),
 }
 
-/// The commands besides those of [`Request`], each with its arguments, its purpose and its answer.
-const FURTHER_COMMANDS: [[&str; 3]; 6] = [
-    ["health", "whether the node serves, and all is well", "healthy: | degraded: | unhealthy: WHY"],
-    ["locks", "holders and waiters of all locks", "JSON"],
-    ["unlock --force K [TOKEN]", "takes the lock K from its holder", "ok TOKEN HOLDER"],
-    ["delete --prefix PREFIX", "removes all keys with this prefix", "ok REVISION COUNT"],
-    ["slow", "the slowest requests and fsyncs of ten minutes", "JSON"],
-    ["largest", "the keys that take the most bytes", "JSON"],
-];
+/// A command without a variant of its own. Programs can only have it answered.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Further(pub(super) Arguments);
 
 impl Command {
     /// Parses a line. Returns `None` for a blank line, and for a comment, which begins with `#`.
@@ -56,27 +52,7 @@ impl Command {
     /// # Errors
     /// What is wrong with the line.
     pub fn parse(line: &[u8]) -> Result<Option<Command>, String> {
-        let mut words = Words::of(line);
-        let (command, place) = match words.word().unwrap_or_default() {
-            b"health" => (Some(Command::Health), 0),
-            b"locks" => (Some(Command::Locks), 1),
-            b"unlock" if words.take("--force") => (force_unlock(&mut words), 2),
-            b"delete" if words.take("--prefix") => match words.key() {
-                Some(prefix) if prefix.is_empty() => {
-                    return Err("the prefix is empty, which would delete every key: name a prefix".to_owned());
-                }
-                prefix => (prefix.map(|prefix| Command::DeletePrefix { prefix }), 3),
-            },
-            b"slow" => (Some(Command::Slow), 4),
-            b"largest" => (Some(Command::Largest), 5),
-            name if name != b"backup" && CallerCommand::parse(line)?.is_some() => {
-                return Err(
-                    "this command works with `diskeyval ctl` and `client`, and at a terminal".to_owned()
-                );
-            }
-            _ => return Ok(Request::parse(line)?.map(Command::Request)),
-        };
-        words.finish(command, FURTHER_COMMANDS[place][0])
+        Call::parse(line).map_err(|mistake| mistake.why)?.map(Call::into_command).transpose()
     }
 
     /// Carries out the command, and returns the answer as one line. Blocks until the node has answered.
@@ -85,8 +61,12 @@ impl Command {
     }
 
     pub(super) fn answer_while(self, node: &impl Operate, is_caller_waiting: Awaited<'_>) -> Response {
-        let needs_keys =
-            matches!(self, Command::Locks | Command::ForceUnlock { .. } | Command::DeletePrefix { .. });
+        let needs_keys = match &self {
+            Command::Further(Further(given)) => given.row.group != Group::Node,
+            other => {
+                matches!(other, Command::Locks | Command::ForceUnlock { .. } | Command::DeletePrefix { .. })
+            }
+        };
         if needs_keys && !wait_for_start(node, &Request::State, is_caller_waiting) {
             return error_reply("the caller has left").into();
         }
@@ -101,31 +81,33 @@ impl Command {
             }
             Command::Locks => return locks::list(node).unwrap_or_else(failed),
             Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),
-            Command::DeletePrefix { prefix } => ranges::delete_prefix(node, &prefix),
+            Command::DeletePrefix { prefix } => ranges::delete_prefix(node, &prefix, is_caller_waiting),
+            Command::Further(Further(given)) => match given.row.action {
+                Action::Run(run) if given.row.is_for_clients() || !node.is_client() => {
+                    return run(node, &given, is_caller_waiting).unwrap_or_else(failed);
+                }
+                _ => Err(not_for_clients()),
+            },
         };
         answer.map_or_else(failed, Response::from)
     }
 }
 
-fn force_unlock(words: &mut Words<'_>) -> Option<Command> {
-    let name = words.key()?;
-    let token = match words.word() {
-        Some(token) => Some(str::from_utf8(token).ok()?.parse().ok()?),
-        None => None,
-    };
-    Some(Command::ForceUnlock { name, token })
-}
-
-/// Returns each command with its arguments, its purpose and its answer.
-pub fn all_commands() -> impl Iterator<Item = [&'static str; 3]> {
-    let (first, help_and_quit) = COMMANDS.split_at(COMMANDS.len() - 2);
-    [first, &FURTHER_COMMANDS, &CALLER_COMMANDS, help_and_quit].concat().into_iter()
+pub(super) fn delete_prefix(given: &Arguments) -> Result<Command, String> {
+    match given.bytes(0) {
+        prefix if prefix.is_empty() => {
+            Err("the prefix is empty, which would delete every key: name a prefix".into())
+        }
+        _ if given.has("--dry-run") => Ok(Command::Request(Request::Count { range: given.prefix() })),
+        prefix => Ok(Command::DeletePrefix { prefix }),
+    }
 }
 
 /// Returns the answer to a line that [`Request::parse`] does not know, if [`Command::parse`] knows its command.
 pub fn report(node: &impl Operate, line: &[u8]) -> Option<String> {
     match Command::parse(line) {
-        Ok(None | Some(Command::Request(_))) => None,
+        Ok(None) => None,
+        Ok(Some(Command::Request(_))) if Request::parse(line).is_ok() => None,
         Ok(Some(command)) => Some(command.answer(node)),
         Err(why) => (Request::parse(line).as_ref().err() != Some(&why)).then(|| error_reply(&why)),
     }
@@ -137,17 +119,18 @@ mod tests {
 
     #[test]
     fn further_commands_are_parsed_beside_requests() {
-        for [form, ..] in FURTHER_COMMANDS {
-            let line = form.replace("[TOKEN]", "7");
-            let command = Command::parse(format!("\u{feff} {line}\r").as_bytes());
-            assert!(
-                command.is_ok_and(|command| !matches!(command, None | Some(Command::Request(_)))),
-                "{form}"
-            );
+        for (line, command) in [
+            ("health", Command::Health),
+            ("locks", Command::Locks),
+            ("slow", Command::Slow),
+            ("largest", Command::Largest),
+        ] {
+            assert_eq!(Command::parse(format!("\u{feff} {line}\r").as_bytes()), Ok(Some(command)));
             assert_eq!(
                 Command::parse(format!("{line} 3").as_bytes()),
-                Err(format!("the form of this command is `{form}`"))
+                Err(format!("the form of this command is `{line}`"))
             );
+            assert!(Request::parse(line.as_bytes()).is_err());
         }
         let forced = Command::ForceUnlock { name: "a b".into(), token: None };
         assert_eq!(Command::parse(br#"unlock --force "a b""#), Ok(Some(forced)));

@@ -5,11 +5,13 @@ use std::time::Duration;
 use diskeyval_proto::internal::KeyRangeExt;
 use diskeyval_proto::{Error, KeyRange, Op, OpResult, Position, Scan, Update, Watched};
 use serde::Serialize;
+use tracing::info;
 
 use super::answer::{Awaited, Operate, json};
 use super::response::{Response, write_list};
+use super::retries::Steps;
 use super::text;
-use crate::save_backup;
+use crate::{log, save_backup};
 
 #[derive(Serialize)]
 struct Pair {
@@ -41,36 +43,43 @@ pub(super) fn count(node: &impl Operate, range: &KeyRange) -> Result<String, Err
     Ok(format!("count {}", node.scan(Scan::from(range.clone()).count_only())?.count))
 }
 
-/// The most keys that one write of `delete --prefix` deletes.
-const DELETED_AT_ONCE: usize = 1000;
-
 /// Deletes the keys with a prefix, page by page. A key that is written meanwhile may stay.
-pub(super) fn delete_prefix(node: &impl Operate, prefix: &[u8]) -> Result<String, Error> {
-    let (mut range, mut limit, mut deleted) = (KeyRange::prefix(prefix), DELETED_AT_ONCE, 0);
+pub(super) fn delete_prefix(
+    node: &impl Operate,
+    prefix: &[u8],
+    is_caller_waiting: Awaited<'_>,
+) -> Result<String, Error> {
+    let (mut range, mut steps) = (KeyRange::prefix(prefix), Steps::new(node, is_caller_waiting));
+    let (mut deleted, mut before) = (0, None);
     let mut delete_all = || loop {
-        let page = node.scan(Scan::from(range.clone()).keys_only().limit(limit))?;
-        let Some((last, _)) = page.pairs.last() else { return Ok(page.revision) };
+        let scan = Scan::from(range.clone()).keys_only().limit(steps.limit);
+        let page = steps.repeat(|| node.scan(scan.clone()))?;
+        before.get_or_insert(page.revision);
         let ops: Vec<Op> = page.pairs.iter().map(|(key, _)| Op::delete(key.clone())).collect();
-        match node.batch(ops.into()) {
-            Ok(done) => {
-                deleted += done
-                    .results
-                    .iter()
-                    .filter(|result| **result == OpResult::Deleted { found: true })
-                    .count();
-                if page.next.is_none() {
-                    return Ok(done.revision);
-                }
-                range = range.rest(last, false);
-            }
-            // The limits of the node may allow no batch of this size.
-            Err(error @ Error::Refused(_)) if limit > 1 && !error.is_retryable() => limit /= 2,
-            Err(error) => return Err(error),
+        if ops.is_empty() {
+            return Ok(page.revision);
         }
+        let done = steps.write(&ops)?;
+        deleted += done.results.iter().filter(|result| **result == OpResult::Deleted { found: true }).count();
+        if page.next.is_none() && done.results.len() == ops.len() {
+            return Ok(done.revision);
+        }
+        page.pairs
+            .iter()
+            .take(done.results.len())
+            .next_back()
+            .into_iter()
+            .for_each(|(last, _)| range = range.rest(last, false));
     };
-    match delete_all() {
+    let done = delete_all();
+    if let Some(before) = before.filter(|_| steps.may_have_written) {
+        let (prefix, until) =
+            (text::quoted(prefix), done.as_ref().map(|last| format!(" {last}")).unwrap_or_default());
+        info!(target: log::HANDLE, node = %node.id(), "`delete --prefix` has deleted {deleted} keys: `undo {prefix} {before}{until}` brings them back");
+    }
+    match done {
         Ok(revision) => Ok(format!("ok {revision} {deleted}")),
-        Err(error) if deleted == 0 => Err(error),
+        Err(error) if !steps.may_have_written => Err(error),
         Err(error) => Ok(text::one_line(&format!(
             "unknown: {deleted} keys are deleted, and others may be left: repeat the command ({error})"
         ))),

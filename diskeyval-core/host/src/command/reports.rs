@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use diskeyval_proto::View;
-use diskeyval_proto::internal::Latencies;
+use diskeyval_proto::internal::{Caller, Latencies, StatusExt};
+use diskeyval_proto::{Error, View};
 use serde_json::{Value, json};
 
-use super::text;
+use super::{Arguments, Awaited, Operate, Response, answer, text};
 
 /// How many keys `largest` shows.
 const LARGEST: usize = 16;
@@ -33,4 +33,16 @@ pub(super) fn largest(view: &View) -> Vec<Value> {
         .iter()
         .map(|(bytes, key)| json!({"key": text::name(key), "bytes": bytes.0}))
         .collect()
+}
+
+/// Lists who has written through this node, the caller with the most bytes first.
+pub(super) fn clients(node: &dyn Operate, _: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
+    let mut callers = std::mem::take(node.status()?.callers_mut());
+    callers.retain(|caller| caller.tally.writes > 0);
+    callers.sort_by_key(|caller| Reverse(caller.tally.bytes));
+    let rows = callers.iter().map(|Caller { kind, name, tally }| {
+        let key = text::name(tally.last_key());
+        json!({"kind": kind, "name": name, "writes": tally.writes, "bytes": tally.bytes, "refusals": tally.refusals, "lastKey": key})
+    });
+    Ok(answer::json(&rows.collect::<Value>()).into())
 }

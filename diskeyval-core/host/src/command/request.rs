@@ -11,8 +11,10 @@ use std::time::Duration;
 
 use diskeyval_proto::{Batch, ConfigError, Expiry, KeyRange, Member, MemberChange, NodeId, Position};
 
-use super::{batch, expiry, text};
-use crate::describe_lookalike;
+use super::call::with_lookalike;
+use super::row::Action;
+use super::table::TABLE;
+use super::{Arguments, syntax};
 
 /// A parsed command. This enum gets no further variants; [`Command`](super::Command) does.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,48 +107,18 @@ pub enum Request {
 }
 
 /// Each command with its arguments, its purpose and its answer.
-pub const COMMANDS: [[&str; 3]; 36] = [
-    ["set K V", "gives K the value V (the rest of the line)", "ok REVISION"],
-    ["get K", "reads K, linearizable", "value V | absent"],
-    ["getlocal K", "reads K as this node knows it, which may be behind", "value V | absent"],
-    ["delete K", "removes K", "ok REVISION found | ok REVISION absent"],
-    ["cas K OLD NEW", "sets K to NEW if it is OLD (-: absent)", "ok REVISION | mismatch REVISION|absent"],
-    ["add K BY", "adds BY to the number in K", "ok REVISION VALUE"],
-    ["batch JSON", "all of these, or none: [{\"set\":\"K\",\"value\":\"V\"},{\"delete\":\"K\"}]", "JSON"],
-    ["setex SECONDS K V", "gives K the value V, and deletes K after that time", "ok REVISION"],
-    ["expire K SECONDS|never", "changes when K expires", "ok REVISION found | ok REVISION absent"],
-    ["ttl K", "the time to live (TTL) that K has left", "ttl SECONDS | ttl none | absent"],
-    ["lock K SECONDS", "waits that long for the lock K, and holds it until `unlock` or `quit`", "ok TOKEN"],
-    ["unlock K", "releases the lock K", "ok TOKEN"],
-    ["scan PREFIX [LIMIT]", "keys with this prefix (\"\": all) and their values, 1000 at most", "JSON"],
-    ["range FROM TO [LIMIT]", "keys from FROM on and before TO", "JSON"],
-    ["count PREFIX", "number of keys with this prefix", "count N"],
-    ["changes PREFIX POSITION [SECONDS]", "updates since POSITION (now), or waits for one", "JSON"],
-    ["watch PREFIX", "shows each update, until Enter (at a terminal)", ""],
-    ["backup FILE", "writes all keys to a new file (-: stdout of `ctl`)", "ok REVISION"],
-    ["quoted COMMAND \"K\"", "one of these, with K as `state` shows it", "as COMMAND"],
-    ["state", "all keys and values as this node knows them", "JSON"],
-    ["peers", "the other nodes that it was started with", "JSON"],
-    ["members", "the members as this node knows them", "JSON"],
-    ["leader", "the leader, if one is known", "JSON"],
-    ["status", "what this node knows, and what that comes to", "JSON"],
-    ["metrics", "the counters of this node", "JSON"],
-    ["snapshot", "writes a snapshot of the state now", "ok REVISION"],
-    ["transfer ID", "transfers leadership to ID, or to the most up-to-date voter", "ok"],
-    ["add ID[=HOST:PORT]", "ID is brought up to date, and does not vote", "ok REVISION"],
-    ["promote ID", "ID votes, once it has caught up", "ok REVISION"],
-    ["remove ID", "ID is no member any more, and ends", "ok REVISION"],
-    ["reconfigure ID[=HOST:PORT]...", "these vote, and no others", "ok REVISION"],
-    ["address ID=HOST:PORT", "ID is dialled there", "ok REVISION"],
-    [
-        "recover --accept-data-loss",
-        "forces a new cluster from this node: only if a majority is lost for good",
-        "ok REVISION",
-    ],
-    ["reload", "reads the files of certificates and passwords now", "ok"],
-    ["help", "this", ""],
-    ["quit", "ends the node in order", "bye"],
-];
+pub const COMMANDS: [[&str; 3]; 36] = {
+    let (mut commands, mut count, mut rows) = ([[""; 3]; 36], 0, TABLE);
+    while let [row, rest @ ..] = rows {
+        if row.is_request() {
+            commands[count] = [row.form, row.does, row.answers];
+            count += 1;
+        }
+        rows = rest;
+    }
+    assert!(count == commands.len());
+    commands
+};
 
 impl Request {
     /// Parses a line. Returns `None` for a blank line, and for a comment, which begins with `#`.
@@ -154,289 +126,68 @@ impl Request {
     /// # Errors
     /// What is wrong with the line.
     pub fn parse(line: &[u8]) -> Result<Option<Request>, String> {
-        Request::parse_line(line).map_err(|why| {
-            let text = String::from_utf8_lossy(line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line));
-            let lookalike =
-                (1..).zip(text.chars()).find_map(|(column, char)| Some((column, describe_lookalike(char)?)));
-            lookalike.map_or(why.clone(), |(column, what)| format!("{why}; column {column} has {what}"))
-        })
-    }
-
-    fn parse_line(line: &[u8]) -> Result<Option<Request>, String> {
-        let line = line.strip_suffix(b"\r").unwrap_or(line);
-        // Files that were saved on Windows begin with a byte order mark, and may have been joined.
-        let line = line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line);
-        let (name, rest) = word(line);
-        let request = match name {
-            b"" | [b'#', ..] => return Ok(None),
-            b"set" => {
-                let (key, value) = word(rest.unwrap_or_default());
-                match value {
-                    Some(value) if !key.is_empty() => Request::Set { key: key.into(), value: value.into() },
-                    _ => {
-                        return Err(usage_error("set K V") + "; `setfile K FILE` takes the value from a file");
-                    }
-                }
-            }
-            b"get" => Request::Get { key: one(rest, "get K")? },
-            b"getlocal" => Request::GetLocal { key: one(rest, "getlocal K")? },
-            b"delete" => Request::Delete { key: one(rest, "delete K")? },
-            b"cas" => {
-                let (key, rest) = word(rest.unwrap_or_default());
-                let (old, new) = word(rest.unwrap_or_default());
-                let Some(new) = new.filter(|_| !old.is_empty()) else {
-                    return Err(usage_error("cas K OLD NEW"));
-                };
-                let old = (old != b"-").then(|| old.into());
-                Request::Cas { key: key.into(), old, new: new.into() }
-            }
-            b"scan" => {
-                let (prefix, limit) = prefix(rest, "scan PREFIX [LIMIT]")?;
-                Request::Scan { range: prefix, limit: number(limit, "scan PREFIX [LIMIT]")? }
-            }
-            b"range" => {
-                let form = "range FROM TO [LIMIT]";
-                let (from, rest) = word(rest.unwrap_or_default());
-                let (to, limit) = word(rest.unwrap_or_default());
-                if from.is_empty() || to.is_empty() {
-                    return Err(usage_error(form));
-                }
-                let range = KeyRange::between(from, to);
-                if range.is_reversed() {
-                    return Err("the range ends before it starts: exchange FROM and TO".to_owned());
-                }
-                Request::Scan { range, limit: number(limit, form)? }
-            }
-            b"count" => match prefix(rest, "count PREFIX")? {
-                (range, None) => Request::Count { range },
-                (_, Some(_)) => return Err(usage_error("count PREFIX")),
-            },
-            b"changes" => changes(rest)?,
-            b"watch" => match prefix(rest, "watch PREFIX")? {
-                (range, None) => Request::Watch { range },
-                (_, Some(_)) => return Err(usage_error("watch PREFIX")),
-            },
-            b"backup" => match String::from_utf8(skip_blanks(rest.unwrap_or_default()).to_vec()) {
-                Ok(file) if !file.is_empty() => Request::Backup { file },
-                Ok(_) => return Err(usage_error("backup FILE")),
-                Err(_) => return Err("the name of the file has to be UTF-8".to_owned()),
-            },
-            b"quoted" => quoted(rest.unwrap_or_default())?,
-            b"state" => none(Request::State, rest, "state")?,
-            b"peers" => none(Request::Peers, rest, "peers")?,
-            b"members" => none(Request::Members, rest, "members")?,
-            b"leader" => none(Request::Leader, rest, "leader")?,
-            b"status" => none(Request::Status, rest, "status")?,
-            b"metrics" => none(Request::Metrics, rest, "metrics")?,
-            b"snapshot" => none(Request::Snapshot, rest, "snapshot")?,
-            b"transfer" => Request::Transfer { to: node(rest)? },
-            b"setex" => {
-                let (given, rest) = word(rest.unwrap_or_default());
-                let (key, value) = word(rest.unwrap_or_default());
-                match value {
-                    Some(value) if !key.is_empty() => {
-                        let ttl = expiry::seconds(given)?;
-                        Request::SetExpiring { key: key.into(), value: value.into(), ttl }
-                    }
-                    _ => return Err(usage_error("setex SECONDS K V")),
-                }
-            }
-            b"expire" => match two(rest, "expire K SECONDS|never")? {
-                (key, b"never") => Request::Expire { key, expiry: Expiry::Never },
-                (key, given) => Request::Expire { key, expiry: expiry::seconds(given)?.into() },
-            },
-            b"ttl" => Request::Ttl { key: one(rest, "ttl K")? },
-            b"lock" => {
-                let (name, given) = two(rest, "lock K SECONDS")?;
-                Request::Lock { name, ttl: expiry::seconds(given)? }
-            }
-            b"unlock" => Request::Unlock { name: one(rest, "unlock K")? },
-            b"batch" => Request::Batch(batch::parse(rest.unwrap_or_default())?),
-            b"add" if let Some((key, by)) = addition(rest) => Request::Add { key, by },
-            b"add" | b"promote" | b"remove" | b"reconfigure" | b"address" => {
-                Request::Change(change(name, rest.unwrap_or_default())?)
-            }
-            b"recover" if one(rest, "").is_ok_and(|word| word == b"--accept-data-loss") => Request::Recover,
-            b"recover" => {
-                let why = "what a lost majority has acknowledged and this node does not hold is gone then";
-                return Err(format!("{}: {why}", usage_error("recover --accept-data-loss")));
-            }
-            b"reload" => none(Request::Reload, rest, "reload")?,
-            b"help" => none(Request::Help, rest, "help")?,
-            b"quit" => none(Request::Quit, rest, "quit")?,
-            _ => {
-                let shown: String = String::from_utf8_lossy(name).chars().take(40).collect();
-                return Err(format!("{shown:?} is no command: `help` lists them"));
-            }
+        let make = |given: Arguments| {
+            if let Action::Request(make) = given.row.action { Some(make(&given)) } else { None }
         };
-        Ok(Some(request))
+        let request = syntax::read_request(line).and_then(|given| Ok(given.and_then(make).transpose()?));
+        request.map_err(|mistake| with_lookalike(mistake, line).why)
     }
 }
 
-/// Returns the first word, and what follows the space or tab that ends it, if there is one.
-fn word(line: &[u8]) -> (&[u8], Option<&[u8]>) {
-    let line = skip_blanks(line);
-    match line.iter().position(is_blank) {
-        Some(end) => (&line[..end], Some(&line[end + 1..])),
-        None => (line, None),
-    }
+pub(super) fn cas(given: &Arguments) -> Result<Request, String> {
+    Ok(Request::Cas {
+        key: given.bytes(0),
+        old: Some(given.bytes(1)).filter(|old| old != b"-"),
+        new: given.bytes(2),
+    })
 }
 
-/// Returns the only word.
-fn one(rest: Option<&[u8]>, form: &str) -> Result<Vec<u8>, String> {
-    let (key, rest) = word(rest.unwrap_or_default());
-    let more = rest.is_some_and(|rest| !skip_blanks(rest).is_empty());
-    if key.is_empty() || more { Err(usage_error(form)) } else { Ok(key.into()) }
+pub(super) fn expire(given: &Arguments) -> Result<Request, String> {
+    let expiry = if given.bytes(1) == b"never" { Expiry::Never } else { given.ttl(1)?.into() };
+    Ok(Request::Expire { key: given.bytes(0), expiry })
 }
 
-/// Returns the only two words.
-fn two<'l>(rest: Option<&'l [u8]>, form: &str) -> Result<(Vec<u8>, &'l [u8]), String> {
-    let (key, rest) = word(rest.unwrap_or_default());
-    let (second, rest) = word(rest.unwrap_or_default());
-    let more = rest.is_some_and(|rest| !skip_blanks(rest).is_empty());
-    if second.is_empty() || more { Err(usage_error(form)) } else { Ok((key.into(), second)) }
-}
-
-/// Parses a command with a quoted key.
-fn quoted(rest: &[u8]) -> Result<Request, String> {
-    let wrong = || {
-        "the form of this command is `quoted COMMAND \"K\" ...`, with K in quotation marks as `state` shows it".to_owned()
-    };
-    let (name, rest) = word(rest);
-    let rest = skip_blanks(rest.unwrap_or_default());
-    let mut strings = serde_json::Deserializer::from_slice(rest).into_iter::<String>();
-    let given = strings.next().and_then(Result::ok).and_then(|name| text::named(&name)).ok_or_else(wrong)?;
-    let rest = &rest[strings.byte_offset()..];
-    if !rest.first().is_none_or(is_blank) {
-        return Err(wrong());
-    }
-    // The rest has the normal syntax, so it is parsed with a placeholder for the key.
-    let mut request = Request::parse(&[name, b" K", rest].concat())?;
-    match &mut request {
-        Some(
-            Request::Set { key, .. }
-            | Request::Get { key }
-            | Request::GetLocal { key }
-            | Request::Delete { key }
-            | Request::Add { key, .. }
-            | Request::Expire { key, .. }
-            | Request::Ttl { key }
-            | Request::Lock { name: key, .. }
-            | Request::Unlock { name: key }
-            | Request::Cas { key, .. },
-        ) => *key = given,
-        Some(
-            Request::Scan { range, .. }
-            | Request::Count { range }
-            | Request::Changes { range, .. }
-            | Request::Watch { range },
-        ) if name != b"range" => *range = KeyRange::prefix(given),
-        _ => return Err(wrong()),
-    }
-    request.ok_or_else(wrong)
-}
-
-/// Returns a key and the number to add to it, unless the line names a new member.
-fn addition(rest: Option<&[u8]>) -> Option<(Vec<u8>, i64)> {
-    let (key, rest) = word(rest?);
-    let (by, rest) = word(rest?);
-    let is_all = skip_blanks(rest.unwrap_or_default()).is_empty();
-    let by = std::str::from_utf8(by).ok()?.parse().ok()?;
-    is_all.then(|| (key.into(), by))
-}
-
-/// Returns the only name, or `None` if there is none.
-fn node(rest: Option<&[u8]>) -> Result<Option<NodeId>, String> {
-    if skip_blanks(rest.unwrap_or_default()).is_empty() {
-        return Ok(None);
-    }
-    let id = one(rest, "transfer ID")?;
-    NodeId::new(&String::from_utf8_lossy(&id)).map(Some).map_err(|error| error.to_string())
-}
-
-/// Parses a change of the members.
-fn change(name: &[u8], rest: &[u8]) -> Result<MemberChange, String> {
-    let rest = String::from_utf8_lossy(rest);
-    let named: Vec<Member> = rest
-        .split_ascii_whitespace()
-        .map(str::parse)
-        .collect::<Result<_, _>>()
-        .map_err(|error: ConfigError| error.to_string())?;
-    match (name, &named[..]) {
-        (b"add", [member]) => Ok(MemberChange::AddLearner { member: member.clone() }),
-        (b"add", _) => Err(usage_error("add ID[=HOST:PORT]` for a member, and `add K BY")),
-        (b"promote", [Member { node, address: None }]) => Ok(MemberChange::Promote { node: node.clone() }),
-        (b"promote", _) => Err(usage_error("promote ID")),
-        (b"remove", [Member { node, address: None }]) => Ok(MemberChange::Remove { node: node.clone() }),
-        (b"remove", _) => Err(usage_error("remove ID")),
-        (b"address", [Member { node, address: Some(address) }]) => {
-            Ok(MemberChange::UpdateAddress { node: node.clone(), address: address.clone() })
-        }
-        (b"address", _) => Err(usage_error("address ID=HOST:PORT")),
-        (_, []) => Err(format!(
-            "{}, and names every voter that is to be",
-            usage_error("reconfigure ID[=HOST:PORT]...")
-        )),
-        (_, _) => Ok(MemberChange::Reconfigure { members: named }),
+pub(super) fn range(given: &Arguments) -> Result<Request, String> {
+    match KeyRange::between(given.bytes(0), given.bytes(1)) {
+        range if range.is_reversed() => Err("the range ends before it starts: exchange FROM and TO".into()),
+        range => Ok(Request::Scan { range, limit: given.number(2) }),
     }
 }
 
 /// The longest time that `changes` waits.
 const MAX_SECONDS: u64 = 3600;
 
-fn changes(rest: Option<&[u8]>) -> Result<Request, String> {
-    let form = "changes PREFIX POSITION [SECONDS]";
-    let (range, rest) = prefix(rest, form)?;
-    let (position, seconds) = word(rest.unwrap_or_default());
-    let after = match String::from_utf8_lossy(position).as_ref() {
-        "" => return Err(format!("{}; `now` is the present position", usage_error(form))),
-        "now" => None,
-        text => Some(text.parse::<Position>().map_err(|error| error.to_string())?),
-    };
-    let seconds = number(seconds, form)?.unwrap_or(0);
-    let within = u64::try_from(seconds).ok().filter(|seconds| *seconds <= MAX_SECONDS);
-    let within = within.ok_or_else(|| format!("SECONDS is at most {MAX_SECONDS}"))?;
-    Ok(Request::Changes { range, after, within: Duration::from_secs(within) })
-}
-
-/// Returns the keys with the given prefix, and the rest of the line. `""` stands for the empty prefix.
-fn prefix<'l>(rest: Option<&'l [u8]>, form: &str) -> Result<(KeyRange, Option<&'l [u8]>), String> {
-    let (prefix, rest) = word(rest.unwrap_or_default());
-    let range = match prefix {
-        b"" => return Err(format!("{}; `\"\"` stands for all keys", usage_error(form))),
-        br#""""# => KeyRange::all(),
-        prefix => KeyRange::prefix(prefix),
-    };
-    Ok((range, rest.filter(|rest| !skip_blanks(rest).is_empty())))
-}
-
-/// Returns the only number in the rest of a line, if there is a rest.
-fn number(rest: Option<&[u8]>, form: &str) -> Result<Option<usize>, String> {
-    let (number, rest) = word(rest.unwrap_or_default());
-    let number = String::from_utf8_lossy(number);
-    if number.is_empty() {
-        return Ok(None);
+pub(super) fn changes(given: &Arguments) -> Result<Request, String> {
+    let after = given.text(1).filter(|text| text != "now").map(|text| text.parse::<Position>());
+    let after = after.transpose().map_err(|error| error.to_string())?;
+    match given.text(2).map_or(Ok(0), |_| given.parsed(2))? {
+        seconds @ ..=MAX_SECONDS => {
+            Ok(Request::Changes { range: given.prefix(), after, within: Duration::from_secs(seconds) })
+        }
+        _ => Err(format!("SECONDS is at most {MAX_SECONDS}")),
     }
-    let is_last = skip_blanks(rest.unwrap_or_default()).is_empty();
-    let parsed = number.parse().ok().filter(|_| is_last && number.bytes().all(|byte| byte.is_ascii_digit()));
-    parsed.map(Some).ok_or_else(|| usage_error(form))
 }
 
-fn none(request: Request, rest: Option<&[u8]>, form: &str) -> Result<Request, String> {
-    if skip_blanks(rest.unwrap_or_default()).is_empty() { Ok(request) } else { Err(usage_error(form)) }
+pub(super) fn transfer(given: &Arguments) -> Result<Request, String> {
+    let to = given.text(0).map(|id| NodeId::new(&id)).transpose().map_err(|error| error.to_string())?;
+    Ok(Request::Transfer { to })
 }
 
-fn usage_error(form: &str) -> String {
-    let key = if form.contains('K') { ", and K holds no space" } else { "" };
-    format!("the form of this command is `{form}`{key}")
-}
-
-fn skip_blanks(line: &[u8]) -> &[u8] {
-    &line[line.iter().take_while(|byte| is_blank(byte)).count()..]
-}
-
-fn is_blank(byte: &u8) -> bool {
-    matches!(byte, b' ' | b'\t')
+/// Makes a change of the members.
+pub(super) fn change(given: &Arguments) -> Result<Request, String> {
+    let named: Result<Vec<Member>, ConfigError> =
+        given.text(0).unwrap_or_default().split_ascii_whitespace().map(str::parse).collect();
+    let named = named.map_err(|error| error.to_string())?;
+    Ok(Request::Change(match (given.row.name(), &named[..]) {
+        ("add", [member]) => MemberChange::AddLearner { member: member.clone() },
+        ("promote", [Member { node, address: None }]) => MemberChange::Promote { node: node.clone() },
+        ("remove", [Member { node, address: None }]) => MemberChange::Remove { node: node.clone() },
+        ("address", [Member { node, address: Some(address) }]) => {
+            MemberChange::UpdateAddress { node: node.clone(), address: address.clone() }
+        }
+        ("reconfigure", _) => MemberChange::Reconfigure { members: named },
+        _ => return Err(given.row.wrong_form()),
+    }))
 }
 
 #[cfg(test)]
@@ -592,7 +343,7 @@ mod tests {
             ("cas k -", "cas K OLD NEW"),
             ("state all", "state"),
             ("quit now", "quit"),
-            ("transfer a b", "transfer ID"),
+            ("transfer a b", "transfer [ID]"),
             ("recover", "recover --accept-data-loss"),
             ("recover now", "recover --accept-data-loss"),
         ] {
@@ -648,7 +399,7 @@ mod tests {
             let form = form.replace("[=HOST:PORT]", "").replace("HOST:PORT", "h:1").replace("...", "");
             let form = form.replace("COMMAND", "get").replace("POSITION", "now");
             let form = form.replace("BY", "1").replace("JSON", r#"[{"delete":"K"}]"#);
-            let form = form.replace(" [LIMIT]", "").replace(" [SECONDS]", "");
+            let form = form.replace(" [LIMIT]", "").replace(" [SECONDS]", "").replace("[ID]", "ID");
             let form = form.replace("SECONDS|never", "never").replace("SECONDS", "5");
             assert!(Request::parse(form.as_bytes()).is_ok_and(|request| request.is_some()), "{form}");
         }

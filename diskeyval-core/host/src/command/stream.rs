@@ -5,11 +5,10 @@ use std::fmt::Write;
 use bytes::Bytes;
 use diskeyval_proto::internal::{KeyRangeExt, ViewExt};
 use diskeyval_proto::{BackupStream, Error, KeyRange, Read, Scan, View};
-use serde::Serialize;
 
 use super::answer::{Operate, error_reply, json, not_for_clients};
 use super::for_callers::CallerCommand;
-use super::text;
+use super::{text, to_hex};
 use crate::BackupError;
 use crate::api::lock_queue::parse_queue_key;
 
@@ -32,13 +31,13 @@ pub struct Stream<'n>(Box<dyn FnMut() -> Piece + 'n>);
 impl<'n> Stream<'n> {
     /// Begins the answer of a node, which may end meanwhile.
     pub fn of_node(node: &impl Operate, command: &CallerCommand) -> Stream<'n> {
-        let list = |prefix: &[u8], form| {
-            node.view_with(Read::Linearizable)
+        let list = |prefix: &[u8], form, is_local| {
+            node.view_with(if is_local { Read::Local } else { Read::Linearizable })
                 .map(|view| Stream::of_view(view, KeyRange::prefix(prefix), form))
         };
         let begun = match command {
-            CallerCommand::Keys { prefix } => list(prefix, Form::Keys),
-            CallerCommand::Export { prefix, .. } => list(prefix, Form::Export),
+            CallerCommand::Keys { prefix } => list(prefix, Form::Keys, false),
+            CallerCommand::Export { prefix, is_local, .. } => list(prefix, Form::Export, *is_local),
             CallerCommand::Backup { .. } => node.backup().map(Stream::of_backup),
             CallerCommand::Record { .. } => Ok(match node.record() {
                 Some(recording) => Stream::of_bytes(recording.to_bytes().into()),
@@ -59,7 +58,9 @@ impl<'n> Stream<'n> {
             CallerCommand::Keys { prefix } => {
                 (Scan::from(KeyRange::prefix(&prefix[..])).keys_only(), Form::Keys)
             }
-            CallerCommand::Export { prefix, .. } => (Scan::from(KeyRange::prefix(&prefix[..])), Form::Export),
+            CallerCommand::Export { prefix, is_local: false, .. } => {
+                (Scan::from(KeyRange::prefix(&prefix[..])), Form::Export)
+            }
             _ => return Stream::of_line(failed(&not_for_clients())),
         };
         let (mut next, mut count) = (Some(first), 0_usize);
@@ -75,6 +76,11 @@ impl<'n> Stream<'n> {
                 Piece::Chunk(lines.into())
             }
         }))
+    }
+
+    /// Begins the export of a view, such as that of a backup.
+    pub fn export(view: View, prefix: &[u8]) -> Stream<'n> {
+        Stream::of_view(view, KeyRange::prefix(prefix), Form::Export)
     }
 
     /// Returns the next piece. Do not call it after the answer.
@@ -135,21 +141,25 @@ enum Form {
 impl Form {
     /// Appends the line of a key. Returns `false` if this form leaves the key out.
     fn write(self, lines: &mut String, key: &[u8], value: &[u8], seconds: Option<f64>) -> bool {
-        #[derive(Serialize)]
-        struct Line<'k> {
-            key: &'k str,
-            value: &'k str,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            seconds: Option<f64>,
-        }
-
         let line = match self {
             Form::Keys => text::escape(key),
             // Without its lease, the lock would be held for ever.
             Form::Export if parse_queue_key(key).is_some() => return false,
-            Form::Export => json(&Line { key: &text::name(key), value: &text::name(value), seconds }),
+            Form::Export => {
+                let seconds =
+                    seconds.map(|seconds| format!(r#","seconds":{}"#, json(&seconds))).unwrap_or_default();
+                format!("{{{},{}{seconds}}}", field("key", key), field("value", value))
+            }
         };
         writeln!(lines, "{line}").is_ok()
+    }
+}
+
+/// Returns a field of an export. A text has one meaning only if it lacks `\x`, by which the first format has marked escapes.
+fn field(name: &str, bytes: &[u8]) -> String {
+    match str::from_utf8(bytes) {
+        Ok(text) if !text.contains("\\x") => format!(r#""{name}":{}"#, json(&text)),
+        _ => format!(r#""{name}Hex":"{}""#, to_hex(bytes)),
     }
 }
 

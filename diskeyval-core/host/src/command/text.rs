@@ -9,6 +9,11 @@ pub use diskeyval_proto::text::named;
 pub use diskeyval_proto::text::one_line;
 pub use diskeyval_proto::text::unescape;
 
+/// Returns bytes as a JSON string, as commands take a key.
+pub(super) fn quoted(bytes: &[u8]) -> String {
+    json_line(serde_json::Value::from(name(bytes)).to_string())
+}
+
 /// Escapes everything in one-line JSON that could break the line or move the cursor. Such characters occur
 /// only in strings.
 pub fn json_line(json: String) -> String {

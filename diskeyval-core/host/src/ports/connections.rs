@@ -39,8 +39,8 @@ impl Stream for std::os::unix::net::UnixStream {
     }
 }
 
-/// The largest number of connections that only hold a lock, or wait for it. These connections do not count against the limit of the port.
-const MAX_WITH_LOCKS: usize = 1000;
+/// The largest number of connections that hold a lock, or wait for one or for updates. These connections do not count against the limit of the port.
+const MAX_WAITING: usize = 1000;
 
 /// The open connections of a port.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ pub(crate) struct Connections<S> {
 struct Slots<S> {
     /// The oldest is the first.
     slots: Vec<Arc<Slot<S>>>,
-    with_locks: Vec<Arc<Slot<S>>>,
+    waiting: Vec<Arc<Slot<S>>>,
     is_closed: bool,
 }
 
@@ -68,7 +68,7 @@ struct Slot<S> {
 impl<S: Stream> Connections<S> {
     /// Creates an empty set for at most `max` connections.
     pub(crate) fn new(max: usize) -> Arc<Connections<S>> {
-        let open = Mutex::new(Slots { slots: Vec::new(), with_locks: Vec::new(), is_closed: false });
+        let open = Mutex::new(Slots { slots: Vec::new(), waiting: Vec::new(), is_closed: false });
         Arc::new(Connections { max, open, changed: Condvar::new() })
     }
 
@@ -120,17 +120,15 @@ impl<S: Stream> Connections<S> {
     }
 
     /// Accepts no more requests. Answers can still be sent.
-    #[cfg_attr(not(unix), expect(dead_code, reason = "only the control socket ends so"))]
     pub(crate) fn close(&self) {
         let mut open = self.lock();
         open.is_closed = true;
-        for slot in open.slots.iter().chain(&open.with_locks) {
+        for slot in open.slots.iter().chain(&open.waiting) {
             let _ = slot.stream.shut_down(Shutdown::Read);
         }
     }
 
     /// Waits until all connections are closed, or the time has passed.
-    #[cfg_attr(not(unix), expect(dead_code, reason = "only the control socket ends so"))]
     pub(crate) fn wait_idle(&self, span: Duration) {
         let open = self.lock();
         let _guard = self.changed.wait_timeout_while(open, span, |open| !open.slots.is_empty());
@@ -157,14 +155,18 @@ impl<S: Stream> Connection<S> {
         self.slot.is_busy.store(is_busy, Ordering::Relaxed);
     }
 
-    /// Stops counting this connection against the limit: from now on it only holds a lock, or waits for one.
-    #[cfg_attr(not(unix), expect(dead_code, reason = "only the control socket has locks"))]
-    pub(crate) fn set_holds_lock(&self) {
+    /// Stops counting this connection against the limit, since it is going to wait. Returns `false` if too many do.
+    pub(crate) fn set_waiting(&self) -> bool {
         let mut open = self.connections.lock();
-        if open.with_locks.len() < MAX_WITH_LOCKS {
-            open.slots.retain(|slot| !Arc::ptr_eq(slot, &self.slot));
-            open.with_locks.push(self.slot.clone());
+        let Some(place) = open.slots.iter().position(|slot| Arc::ptr_eq(slot, &self.slot)) else {
+            return true;
+        };
+        let has_room = open.waiting.len() < MAX_WAITING;
+        if has_room {
+            let slot = open.slots.remove(place);
+            open.waiting.push(slot);
         }
+        has_room
     }
 }
 
@@ -187,7 +189,7 @@ impl<S: Stream> Drop for Connection<S> {
         let _ = self.slot.stream.shut_down(Shutdown::Both);
         let mut open = self.connections.lock();
         open.slots.retain(|slot| !Arc::ptr_eq(slot, &self.slot));
-        open.with_locks.retain(|slot| !Arc::ptr_eq(slot, &self.slot));
+        open.waiting.retain(|slot| !Arc::ptr_eq(slot, &self.slot));
         drop(open);
         self.connections.changed.notify_all();
     }

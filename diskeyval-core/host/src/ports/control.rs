@@ -1,11 +1,13 @@
-//! The control socket: a Unix socket through which commands reach a node that has no terminal, such as a service.
+//! The control socket, through which commands reach a node that has no terminal, such as a service.
 
 mod caller;
+#[cfg(all(test, unix))]
+mod loopback;
+#[cfg_attr(not(unix), path = "control/loopback.rs")]
 mod socket;
 
 use std::io::Write;
 use std::net::Shutdown;
-use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::sync::Arc;
 use std::thread;
@@ -19,19 +21,19 @@ use crate::command::{self, Operate};
 use crate::ports::connections::{Connection, Connections};
 use crate::{AcceptErrors, CONTROL_SOCKET, StartError, log};
 use caller::Caller;
-use socket::Socket;
-pub use socket::connect;
+pub use socket::{ControlStream, connect};
+use socket::{Listener, Socket};
 
 /// The control socket of a node. Dropping it removes the socket, and finishes the commands that are being
 /// answered.
 #[derive(Debug)]
 pub struct Control {
-    socket: Socket,
-    listener: UnixListener,
-    connections: Arc<Connections<UnixStream>>,
+    socket: Arc<Socket>,
+    listener: Listener,
+    connections: Arc<Connections<ControlStream>>,
     /// Shutting this down ends the thread that accepts connections, which has the other end.
-    stop: UnixStream,
-    stopped: UnixStream,
+    stop: ControlStream,
+    stopped: ControlStream,
     node: NodeId,
     /// The name of its threads.
     name: String,
@@ -65,9 +67,9 @@ impl Control {
     fn bind_at(path: &Path, config: &Config) -> Result<Control, StartError> {
         let failed = |source| StartError::Control { path: path.into(), source };
         let (socket, listener) = socket::bind(path).map_err(failed)?;
-        let (stop, stopped) = UnixStream::pair().map_err(failed)?;
+        let (stop, stopped) = socket::pair().map_err(failed)?;
         Ok(Control {
-            socket,
+            socket: Arc::new(socket),
             listener,
             connections: Connections::new(MAX_CONNECTIONS),
             stop,
@@ -91,11 +93,16 @@ impl Control {
         let stopped = self.stopped.try_clone().map_err(failed)?;
         let (connections, name, longest) = (self.connections.clone(), self.name.clone(), self.longest);
         let mut accept_errors = AcceptErrors::of("`diskeyval ctl`", self.node.clone());
-        let node = Arc::new(node);
+        let (node, socket) = (Arc::new(node), self.socket.clone());
         let accept = move || {
             while wait(&[&listener, &stopped], None) == Some(0) {
-                let node = node.clone();
-                let answer = move |connection: &Connection<_>| answer(connection, &*node, longest);
+                let (node, socket) = (node.clone(), socket.clone());
+                let answer = move |connection: &Connection<_>| {
+                    // The client may have closed the connection.
+                    let _ = socket
+                        .admit(connection.stream())
+                        .and_then(|()| Caller::new(connection, longest).serve(&*node));
+                };
                 let accepted = listener.accept();
                 let accepted =
                     accepted.and_then(|(stream, _)| connections.serve(stream, &name, refuse, answer));
@@ -136,19 +143,14 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The largest number of connections. Each may have a command of the largest size in memory.
 const MAX_CONNECTIONS: usize = 16;
 
-fn answer<N: Operate>(connection: &Connection<UnixStream>, node: &impl Fn() -> Option<N>, longest: usize) {
-    // The client may have closed the connection.
-    let _ = Caller::new(connection, longest).serve(node);
-}
-
-fn refuse(mut stream: &UnixStream, why: &str) {
+fn refuse(mut stream: &ControlStream, why: &str) {
     // The client may have left.
-    let _ = writeln!(stream, "{}", command::error_reply(&format!("{why}: try again later")));
+    let _ = writeln!(stream, "refused: {why}: try again later");
 }
 
 /// Waits until one of these can be read or is shut down, and returns its index. Returns `None` after the
 /// timeout, or if the system call fails.
-fn wait(streams: &[&dyn std::os::fd::AsFd], span: Option<Duration>) -> Option<usize> {
+fn wait(streams: &[&dyn rustix::fd::AsFd], span: Option<Duration>) -> Option<usize> {
     let span = span.map(|span| Timespec { tv_sec: 0, tv_nsec: span.subsec_nanos().into() });
     let mut polled: Vec<_> =
         streams.iter().map(|stream| PollFd::from_borrowed_fd(stream.as_fd(), PollFlags::IN)).collect();
@@ -162,5 +164,5 @@ fn wait(streams: &[&dyn std::os::fd::AsFd], span: Option<Duration>) -> Option<us
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, unix))]
 mod tests;

@@ -12,36 +12,48 @@ use std::path::PathBuf;
 use std::process;
 
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ErrorKind};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
-use diskeyval_host::command::all_commands;
+use diskeyval_host::command::{all_commands, describe_command};
 use diskeyval_host::describe_lookalike;
 use diskeyval_mio::{ConfigError, NodeId};
 
 use crate::bench::BenchArgs;
-use crate::commands::print;
+use crate::commands::print_data;
 use crate::exit::Failure;
 use crate::paths;
-pub(crate) use callers::ClientArgs;
-#[cfg(unix)]
-pub(crate) use callers::CtlArgs;
+pub(crate) use callers::{ClientArgs, CtlArgs};
 pub(crate) use node::NodeArgs;
 
 /// A replicated key/value store: Raft over mutual TLS.
 #[derive(Debug, Parser)]
-#[command(name = "diskeyval", version, after_help = AFTER_HELP)]
+#[command(name = "diskeyval", version, max_term_width = 100, after_help = AFTER_HELP)]
 pub(crate) struct Args {
     /// The lowest level of log lines on stderr [default: warn; of node: info; of bench and dev: error]
-    #[arg(long, value_name = "LEVEL", global = true)]
+    #[arg(long, value_name = "LEVEL", global = true, ignore_case = true, help_heading = "Output")]
     pub(crate) log: Option<LogLevel>,
 
     /// The form of the lines on stderr
-    #[arg(long, value_name = "FORMAT", global = true, default_value = "text")]
+    #[arg(
+        long,
+        value_name = "FORMAT",
+        global = true,
+        ignore_case = true,
+        help_heading = "Output",
+        default_value = "text"
+    )]
     pub(crate) log_format: LogFormat,
 
     /// When to print tables for people in place of JSON; auto: at a terminal
-    #[arg(long, value_name = "WHEN", global = true, default_value = "auto")]
+    #[arg(
+        long,
+        value_name = "WHEN",
+        global = true,
+        ignore_case = true,
+        help_heading = "Output",
+        default_value = "auto"
+    )]
     pub(crate) pretty: When,
 
     #[command(subcommand)]
@@ -53,11 +65,9 @@ pub(crate) struct Args {
 pub(crate) enum Command {
     Dev(crate::dev::DevArgs),
     Node(Box<NodeArgs>),
-    #[cfg(unix)]
     Ctl(CtlArgs),
     Client(ClientArgs),
-    /// Print a new secret for a cluster: `diskeyval secret > FILE`
-    Secret,
+    Secret(crate::secret::SecretArgs),
     Certs(CertsArgs),
     #[command(subcommand)]
     Backup(BackupCommand),
@@ -100,14 +110,13 @@ Examples:
     diskeyval dev
   Run a cluster whose leader fails again and again, and check that no write is lost:
     diskeyval demo
-  Create a CA and certificates for three nodes, and start the first node:
-    diskeyval certs --dir certs n1 n2 n3
-    diskeyval node --id n1 --listen 127.0.0.1:8051 --peer n2=127.0.0.1:8052 n3=127.0.0.1:8053 \\
-      --certs certs --data data/n1
+  Make a secret, and start each replica with the same line:
+    diskeyval secret secret
+    diskeyval node --discover app.internal:8050 --secret-file secret --data data
 
 Variables:
-  DISKEYVAL_DATA stands for --data, DISKEYVAL_SECRET_FILE for --secret-file, and so on, for node, ctl, client, restore and
-  recover. DISKEYVAL_SECRET is the secret itself. The command line overrides a variable, and a variable overrides --config.
+  DISKEYVAL_DATA stands for --data, and so on, for node, ctl, client, restore and recover.
+  DISKEYVAL_SECRET is the secret itself. A flag overrides a variable, and a variable --config.
 
 Exit codes:
   0  success
@@ -156,15 +165,12 @@ pub(crate) enum When {
 /// ca-key.pem can issue a certificate for any node: keep it away from the machines of the nodes. A node needs
 /// ca.pem and its own two files.
 #[derive(Debug, clap::Args)]
-#[command(
-    verbatim_doc_comment,
-    after_help = "\
+#[command(after_help = "\
 Examples:
   diskeyval certs --dir certs n1 n2 n3
   diskeyval certs --dir certs n4                   add a node with the same CA
-  diskeyval certs --dir certs --host 10.0.0.5 n5   a node that Redis clients reach by TLS at this address
-  diskeyval certs --dir certs --client backup      a certificate for a client, not for a node"
-)]
+  diskeyval certs --dir certs --host 10.0.0.5 n5   a node that Redis clients reach there by TLS
+  diskeyval certs --dir certs --client backup      a certificate for a client, not for a node")]
 pub(crate) struct CertsArgs {
     /// The directory for the files, created if missing
     #[arg(long, value_name = "DIR")]
@@ -191,14 +197,12 @@ pub(crate) struct CertsArgs {
 ///
 /// Prints what the directory holds, and what is lost. With --accept-data-loss the node becomes the only member of a new
 /// cluster with that data; start it with its usual options. The new cluster refuses the other nodes if they return with
-/// their old data. Delete that, and add them again (`add`, `promote`).
+/// their old data. Start them with empty directories; fixed members have to be added again (`add`, `promote`).
 ///
 /// A directory with corrupted files is recovered as far as it can be verified. The former files are quarantined, not
 /// deleted. Stop the node first, or use `recover` at its prompt.
 #[derive(Debug, clap::Args)]
-#[command(
-    verbatim_doc_comment,
-    after_help = "\
+#[command(after_help = "\
 Examples:
   diskeyval recover --data /var/lib/n1                        shows what would be kept and lost
   diskeyval recover --data /var/lib/n1 --accept-data-loss
@@ -207,8 +211,7 @@ Exit codes:
   0  success
   1  no data to recover, no need to, a node is running in the directory, or disk failure
   2  the directory cannot be opened
-  4  nothing was changed, because --accept-data-loss is missing"
-)]
+  4  nothing was changed, because --accept-data-loss is missing")]
 pub(crate) struct RecoverArgs {
     /// The directory of the node, as given to `node --data`
     #[arg(long, value_name = "DIR")]
@@ -221,17 +224,17 @@ pub(crate) struct RecoverArgs {
 
 /// Create the directory of a node from a backup
 ///
-/// The node becomes the only member of a new cluster that has all keys of the backup. Start it with its usual options, and add
-/// others (`add`, `promote`). Revisions of the new cluster are greater than those of the old one, so they stay valid as fencing
+/// The node becomes the only member of a new cluster that has all keys of the backup. With discovery, empty replicas join it; fixed
+/// members have to be added (`add`, `promote`). To get only some keys back, use `backup export`.
+///
+/// Revisions of the new cluster are greater than those of the old one, so they stay valid as fencing
 /// tokens.
 ///
 /// The time since the backup counts for keys that expire. Those whose time is over are left out.
 ///
 /// `backup FILE` at the prompt of a node, or with `ctl`, writes a backup.
 #[derive(Debug, clap::Args)]
-#[command(
-    verbatim_doc_comment,
-    after_help = "\
+#[command(after_help = "\
 Example:
   diskeyval ctl --data /var/lib/n1 backup /backups/monday.dkv
   diskeyval restore --from /backups/monday.dkv --data /var/lib/new-n1 --id n1
@@ -239,8 +242,7 @@ Example:
 Exit codes:
   0  success
   1  the directory is not empty, or disk failure
-  2  the backup or the directory cannot be read, or part of the backup is damaged"
-)]
+  2  the backup or the directory cannot be read, or part of the backup is damaged")]
 pub(crate) struct RestoreArgs {
     /// The backup; - is stdin
     #[arg(long, value_name = "FILE")]
@@ -263,13 +265,23 @@ pub(crate) struct RestoreArgs {
     pub(crate) above: u64,
 }
 
-/// Check a backup; `diskeyval ctl backup FILE` writes one
+/// Check or export a backup; `diskeyval ctl backup FILE` writes one
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
     /// Read a backup as `restore` does, and change nothing. Exits with 1 if it is damaged, and 2 if it cannot be read
     Verify {
         /// The backup; - is stdin
         file: PathBuf,
+    },
+    /// Write the keys with a prefix as `ctl export` does, without a node. Keys that have expired since are left out
+    Export {
+        /// The backup; - is stdin
+        file: PathBuf,
+        /// "" stands for all keys
+        prefix: std::ffi::OsString,
+        /// A new file; - is stdout
+        #[arg(default_value = "-")]
+        to: String,
     },
 }
 
@@ -278,14 +290,11 @@ pub(crate) enum BackupCommand {
 /// Reads the files, changes nothing and takes no lock. If a node is running in DIR, the output says so, and may be
 /// slightly outdated.
 #[derive(Debug, Subcommand)]
-#[command(
-    verbatim_doc_comment,
-    after_help = "\
+#[command(after_help = "\
 Exit codes:
   0  a node can start with these files
   1  a node cannot start with them: the output names the first problem, with file and position
-  2  the directory cannot be read, or the arguments are invalid"
-)]
+  2  the directory cannot be read, or the arguments are invalid")]
 pub(crate) enum WalCommand {
     /// Print the content of the files as text, record by record
     Dump(WalArgs),
@@ -326,8 +335,7 @@ impl Args {
     /// Takes the command line. Where help or the version is asked for, it is printed, and the process ends.
     pub(crate) fn read() -> Result<Args, Failure> {
         let command = with_expanded_paths(Args::command());
-        let (words, variables) =
-            variables::add(&command, env::args_os().collect(), |name| env::var_os(name))?;
+        let (words, variables) = variables::add(&command, env::args_os().collect(), |name| env::var_os(name));
         let parsed = command.try_get_matches_from(words).and_then(|matches| Args::from_arg_matches(&matches));
         parsed.map_err(|error| match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
@@ -338,6 +346,14 @@ impl Args {
             ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
                 let _ = write!(io::stderr(), "{}", error.render());
                 Failure::input("no command was given: `diskeyval --help` lists them")
+            }
+            ErrorKind::InvalidSubcommand
+                if let Some(name) = error.get(ContextKind::InvalidSubcommand)
+                    && describe_command(name.to_string().as_bytes()).is_ok() =>
+            {
+                Failure::input(format!(
+                    "`{name}` is a command for a running node: `diskeyval ctl --data DIR {name}`"
+                ))
             }
             _ => Failure::input(variables.explain(summary(&error.render().to_string()))),
         })
@@ -369,8 +385,7 @@ pub(crate) fn print_completion(shell: Shell) -> Result<(), Failure> {
         "diskeyval",
         &mut script,
     );
-    print(&script);
-    Ok(())
+    print_data(&script)
 }
 
 /// What clap says in several lines, in one: what is wrong and its tips, without the usage.

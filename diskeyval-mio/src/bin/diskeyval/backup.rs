@@ -1,4 +1,4 @@
-//! `restore` creates the directory of a node from a backup, and `backup verify` checks one.
+//! `restore` creates the directory of a node from a backup, and `backup` checks or exports one.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -6,10 +6,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use diskeyval_core::record::utc;
+use diskeyval_host::command::Stream;
 use diskeyval_host::read_backup_from;
 use diskeyval_mio::{Backup, BackupError, restore_named};
 
 use crate::args::{BackupCommand, RestoreArgs};
+use crate::commands::save_stream;
 use crate::exit::Failure;
 use crate::progress::{Counter, Progress};
 use crate::table::count;
@@ -36,11 +38,15 @@ fn read(path: &Path) -> Result<Backup, BackupError> {
     read_backup_from(Counted(input, bytes), path)
 }
 
-pub(crate) fn verify(BackupCommand::Verify { file }: &BackupCommand) -> Result<(), Failure> {
+pub(crate) fn run(command: &BackupCommand) -> Result<(), Failure> {
+    let (BackupCommand::Verify { file } | BackupCommand::Export { file, .. }) = command;
     let backup = read(file).map_err(|error| match error {
         BackupError::Damaged { .. } => Failure::failed(error),
         _ => failure(error),
     })?;
+    if let BackupCommand::Export { prefix, to, .. } = command {
+        return save_stream(Stream::export(backup.as_of(since_1970()).view(), prefix.as_encoded_bytes()), to);
+    }
     let date = backup.date().map(|date| format!(", made at {}", utc(date))).unwrap_or_default();
     let keys = count(backup.view().len() as u64, "key", "keys");
     // Stdout may be closed.

@@ -1,4 +1,4 @@
-//! `certs` and `secret`: make a CA or a secret, and issue certificates.
+//! `certs`: makes a CA, and issues certificates.
 
 use std::io::{self, Write};
 
@@ -15,12 +15,6 @@ pub(crate) fn run(args: &CertsArgs) -> Result<(), Failure> {
         .map_err(failure)?;
     report(&written, args.secret_file.is_some(), &mut io::stdout().lock())
         .map_err(|error| Failure::failed(format!("the certificates are written, but not reported: {error}")))
-}
-
-pub(crate) fn print_secret() -> Result<(), Failure> {
-    let secret = diskeyval_host::new_secret().map_err(Failure::failed)?;
-    writeln!(io::stdout(), "{secret}")
-        .map_err(|error| Failure::failed(format!("cannot print the secret: {error}")))
 }
 
 fn failure(error: CertsError) -> Failure {

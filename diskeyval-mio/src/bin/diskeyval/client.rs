@@ -1,40 +1,42 @@
 //! `client`: commands for a cluster from outside.
 
 use std::fs;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::path::Path;
-use std::sync::mpsc;
-use std::time::Duration;
 
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::update_line;
+use diskeyval_host::command::{Call, Operate, update_line};
 use diskeyval_host::{client_name, io_error_text, read_pem};
 use diskeyval_mio::{Client, ClientConfig, KeyRange, WatchEvent};
 
 use crate::args::ClientArgs;
-use crate::commands::{self, InProcess, Source, line_of};
+use crate::commands::{self, InProcess, Source};
 use crate::config::{explain, secret, text_of};
 use crate::exit::Failure;
-use crate::prompt;
-use crate::session::Session;
+use crate::prompt::{self, Owner};
 
 pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
     #[cfg(unix)]
     if let Some(job) = crate::locked::Job::of(&args.command)? {
         return with_lock(args, &job);
     }
-    let command = line_of(&args.command)?;
-    if let Ok(Some(Request::Lock { .. })) = Request::parse(&command) {
+    let call = commands::read_arguments(&args.command).map_err(commands::reject)?;
+    if let Some(done) = call.as_ref().and_then(|call| commands::help(call, true)) {
+        return done;
+    }
+    if let Some(Request::Lock { .. }) = call.as_ref().and_then(Call::request) {
         return Err(Failure::input(
             "a lock ends with its client, here at once: give the command that needs the lock (`lock K SECONDS COMMAND...`), or all commands on the standard input of one client",
         ));
     }
     let client = Client::connect(config(args)?).map_err(explain)?;
-    let done = match Request::parse(&command) {
-        Ok(Some(Request::Watch { range })) => watch(&client, range),
-        Ok(None) if io::stdin().is_terminal() => talk(&client),
-        Ok(None) => commands::run_stdin(&mut InProcess::new(&client)),
-        _ => commands::run(&mut InProcess::new(&client), &command, Source::Arguments),
+    let done = match &call {
+        Some(call) if let Some(Request::Watch { range }) = call.request() => watch(&client, range.clone()),
+        Some(call) => commands::run(&mut InProcess::new(&client), call, Source::Arguments),
+        None if io::stdin().is_terminal() => {
+            prompt::talk(Owner::Client, Operate::id(&client).as_str(), || Ok(InProcess::new(&client)))
+        }
+        None => commands::run_stdin(&mut InProcess::new(&client)),
     };
     client.end();
     done
@@ -43,7 +45,7 @@ pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
 /// Runs a command while this client holds a lock.
 #[cfg(unix)]
 fn with_lock(args: &ClientArgs, job: &crate::locked::Job<'_>) -> Result<(), Failure> {
-    use diskeyval_host::command::{COMMAND_LOCK_TTL, Operate};
+    use diskeyval_host::command::COMMAND_LOCK_TTL;
 
     let client = config(args).and_then(|config| Client::connect(config).map_err(explain));
     let client = client.map_err(Failure::without_lock)?;
@@ -58,6 +60,9 @@ fn with_lock(args: &ClientArgs, job: &crate::locked::Job<'_>) -> Result<(), Fail
 }
 
 fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
+    if args.connect.is_empty() {
+        return Err(Failure::input("there is no node: give --connect HOST:PORT"));
+    }
     let named = |name: &str| ClientConfig::new(name).map_err(Failure::input);
     let with_files = |cert: &Path, key: &Path, ca: &Path| {
         Ok::<_, Failure>(named(&read_name(cert)?)?.tls_files(&text_of(cert)?, &text_of(key)?, &text_of(ca)?))
@@ -79,7 +84,7 @@ fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
         };
     config.nodes.clone_from(&args.connect);
     if let Some(timeout) = args.timeout_ms {
-        config.timeout = Duration::from_millis(timeout);
+        config.timeout = timeout;
     }
     config.instance.clone_from(&args.instance);
     Ok(config)
@@ -110,25 +115,12 @@ fn read_name(cert: &Path) -> Result<String, Failure> {
 
 /// Prints each update until this process ends.
 fn watch(client: &Client, range: KeyRange) -> Result<(), Failure> {
-    let mut out = io::stdout();
     for event in client.watch(range).map_err(Failure::failed)? {
         let line = match event {
             WatchEvent::Update(update) => update_line(&update),
             _ => r#"{"gap":true}"#.to_owned(),
         };
-        // Stdout is closed.
-        if writeln!(out, "{line}").is_err() {
-            break;
-        }
+        commands::print_part(format!("{line}\n").as_bytes())?;
     }
     Ok(())
-}
-
-/// Reads commands at a terminal.
-fn talk(client: &Client) -> Result<(), Failure> {
-    let (endings, _is_over) = mpsc::channel();
-    let session = Session::new(endings);
-    let editor = prompt::open().map_err(Failure::failed)?;
-    let watch = |range| client.watch(range);
-    prompt::serve(client, watch, editor, &session).map_err(Failure::failed)
 }

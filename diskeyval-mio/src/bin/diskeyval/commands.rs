@@ -1,24 +1,29 @@
 //! Carries out commands for `ctl`, `client` and the prompt, and prints their answers.
 
 mod answer;
+mod deletion;
 mod files;
 mod import;
 mod in_process;
 mod pretty;
-mod words;
+mod watch;
 
-use std::io::{self, BufReader, IsTerminal, Write};
+use std::ffi::OsString;
+use std::io::{self, BufReader, ErrorKind, IsTerminal, Write};
 
 use diskeyval_host::command::line::{Line, read_line};
-use diskeyval_host::command::{CallerCommand, Command, Piece, all_commands};
+use diskeyval_host::command::{
+    Call, CallerCommand, Command, Mistake, Piece, describe_command, error_reply, list_commands,
+    list_in_one_line, not_for_clients,
+};
 
 use crate::exit::{Answered, Failure};
-use crate::{lines, terminal};
+use crate::{lines, log, terminal};
 pub(crate) use answer::Answer;
-#[cfg(unix)]
-pub(crate) use files::quoted;
+pub(crate) use deletion::for_shell;
+pub(crate) use files::save_stream;
 pub(crate) use in_process::InProcess;
-pub(crate) use words::line_of;
+pub(crate) use watch::Watch;
 
 /// The longest accepted line. No node accepts a longer one, whatever its limits are.
 const LONGEST: usize = 64 << 20;
@@ -26,12 +31,12 @@ const LONGEST: usize = 64 << 20;
 /// A node or client that answers commands: in this process, or at a control socket.
 pub(crate) trait Target {
     /// Writes the answer to a command, with its line feed.
-    fn request_into(&mut self, command: &[u8], answer: &mut Answer) -> Result<(), Failure>;
+    fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure>;
 
     /// Returns the whole answer to a command.
-    fn request(&mut self, command: &[u8]) -> Result<Vec<u8>, Failure> {
+    fn request(&mut self, call: &Call) -> Result<Vec<u8>, Failure> {
         let mut answer = Answer::whole();
-        self.request_into(command, &mut answer).map(|()| answer.kept)
+        self.request_into(call, &mut answer).map(|()| answer.kept)
     }
 
     /// Begins a command whose answer comes in pieces, and returns the first.
@@ -39,6 +44,16 @@ pub(crate) trait Target {
 
     /// Returns the piece after a chunk.
     fn next_piece(&mut self) -> Result<Piece, Failure>;
+
+    /// Returns the options by which `ctl` reaches this node, each with a space after it.
+    fn options(&self) -> String {
+        String::new()
+    }
+
+    /// Returns `true` for a remote client.
+    fn is_client(&self) -> bool {
+        false
+    }
 
     /// Returns `true` if no further command can be answered.
     fn is_lost(&self) -> bool {
@@ -52,24 +67,60 @@ pub(crate) enum Source {
     Arguments,
     /// The command cannot read a file from there, too.
     Stdin,
+    /// The same, and a person types the commands.
+    Prompt,
+}
+
+/// Returns the command in the arguments of this process; `None` if there are none.
+pub(crate) fn read_arguments(words: &[OsString]) -> Result<Option<Call>, Mistake> {
+    let words: Vec<&[u8]> = words.iter().map(|word| word.as_encoded_bytes()).collect();
+    (!words.is_empty()).then(|| Call::of_words(&words)).transpose()
+}
+
+/// Prints a mistake in the place of the answer, unless that may be taken for data.
+pub(crate) fn reject(mistake: Mistake) -> Failure {
+    if mistake.prints_data {
+        return mistake.into();
+    }
+    let answer = error_reply(&mistake.why) + "\n";
+    print(answer.as_bytes());
+    Failure::answered(Answered::Mistake, answer.as_bytes())
+}
+
+/// Prints the help, if that is the command. It needs no node.
+pub(crate) fn help(call: &Call, is_client: bool) -> Option<Result<(), Failure>> {
+    let name = (call.given.row.name() == "help").then(|| call.given.bytes(0))?;
+    let text = match &name[..] {
+        [] if terminal::is_pretty() => Ok(list_commands(is_client)),
+        [] => Ok(list_in_one_line() + "\n"),
+        name => describe_command(name).map_err(|why| reject(why.into())),
+    };
+    Some(text.and_then(|text| print_data(text.as_bytes())))
 }
 
 /// Carries out a command, and prints its answer.
-pub(crate) fn run(target: &mut impl Target, line: &[u8], source: Source) -> Result<(), Failure> {
-    // The output of these may be taken for data, so their errors go to stderr.
-    if let Some(command) = CallerCommand::parse(line).map_err(Failure::input)? {
-        return files::run(target, &command, source);
+pub(crate) fn run(target: &mut impl Target, call: &Call, source: Source) -> Result<(), Failure> {
+    call.warning.iter().for_each(|warning| log::warning(warning));
+    if let Some(command) = &call.for_caller {
+        return files::run(target, command, source);
     }
-    if Command::parse(line) == Ok(None) {
-        return Ok(());
-    }
+    let deletion = match &call.for_node {
+        Some(Command::DeletePrefix { prefix, .. }) => deletion::begin(target, prefix)?,
+        _ => None,
+    };
     let mut answer = Answer::printed_if_long();
-    target.request_into(line, &mut answer)?;
-    if !answer.is_printed {
-        let text = terminal::is_pretty().then(|| pretty::render(line, &answer.kept)).flatten();
-        print(text.as_ref().map_or(&answer.kept, |text| text.as_bytes()));
+    match target.is_client() && !call.given.row.is_for_clients() {
+        true => answer.kept = format!("{}\n", not_for_clients()).into(),
+        false => target.request_into(call, &mut answer)?,
     }
-    outcome(&answer.kept)
+    let printed = answer.printed.take().unwrap_or_else(|| {
+        let text = terminal::is_pretty().then(|| pretty::render(call, &answer.kept)).flatten();
+        print_data(text.as_ref().map_or(&answer.kept, |text| text.as_bytes()))
+    });
+    deletion.into_iter().for_each(|deletion| deletion.say_how_to_undo(target, &answer.kept, source));
+    outcome(&answer.kept)?;
+    // The exit code of a refusal would deny the effect.
+    printed.map_err(|failure| if call.given.row.only_reads() { failure } else { failure.after_an_effect() })
 }
 
 /// Carries out all commands on stdin. The first one that fails determines the exit code.
@@ -85,7 +136,11 @@ pub(crate) fn run_stdin(target: &mut impl Target) -> Result<(), Failure> {
         let done = match read_line(&mut input, LONGEST).map_err(Failure::failed)? {
             Line::End => break,
             Line::TooLong => Err(Failure::input(format!("the line is longer than {LONGEST} bytes"))),
-            Line::Whole(line) => run(target, &line, Source::Stdin),
+            Line::Whole(line) => Call::parse(&line).map_err(reject).and_then(|call| {
+                let Some(mut call) = call else { return Ok(()) };
+                call.warning = call.warning.map(|warning| format!("line {number}: {warning}"));
+                run(target, &call, Source::Stdin)
+            }),
         };
         if let Err(failure) = done {
             first_failure.get_or_insert(failure.report_line((!io::stdin().is_terminal()).then_some(number)));
@@ -97,9 +152,22 @@ pub(crate) fn run_stdin(target: &mut impl Target) -> Result<(), Failure> {
     first_failure.map_or(Ok(()), Err)
 }
 
+/// Prints what the exit code says as well.
 pub(crate) fn print(answer: &[u8]) {
-    // The exit code is right even if stdout is closed.
-    let _ = io::stdout().write_all(answer).and_then(|()| io::stdout().flush());
+    let _ = print_data(answer);
+}
+
+/// Prints what the caller has asked for. A reader that has had enough, as `head`, is no failure.
+pub(crate) fn print_data(data: &[u8]) -> Result<(), Failure> {
+    match io::stdout().write_all(data).and_then(|()| io::stdout().flush()) {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(files::unwritable("-", &error)),
+        _ => Ok(()),
+    }
+}
+
+/// Prints a part of a long output. Without a reader, the command ends in success.
+pub(crate) fn print_part(part: &[u8]) -> Result<(), Failure> {
+    files::write_part(&mut io::stdout(), part, "-", true)
 }
 
 /// Returns the exit code of an answer.
@@ -113,14 +181,4 @@ pub(crate) fn outcome(answer: &[u8]) -> Result<(), Failure> {
         _ => return Ok(()),
     };
     Err(Failure::answered(failed, answer))
-}
-
-/// Returns a table of all commands, with their answers.
-pub(crate) fn list() -> String {
-    let mut table = String::new();
-    for [form, does, answers] in all_commands() {
-        table += format!("  {form:<29} {does:<52} {answers}").trim_end();
-        table.push('\n');
-    }
-    table
 }

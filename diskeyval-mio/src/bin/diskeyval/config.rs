@@ -2,118 +2,100 @@
 
 mod file;
 
-use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::{env, io};
 
+use diskeyval_host::options::variables::Variables;
+use diskeyval_host::options::{self, Given, Unusable};
 use diskeyval_host::{choose_id, read_pem};
-use diskeyval_mio::{
-    Config, Discovery, NodeId, Persistence, Redis, Secret, StartError, StorageFault, TlsFiles,
-};
+use diskeyval_mio::{Config, Discovery, Secret, StartError, StorageFault};
 
 use crate::args::NodeArgs;
 use crate::exit::Failure;
+use crate::paths;
 use file::from_file;
 
-/// Combines all sources. Options take precedence over the file.
-pub(crate) fn assemble(args: &NodeArgs) -> Result<Config, Failure> {
-    let drawn = (args.discover.is_some() || args.alone).then_some(Discovery::DRAWN_ID);
-    let mut config = match (&args.config, &args.id) {
-        (Some(path), id) => from_file(path, id.as_ref().map(NodeId::as_str).or(drawn))?,
-        (None, Some(id)) => Config::new(id.as_str()).map_err(Failure::input)?,
-        (None, None) => {
-            let id = drawn.ok_or_else(|| Failure::input("the node has no name: give it one with --id"))?;
-            Config::new(id).map_err(Failure::input)?
-        }
-    };
-    config.alone |= args.alone;
-    discovery_options(args, &mut config)?;
-    if let Some(listen) = &args.listen {
-        config.host = listen.host().to_owned();
-        config.port = listen.port();
-    }
-    if !args.peer.is_empty() {
-        config.peers = args.peer.clone();
-    }
-    if !args.join.is_empty() {
-        config.peers = args.join.clone();
-        config.join = true;
-    }
-    if let Some(advertise) = &args.advertise {
-        config.advertise = Some(advertise.clone());
-    }
-    if let Some(cluster) = &args.cluster {
-        config.cluster.clone_from(cluster);
-    }
-    if let Some(data) = &args.data {
-        let dir = text_of(data)?;
-        match &mut config.persistence {
-            Some(kept) => kept.dir = dir,
-            None => config.persistence = Some(Persistence::in_dir(&dir)),
+/// Returns the variables of this process.
+pub(crate) fn environment() -> Result<Variables, Failure> {
+    let named = || env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
+    match named().find(|(name, value)| name.starts_with("DISKEYVAL_") && value.to_str().is_none()) {
+        Some((name, _)) => Err(Failure::input(format!("the value of {name} is no text: use UTF-8"))),
+        None => {
+            Ok(Variables::of(named().filter_map(|(name, value)| Some((name, value.into_string().ok()?)))))
         }
     }
-    if let Some(dir) = &args.record {
-        config.record = Some(text_of(dir)?);
-    }
-    if let Some(path) = &args.control {
-        config.control = Some(text_of(path)?);
-    }
-    if let Some(monitor) = &args.monitor {
-        config.monitor = Some(monitor.clone());
-    }
-    if let Some(redis) = &args.redis {
-        let given = Redis::listen(redis.host(), redis.port()).map_err(Failure::input)?;
-        config.redis.get_or_insert(given).listen = redis.clone();
-    }
-    config.max_clock_drift = args.max_clock_drift_permille.or(config.max_clock_drift);
-    redis_options(args, &mut config)?;
-    config.clients.extend(args.allow_client.iter().cloned());
-    config.clients.extend(args.allow_reader.iter().cloned().map(|mut client| {
-        client.read_only = true;
-        client
-    }));
-    config.limits.memory_bytes = args.memory_bytes.or(config.limits.memory_bytes);
-    config.limits.state_bytes = args.state_bytes.or(config.limits.state_bytes);
-    if let Some(compact_every) = args.compact_every {
-        let Some(kept) = &mut config.persistence else {
-            return Err(Failure::input("--compact-every needs --data: a memory-only node writes no log"));
-        };
-        kept.compact_every = compact_every;
-    }
-    for (given, option) in [
-        (args.election_timeout_ms, &mut config.election_timeout),
-        (args.heartbeat_ms, &mut config.heartbeat),
-        (args.proposal_timeout_ms, &mut config.proposal_timeout),
-        (args.rpc_timeout_ms, &mut config.rpc_timeout),
-        (args.founding_grace_ms, &mut config.founding_grace),
-    ] {
-        if let Some(given) = given {
-            *option = Duration::from_millis(given);
+}
+
+/// Returns the flags, and the variables that no flag overrides. Paths may begin with `~`.
+fn given(args: &NodeArgs, variables: &Variables) -> Result<Vec<Given>, Failure> {
+    let is_flag = |name| args.flags.iter().any(|flag| flag.option.name() == name);
+    let mut given = variables.given();
+    given.retain(|variable| !is_flag(variable.option.name()) && !variable.option.alternatives().any(is_flag));
+    given.extend_from_slice(&args.flags);
+    for path in given.iter_mut().filter(|one| matches!(one.option.value(), Some("FILE" | "DIR" | "PATH"))) {
+        let name = path.spell(path.option.name());
+        if path.value.is_empty() {
+            return Err(Failure::input(format!("{name} is empty: is a variable not set?")));
         }
+        path.value = text_of(
+            &paths::expand(path.value.as_ref()).map_err(|why| Failure::input(format!("{name}: {why}")))?,
+        )?;
     }
-    config.leader_priority = args.leader_priority.unwrap_or(config.leader_priority);
+    Ok(given)
+}
+
+fn value_of<'g>(given: &'g [Given], name: &str) -> Option<&'g str> {
+    given.iter().find(|one| one.option.name() == name).map(|one| &one.value[..])
+}
+
+/// Applies options to those of the file, or to the defaults.
+fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
+    let has_any = |names: &[&str]| names.iter().any(|name| value_of(given, name).is_some());
+    let id = value_of(given, "id").or(has_any(&["discover", "alone"]).then_some(Discovery::DRAWN_ID));
+    let mut config = file.map_or_else(
+        || Config::new(Discovery::DRAWN_ID).map_err(Failure::input),
+        |path| from_file(path, id),
+    )?;
+    if has_any(&["peer", "join"]) {
+        config.peers.clear();
+    }
+    if let Some((one, why)) = options::apply(&mut config, given).first() {
+        let name = one.spell(one.option.name());
+        return Err(Failure::input(match why {
+            Unusable::Needs(other) => format!("{name} needs {}", one.spell(other)),
+            _ => format!("{name}: {}", one.explain(why)),
+        }));
+    }
+    match file.is_some()
+        || config.alone
+        || config.discovery.is_some()
+        || has_any(&["id"]) && has_any(&["listen"])
+    {
+        true => Ok(config),
+        false => Err(Failure::input(
+            "give --discover HOST:PORT; or --alone, for development; or --id and --listen, for a fixed member",
+        )),
+    }
+}
+
+/// Combines all sources, and checks the result. A flag overrides a variable, and a variable the file.
+pub(crate) fn assemble(args: &NodeArgs, variables: &Variables) -> Result<Config, Failure> {
+    let given = given(args, variables)?;
+    let mut config = combine(args.config.as_deref(), &given)?;
     // Errors in the options are reported before certificates are read.
     config.validate().map_err(Failure::input)?;
     if config.alone {
         return Ok(config);
     }
     choose_id(&mut config).map_err(explain)?;
-    if let Some(secret) = secret(&args.secret_file, &args.secret)? {
-        (config.tls, config.tls_files, config.tls_from) = (None, None, Some(secret));
-    }
-    if let Some(dir) = &args.certs {
-        config.tls_from = None;
-        let files = Certificates::new(dir, &config.node_id);
-        // The error names the missing files, with the command that creates them.
-        files.read()?;
-        let look_every = config.tls_files.map(|files| files.look_every);
-        let mut files = TlsFiles::at(&text_of(&files.cert)?, &text_of(&files.key)?, &text_of(&files.ca)?);
-        files.look_every = look_every.unwrap_or(files.look_every);
-        (config.tls, config.tls_files) = (None, Some(files));
+    if let Some(dir) = value_of(&given, "certs") {
+        // The id may have come from the directory of the node.
+        options::use_certificates(&mut config, dir);
+        check_certificates(&config, dir)?;
     }
     if config.tls.is_none() && config.tls_files.is_none() && config.tls_from.is_none() {
         return Err(Failure::input(
-            "there are no certificates: give their directory as --certs, or a secret as --secret-file",
+            "there are no certificates: give a secret as --secret-file, or their directory as --certs",
         ));
     }
     Ok(config)
@@ -136,117 +118,21 @@ pub(crate) fn explain(error: StartError) -> Failure {
     }
 }
 
-fn discovery_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure> {
-    if let Some(names) = &args.discover {
-        let defaults = Config::discover(names).map_err(Failure::input)?;
-        if config.port == 0 {
-            (config.host, config.port) = (defaults.host, defaults.port);
-        }
-        let given = Discovery::at(names).map_err(Failure::input)?;
-        config.discovery.get_or_insert(given.clone()).names = given.names.clone();
-    }
-    let Some(discovery) = &mut config.discovery else {
-        let given = [
-            ("voters", args.voters.is_some()),
-            ("replace-after-ms", args.replace_after_ms.is_some()),
-            ("zone", args.zone.is_some()),
-            ("temporary", args.temporary),
-            ("handover-ms", args.handover_ms.is_some()),
-            ("no-founding", args.no_founding),
-        ];
-        let lacks = |(option, _)| Err(Failure::input(format!("--{option} needs --discover HOST:PORT")));
-        return given.into_iter().find(|(_, is_given)| *is_given && !config.alone).map_or(Ok(()), lacks);
-    };
-    discovery.voters = args.voters.unwrap_or(discovery.voters);
-    discovery.replace_after = args.replace_after_ms.map_or(discovery.replace_after, Duration::from_millis);
-    discovery.handover = args.handover_ms.map_or(discovery.handover, Duration::from_millis);
-    discovery.zone = args.zone.clone().or(discovery.zone.take());
-    discovery.temporary |= args.temporary;
-    config.join |= args.no_founding;
-    Ok(())
-}
-
-/// Applies the options of the port for Redis clients.
-fn redis_options(args: &NodeArgs, config: &mut Config) -> Result<(), Failure> {
-    let has_tls =
-        args.redis_tls || args.redis_tls12 || args.redis_cert.is_some() || args.redis_client_ca.is_some();
-    let Some(redis) = &mut config.redis else {
-        let given = [
-            ("password-file", args.redis_password_file.is_some()),
-            ("users-file", args.redis_users_file.is_some()),
-            ("tls", has_tls),
-            ("advertise", args.redis_advertise.is_some()),
-            ("sentinel", args.redis_sentinel.is_some()),
-            ("sentinels", !args.redis_sentinels.is_empty()),
-            ("lease-reads", args.redis_lease_reads),
-        ];
-        let lacks = |(option, _)| Err(Failure::input(format!("--redis-{option} needs --redis HOST:PORT")));
-        return given.into_iter().find(|(_, is_given)| *is_given).map_or(Ok(()), lacks);
-    };
-    let mut files = vec![
-        (&args.redis_password_file, &mut redis.password_file),
-        (&args.redis_users_file, &mut redis.users_file),
-    ];
-    if has_tls {
-        let tls = redis.tls.get_or_insert_default();
-        tls.tls12 |= args.redis_tls12;
-        files.extend([
-            (&args.redis_cert, &mut tls.cert),
-            (&args.redis_key, &mut tls.key),
-            (&args.redis_client_ca, &mut tls.client_ca),
-        ]);
-    }
-    for (given, option) in files {
-        *option = given.as_deref().map(text_of).transpose()?.or(option.take());
-    }
-    redis.advertise = args.redis_advertise.clone().or(redis.advertise.take());
-    redis.sentinel = args.redis_sentinel.clone().or(redis.sentinel.take());
-    redis.sentinels.extend(args.redis_sentinels.iter().cloned());
-    redis.lease_reads |= args.redis_lease_reads;
-    if redis.lease_reads && config.max_clock_drift.is_none() {
-        return Err(Failure::input("--redis-lease-reads needs --max-clock-drift-permille"));
-    }
-    Ok(())
-}
-
-/// The certificate files of one node, with their names in the directory.
-struct Certificates {
-    dir: PathBuf,
-    id: NodeId,
-    ca: PathBuf,
-    cert: PathBuf,
-    key: PathBuf,
-}
-
-impl Certificates {
-    fn new(dir: &Path, id: &NodeId) -> Certificates {
-        Certificates {
-            dir: dir.to_owned(),
-            id: id.clone(),
-            ca: dir.join("ca.pem"),
-            cert: dir.join(format!("{id}.pem")),
-            key: dir.join(format!("{id}-key.pem")),
-        }
-    }
-
-    fn read(&self) -> Result<(), Failure> {
-        [&self.ca, &self.cert, &self.key].into_iter().try_for_each(|path| self.pem(path))
-    }
-
-    fn pem(&self, path: &Path) -> Result<(), Failure> {
-        read_pem(path).map(drop).map_err(|error| {
+/// Names the first file that cannot be read, with the command that creates it.
+fn check_certificates(config: &Config, dir: &str) -> Result<(), Failure> {
+    config.tls_files.iter().flat_map(|files| [&files.ca, &files.cert, &files.key]).try_for_each(|path| {
+        read_pem(path.as_ref()).map(drop).map_err(|error| {
             let remedy = match error.kind() {
                 io::ErrorKind::NotFound => format!(
-                    "; `diskeyval certs --dir {} {}` makes certificates, or is this the wrong directory?",
-                    self.dir.display(),
-                    self.id
+                    "; `diskeyval certs --dir {dir} {}` makes certificates, or is this the wrong directory?",
+                    config.node_id
                 ),
                 io::ErrorKind::PermissionDenied => "; let this user read it".to_owned(),
                 _ => String::new(),
             };
-            Failure::input(format!("cannot read {}: {error}{remedy}", path.display()))
+            Failure::input(format!("cannot read {path}: {error}{remedy}"))
         })
-    }
+    })
 }
 
 /// Returns a path as text, as options need it.
@@ -258,15 +144,80 @@ pub(crate) fn text_of(path: &Path) -> Result<String, Failure> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use clap::Parser;
+    use diskeyval_host::options::NodeOption;
+    use diskeyval_host::options::variables::name_of;
 
     use super::*;
     use crate::args::{Args, Command};
 
-    fn assembled(options: &str) -> Result<Config, String> {
-        let words = format!("diskeyval node --secret-file secret {options}");
-        let Command::Node(args) = Args::parse_from(words.split(' ')).command else { panic!("{words}") };
-        assemble(&args).map_err(|failure| format!("{failure:?}"))
+    fn combined(flags: &str, variables: &[(String, String)]) -> Result<Config, String> {
+        let words = format!("diskeyval node {flags}");
+        let Command::Node(args) = Args::parse_from(words.split_whitespace()).command else {
+            panic!("{words}")
+        };
+        let given = given(&args, &Variables::of(variables.iter().cloned()));
+        given
+            .and_then(|given| combine(args.config.as_deref(), &given))
+            .map_err(|failure| format!("{failure:?}"))
+    }
+
+    fn assembled(flags: &str) -> Result<Config, String> {
+        combined(flags, &[])
+    }
+
+    /// Returns the configuration that options give, after checking that they do so as flags, as variables, and in a program.
+    fn in_all_ways(options: &BTreeMap<&str, &str>) -> serde_json::Value {
+        let flags: String = options.iter().map(|(name, value)| format!(" --{name}={value}")).collect();
+        let variables: Vec<_> =
+            options.iter().map(|(name, value)| (name_of(name), (*value).to_owned())).collect();
+        let of_program = Config::from_variables(variables.clone()).map_err(|error| error.to_string());
+        let all = [combined(&flags, &[]), combined("", &variables), of_program];
+        let [first, second, third] =
+            all.map(|config| serde_json::to_value(config.expect(&flags)).expect("JSON"));
+        assert_eq!((&first, &first), (&second, &third), "{flags}");
+        first
+    }
+
+    #[test]
+    fn each_option_has_an_effect_and_the_same_one_in_all_ways() {
+        for option in NodeOption::all() {
+            let mut options = BTreeMap::from([
+                ("discover", "a:1"),
+                ("id", "a"),
+                ("listen", "a:1"),
+                ("data", "a"),
+                ("redis", "a:2"),
+                ("max-clock-drift-permille", "1"),
+            ]);
+            options.retain(|name, _| option.alternatives().all(|other| other != *name));
+            let without = in_all_ways(&options);
+            let value = match option.value() {
+                None => {
+                    options.insert(option.name(), "false");
+                    assert_eq!(in_all_ways(&options), without);
+                    "True"
+                }
+                Some("SIZE") => "512Mi",
+                Some("TIME") => "7s",
+                Some("HOST:PORT") => "b:3",
+                Some("ID=HOST:PORT") => "b=b:3,c=c:3",
+                Some(_) => "5",
+            };
+            options.insert(option.name(), value);
+            assert_ne!(in_all_ways(&options), without, "{option:?}");
+        }
+    }
+
+    #[test]
+    fn a_flag_overrides_its_variable_and_those_that_it_excludes() {
+        let variables = [("peer", "b=b:1"), ("certs", "c"), ("data", "d"), ("join", "True")]
+            .map(|(name, value)| (name_of(name), value.into()));
+        let config = combined("--discover a:1 --secret-file s --data e", &variables).expect("valid");
+        assert!(config.peers.is_empty() && config.tls_files.is_none() && config.join);
+        assert_eq!(config.persistence.expect("a directory").dir, "e");
     }
 
     #[test]

@@ -2,64 +2,83 @@
 
 mod attached;
 mod catching_up;
+#[cfg(unix)]
 mod held;
 mod liveness;
-mod watch;
 
-use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
-use std::os::unix::net::UnixStream;
+use std::env;
+use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_host::CONTROL_SOCKET;
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{CallerCommand, Command, Piece};
+use diskeyval_host::command::{Call, CallerCommand, Piece};
+use diskeyval_host::options::variables;
+use diskeyval_host::{CONTROL_SOCKET, ControlStream};
 use diskeyval_mio::{Member, MemberChange};
+use serde_json::Value;
 
 use crate::args::CtlArgs;
-use crate::commands::{self, Answer, Source, Target, line_of};
+use crate::commands::{self, Answer, Source, Target, Watch, for_shell};
 use crate::exit::Failure;
-use crate::locked::Job;
 use crate::log;
+use crate::prompt::{self, Owner};
 use liveness::Answers;
 
-pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
-    let patience = Duration::from_millis(args.timeout_ms);
-    if let Some(job) = Job::of(&args.command)? {
-        let (stream, socket) = reach(args, patience).map_err(Failure::without_lock)?;
-        return Connection::new(&stream, &socket, patience).with_lock(&job);
-    }
-    let command = line_of(&args.command)?;
-    let (stream, socket) = reach(args, patience)?;
-    let mut node = Connection::new(&stream, &socket, patience);
-    match Request::parse(&command) {
-        Ok(Some(Request::Watch { .. })) => node.watch(&command),
-        Ok(None) => commands::run_stdin(&mut node),
-        _ => commands::run(&mut node, &command, Source::Arguments),
-    }
-}
+/// How long one request of a watch waits. Its answer shows that the node runs, so watchers need no further connections to find out.
+const WATCH_WAIT: Duration = Duration::from_secs(5);
 
-/// Connects to the node. Returns the path of its control socket, too.
-fn reach(args: &CtlArgs, patience: Duration) -> Result<(UnixStream, PathBuf), Failure> {
-    let (at, path) = match (&args.control, &args.data) {
-        (Some(path), _) => (path, path.clone()),
-        (None, Some(dir)) => (dir, dir.join(CONTROL_SOCKET)),
-        (None, None) => return Err(Failure::input("there is no node: give its directory as --data")),
-    };
-    Ok((liveness::connect_within(&path, patience).map_err(|error| unreachable(at, &error))?, path))
+pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
+    #[cfg(unix)]
+    if let Some(job) = crate::locked::Job::of(&args.command)? {
+        return Connection::open(args).map_err(Failure::without_lock)?.with_lock(&job);
+    }
+    let call = commands::read_arguments(&args.command).map_err(commands::reject)?;
+    if let Some(done) = call.as_ref().and_then(|call| commands::help(call, false)) {
+        return done;
+    }
+    let mut node = Connection::open(args)?;
+    match call {
+        Some(call) if let Some(Request::Watch { .. }) = call.request() => {
+            let mut watch = Watch::of(&call);
+            loop {
+                commands::print_part(watch.next_lines(&mut node, WATCH_WAIT.as_secs())?.as_bytes())?;
+            }
+        }
+        Some(call) => commands::run(&mut node, &call, Source::Arguments),
+        None if io::stdin().is_terminal() => {
+            let status: Value =
+                serde_json::from_slice(&node.request(&Call::of("status", &[])?)?).unwrap_or_default();
+            drop(node);
+            prompt::talk(Owner::Ctl, status["nodeId"].as_str().unwrap_or("ctl"), || Connection::open(args))
+        }
+        None => commands::run_stdin(&mut node),
+    }
 }
 
 struct Connection<'a> {
-    stream: &'a UnixStream,
-    socket: &'a Path,
-    answers: BufReader<Answers<'a>>,
+    /// The option that has named the node, and its value.
+    named_by: (&'static str, &'a Path),
+    socket: PathBuf,
+    answers: BufReader<Answers>,
     is_lost: bool,
 }
 
-impl<'a> Connection<'a> {
-    fn new(stream: &'a UnixStream, socket: &'a Path, patience: Duration) -> Connection<'a> {
-        let answers = BufReader::new(Answers::new(stream, socket, patience));
-        Connection { stream, socket, answers, is_lost: false }
+impl Connection<'_> {
+    fn open(args: &CtlArgs) -> Result<Connection<'_>, Failure> {
+        let (option, at, socket) = match (&args.control, &args.data) {
+            (Some(path), _) => ("control", path, path.clone()),
+            (None, Some(dir)) => ("data", dir, dir.join(CONTROL_SOCKET)),
+            (None, None) => return Err(Failure::input("there is no node: give its directory as --data")),
+        };
+        let stream =
+            liveness::connect_within(&socket, args.timeout_ms).map_err(|error| unreachable(at, &error))?;
+        let answers = BufReader::new(Answers::new(stream, socket.clone(), args.timeout_ms));
+        Ok(Connection { named_by: (option, at), socket, answers, is_lost: false })
+    }
+
+    fn stream(&self) -> &ControlStream {
+        &self.answers.get_ref().stream
     }
 
     /// Sends a line, and returns the next line of the node.
@@ -69,7 +88,7 @@ impl<'a> Connection<'a> {
     }
 
     fn send(&mut self, line: &[u8]) -> io::Result<()> {
-        match self.stream.write_all(&[line, b"\n"].concat()) {
+        match self.stream().write_all(&[line, b"\n"].concat()) {
             Err(error) if liveness::is_timeout(&error) => Err(ErrorKind::TimedOut.into()),
             // A node that refuses the connection has already sent the reason, and reads nothing.
             Ok(()) | Err(_) => Ok(()),
@@ -103,15 +122,16 @@ impl<'a> Connection<'a> {
 const FROZEN: &str = "the node does not answer: its process is stopped or hangs (--timeout-ms waits longer)";
 
 impl Target for Connection<'_> {
-    fn request_into(&mut self, command: &[u8], answer: &mut Answer) -> Result<(), Failure> {
-        let parsed = Command::parse(command).ok().flatten();
-        let change =
-            if let Some(Command::Request(Request::Change(change))) = &parsed { Some(change) } else { None };
-        let progress = change.map(|_| catching_up::show(self.socket));
-        let done = self.send(command).and_then(|()| self.copy_line(answer));
+    fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
+        let change = if let Some(Request::Change(change)) = call.request() { Some(change) } else { None };
+        if let Some(Request::Changes { within, .. }) = call.request() {
+            self.answers.get_mut().expected_silence = WATCH_WAIT.min(*within);
+        }
+        let progress = change.map(|_| catching_up::show(&self.socket));
+        let done = self.send(&call.line()).and_then(|()| self.copy_line(answer));
         drop(progress);
         done.map_err(|error| match self.lose(&error) {
-            FROZEN if parsed.as_ref().is_none_or(only_reads) => Failure::failed(FROZEN),
+            FROZEN if call.given.row.only_reads() => Failure::failed(FROZEN),
             why => Failure::unknown(format!("{why}: whether the command had its effect is not known")),
         })?;
         if let Some(MemberChange::AddLearner { member: Member { node, address: None } }) = change
@@ -121,11 +141,11 @@ impl Target for Connection<'_> {
                 "{node} is a member now, without an address, so it has to connect by itself; if you meant to count, `remove {node}` and `add {node} 1`"
             ));
         }
-        if answer.kept.starts_with(b"error: ")
-            && parsed.is_some_and(|command| !matches!(command, Command::Request(_)))
+        if [&b"error: the form of"[..], b"error: \""].iter().any(|start| answer.kept.starts_with(start))
+            && call.given.row.name() != "help"
         {
             log::warning(
-                "the node is of an older version, which lacks this command: update it, or ask another node",
+                "the node is of an older version, which lacks this form of the command: update it, or ask another node",
             );
         }
         Ok(())
@@ -140,34 +160,16 @@ impl Target for Connection<'_> {
         self.piece(line)
     }
 
+    fn options(&self) -> String {
+        let (option, path) = self.named_by;
+        match env::var_os(variables::name_of(option)).is_some_and(|variable| variable == path) {
+            true => String::new(),
+            false => format!("--{option} {} ", for_shell(&path.to_string_lossy(), "")),
+        }
+    }
+
     fn is_lost(&self) -> bool {
         self.is_lost
-    }
-}
-
-/// Returns `true` if a command changes nothing, even if a frozen node carries it out later.
-fn only_reads(command: &Command) -> bool {
-    use Request::{
-        Changes, Count, Get, GetLocal, Help, Leader, Members, Metrics, Peers, Scan, State, Status, Ttl,
-    };
-    match command {
-        Command::Request(request) => matches!(
-            request,
-            Get { .. }
-                | GetLocal { .. }
-                | Scan { .. }
-                | Count { .. }
-                | Changes { .. }
-                | Ttl { .. }
-                | State
-                | Peers
-                | Members
-                | Leader
-                | Status
-                | Metrics
-                | Help
-        ),
-        other => matches!(other, Command::Health | Command::Locks | Command::Slow | Command::Largest),
     }
 }
 

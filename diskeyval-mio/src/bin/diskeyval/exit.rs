@@ -1,11 +1,12 @@
 //! Errors of the command: one line on stderr, and an exit code.
 
-#![cfg_attr(not(unix), expect(dead_code, reason = "only Unix has `ctl`, and runs commands with locks"))]
+#![cfg_attr(not(unix), expect(dead_code, reason = "only Unix runs commands with locks"))]
 
 use std::fmt::Display;
 use std::io;
 use std::process::ExitCode;
 
+use diskeyval_host::command::Mistake;
 use diskeyval_mio::{BackupError, Fault};
 
 use crate::log;
@@ -142,6 +143,16 @@ impl Failure {
         Failure { code: NO_LOCK, ..self }
     }
 
+    /// The same failure, after the command has had its effect.
+    pub(crate) fn after_an_effect(self) -> Failure {
+        Failure::unknown(format!("{}; the command was carried out", self.why))
+    }
+
+    /// The same failure, with more to say.
+    pub(crate) fn and(self, more: &str) -> Failure {
+        Failure { why: format!("{}; {more}", self.why), ..self }
+    }
+
     /// Prints the error to stderr.
     pub(crate) fn report(&self) -> ExitCode {
         #[cfg(unix)]
@@ -164,6 +175,12 @@ impl Failure {
             _ => _ = self.report(),
         }
         Failure::of_command(self.code)
+    }
+}
+
+impl From<Mistake> for Failure {
+    fn from(mistake: Mistake) -> Failure {
+        Failure::input(mistake.why)
     }
 }
 

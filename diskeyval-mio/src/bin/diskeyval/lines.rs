@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read, Write};
 
 use diskeyval_host::command::line::read_line;
-use diskeyval_host::command::{CallerCommand, Command, Reply, respond};
+use diskeyval_host::command::{Call, Reply, respond};
 use diskeyval_mio::Node;
 use tracing::warn;
 
@@ -56,11 +56,7 @@ pub(crate) fn decoded(mut input: impl BufRead + 'static) -> io::Result<Box<dyn B
 
 /// Whether there is no line feed, and a command or a line of an export after a carriage return. Otherwise that may belong to a value.
 fn ends_lines_by_carriage_returns(chunk: &[u8]) -> bool {
-    let is_command = |line: &[u8]| {
-        matches!(Command::parse(line), Ok(Some(_)))
-            || matches!(CallerCommand::parse(line), Ok(Some(_)))
-            || line.starts_with(b"{\"")
-    };
+    let is_command = |line: &[u8]| matches!(Call::parse(line), Ok(Some(_))) || line.starts_with(b"{\"");
     !chunk.contains(&b'\n') && chunk.split(|byte| *byte == b'\r').skip(1).any(is_command)
 }
 

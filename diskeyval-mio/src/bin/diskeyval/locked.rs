@@ -10,11 +10,10 @@ use std::time::Duration;
 use diskeyval_core::Instant;
 use diskeyval_host::Clock;
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{COMMAND_GRACE, Held, lock_busy_reply, text};
+use diskeyval_host::command::{COMMAND_GRACE, Call, Held, lock_busy_reply, text};
 use diskeyval_mio::{Error, Refusal};
 use signal_hook::consts::SIGINT;
 
-use crate::commands::line_of;
 use crate::exit::Failure;
 use launch::Launcher;
 pub(crate) use launch::launch_if_asked;
@@ -76,15 +75,17 @@ impl Job<'_> {
     pub(crate) fn of(words: &[OsString]) -> Result<Option<Job<'_>>, Failure> {
         let [lock, name, seconds, rest @ ..] = words else { return Ok(None) };
         let rest = rest.strip_prefix(&[OsString::from("--")]).unwrap_or(rest);
-        let (true, [program, args @ ..]) = (lock == "lock", rest) else { return Ok(None) };
+        let (true, [program, args @ ..]) =
+            (lock == "lock" && words[3..] != ["--help"] && !(name == "--" && words.len() == 4), rest)
+        else {
+            return Ok(None);
+        };
         // The shortest time is as good as none: a free lock is taken at once.
         let seconds = if seconds == "0" { OsString::from("0.01") } else { seconds.clone() };
-        let line = line_of(&[lock.clone(), name.clone(), seconds])?;
-        match Request::parse(&line) {
-            Ok(Some(Request::Lock { name, ttl: wait })) => Ok(Some(Job { name, wait, line, program, args })),
-            Ok(_) => Ok(None),
-            Err(why) => Err(Failure::input(why).without_lock()),
-        }
+        let call = Call::of("lock", &[name.as_encoded_bytes(), seconds.as_encoded_bytes()]);
+        let call = call.map_err(|mistake| Failure::from(mistake).without_lock())?;
+        let Some(Request::Lock { name, ttl: wait }) = call.request().cloned() else { return Ok(None) };
+        Ok(Some(Job { name, wait, line: call.line(), program, args }))
     }
 
     /// Returns the answer of a node if the lock was not free in time.

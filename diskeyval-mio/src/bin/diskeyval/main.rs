@@ -9,7 +9,6 @@ mod certs;
 mod client;
 mod commands;
 mod config;
-#[cfg(unix)]
 mod ctl;
 #[cfg(unix)]
 mod demo;
@@ -25,6 +24,7 @@ mod progress;
 mod prompt;
 mod recover;
 mod replay;
+mod secret;
 mod session;
 mod table;
 mod terminal;
@@ -33,6 +33,7 @@ mod wal;
 
 use std::process::ExitCode;
 
+use diskeyval_host::options::variables::Variables;
 use diskeyval_mio::raise_file_limit;
 use mimalloc::MiMalloc;
 
@@ -55,19 +56,24 @@ fn main() -> ExitCode {
 fn run(args: Args) -> Result<(), Failure> {
     log::start(args.log.unwrap_or_else(|| args.command.log_level()), args.log_format);
     terminal::set_pretty(args.pretty);
+    if let Command::Node(_)
+    | Command::Ctl(_)
+    | Command::Client(_)
+    | Command::Restore(_)
+    | Command::Recover(_) = args.command
+    {
+        config::environment().iter().flat_map(Variables::warnings).for_each(|warning| log::warning(&warning));
+    }
     match args.command {
         // These need few files, and a command that they run with a lock would inherit the limit.
-        Command::Client(_) => {}
-        #[cfg(unix)]
-        Command::Ctl(_) => {}
+        Command::Client(_) | Command::Ctl(_) => {}
         _ => _ = raise_file_limit(),
     }
     match args.command {
-        Command::Backup(command) => backup::verify(&command),
+        Command::Backup(command) => backup::run(&command),
         Command::Bench(bench) => bench::run(&bench),
         Command::Certs(certs) => certs::run(&certs),
         Command::Client(client) => client::run(&client),
-        #[cfg(unix)]
         Command::Ctl(ctl) => ctl::run(&ctl),
         Command::Completion { shell } => args::print_completion(shell),
         Command::Dev(dev) => dev::run(&dev),
@@ -75,7 +81,7 @@ fn run(args: Args) -> Result<(), Failure> {
         Command::Recover(recover) => recover::run(&recover),
         Command::Replay(replay) => replay::run(&replay),
         Command::Restore(restore) => backup::restore(restore),
-        Command::Secret => certs::print_secret(),
+        Command::Secret(secret) => secret::run(&secret),
         Command::Timeline(timeline) => timeline::run(&timeline),
         Command::Wal(command) => wal::run(&command),
         #[cfg(unix)]

@@ -13,7 +13,9 @@ use diskeyval_mio::{Address, Config, Driver, Event, Member, Node, NodeId, StartE
 use tracing::{Level, info, warn};
 
 use crate::args::NodeArgs;
+use crate::commands::InProcess;
 use crate::exit::Failure;
+use crate::prompt::Owner;
 use crate::session::{self, Ending, Hangups, Session};
 use crate::table::{count, size};
 use crate::{config, lines, log, prompt, terminal};
@@ -29,7 +31,7 @@ const BEFORE_READY: Duration = Duration::from_millis(500);
 const CATCH_UP_INTERVAL: Duration = Duration::from_secs(3);
 
 pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
-    let config = config::assemble(args)?;
+    let config = config::assemble(args, &config::environment()?)?;
     diskeyval_host::dedicate_process();
     let id = config.node_id.clone();
     let (sender, endings) = mpsc::channel();
@@ -148,7 +150,7 @@ impl Starting {
 /// Creates the node, with a control socket in its directory unless another one is configured. Some network
 /// file systems support no sockets; then there is none.
 pub(crate) fn make(mut config: Config) -> Result<(Node, Driver), StartError> {
-    let Some(kept) = config.persistence.as_ref().filter(|_| cfg!(unix) && config.control.is_none()) else {
+    let Some(kept) = config.persistence.as_ref().filter(|_| config.control.is_none()) else {
         return Node::with_driver(config);
     };
     let path = Path::new(&kept.dir).join(CONTROL_SOCKET);
@@ -278,8 +280,7 @@ fn talk(node: &Node, session: &Arc<Session>, is_ready: Receiver<()>) -> io::Resu
             // The node does not start.
             Err(RecvTimeoutError::Disconnected) => return,
         }
-        let served = prompt::open()
-            .and_then(|editor| prompt::serve(&node, |range| node.watch(range), editor, &session));
+        let served = prompt::serve(Owner::Node, node.id().as_str(), || Ok(InProcess::new(&node)), &session);
         if let Err(error) = served {
             log::notice(&format!("the terminal fails: {error}"));
         }

@@ -1,26 +1,33 @@
 //! The prompt for a person. Its history is only kept in memory.
 
 use std::io::{self, Write};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc;
 use std::thread;
-use std::time::Duration;
 
+use diskeyval_host::command::Call;
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Operate, update_line};
-use diskeyval_mio::{Error, KeyRange, WatchEvent, Watcher};
 use rustyline::error::ReadlineError;
 use rustyline::{Config, DefaultEditor};
 
-use crate::commands::{self, InProcess, Source};
+use crate::commands::{self, Source, Target, Watch};
+use crate::exit::Failure;
 use crate::session::Session;
-use crate::terminal;
+use crate::{log, terminal};
+
+/// Whose prompt it is.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Owner {
+    Node,
+    Client,
+    Ctl,
+}
 
 /// Creates the prompt. From now on, notices appear above it.
-pub(crate) fn open() -> Result<DefaultEditor, ReadlineError> {
+fn open() -> Result<DefaultEditor, ReadlineError> {
     terminal::remember();
     // Bracketed paste would stay active if a signal ends the process.
-    let config = Config::builder().auto_add_history(true).bracketed_paste(false).build();
+    let config = Config::builder().auto_add_history(false).bracketed_paste(false).build();
     let mut editor = DefaultEditor::with_config(config)?;
     // Some terminals do not support this. Then notices go to stderr.
     if let Ok(printer) = editor.create_external_printer() {
@@ -29,71 +36,106 @@ pub(crate) fn open() -> Result<DefaultEditor, ReadlineError> {
     Ok(editor)
 }
 
-/// Reads commands and prints the answers until the person ends the session. `node` may be a client.
-pub(crate) fn serve(
-    node: &impl Operate,
-    begin_watch: impl Fn(KeyRange) -> Result<Watcher, Error>,
-    mut editor: DefaultEditor,
+/// Works like [`serve`], for a process that has nothing else to do.
+pub(crate) fn talk<T: Target>(
+    owner: Owner,
+    name: &str,
+    connect: impl Fn() -> Result<T, Failure> + Sync,
+) -> Result<(), Failure> {
+    let served = serve(owner, name, connect, &Session::new(mpsc::channel().0));
+    served.map_err(Failure::failed)
+}
+
+/// Reads commands and prints the answers until the person ends the session. Each command has a connection of its own, so the prompt
+/// of `ctl` outlasts a restart of its node.
+pub(crate) fn serve<T: Target>(
+    owner: Owner,
+    name: &str,
+    connect: impl Fn() -> Result<T, Failure> + Sync,
     session: &Session,
 ) -> Result<(), ReadlineError> {
-    let prompt = format!("{}> ", node.id());
-    let mut out = io::stdout();
-    writeln!(
-        out,
-        "`help` lists the commands, `quit` ends the {}.",
-        if node.is_client() { "client" } else { "node" }
-    )?;
+    let mut editor = open()?;
+    let quit = match owner {
+        Owner::Node => "ends the node",
+        Owner::Client => "ends the client",
+        Owner::Ctl => "leaves this prompt, and `shutdown` stops the node",
+    };
+    writeln!(io::stdout(), "`help` lists the commands, `quit` {quit}.")?;
     while !session.is_ending() {
-        let line = match editor.readline(&prompt) {
+        let line = match editor.readline(&format!("{name}> ")) {
+            Ok(line) if line.trim() == "exit" && owner != Owner::Node => return Ok(()),
             Ok(line) => line,
             Err(ReadlineError::Eof | ReadlineError::Interrupted) => return Ok(()),
             Err(ReadlineError::Signal(_)) => continue,
             Err(error) => return Err(error),
         };
+        editor.add_history_entry(&line)?;
         let _busy = session.busy();
-        match Request::parse(line.as_bytes()) {
-            Ok(Some(Request::Quit)) => return Ok(()),
-            Ok(Some(Request::Watch { range })) => watch(begin_watch(range), &mut editor)?,
-            _ => {
-                if let Err(failure) = commands::run(&mut InProcess::new(node), line.as_bytes(), Source::Stdin)
-                {
-                    failure.report_line(None);
+        let done = match Call::parse(line.as_bytes()).map_err(commands::reject) {
+            Ok(Some(call)) => match call.request() {
+                Some(Request::Quit) if owner == Owner::Node || call.given.row.name() == "quit" => {
+                    return Ok(());
                 }
-            }
+                Some(Request::Watch { .. }) => watch(Watch::of(&call), &connect, &mut editor),
+                _ => commands::help(&call, owner == Owner::Client)
+                    .unwrap_or_else(|| run(call, &connect, &mut editor)),
+            },
+            other => other.map(drop),
+        };
+        if let Err(failure) = done {
+            failure.report();
         }
     }
     Ok(())
 }
 
-/// Shows each update of a range until Enter is pressed.
-fn watch(begun: Result<Watcher, Error>, editor: &mut DefaultEditor) -> Result<(), ReadlineError> {
-    let mut watcher = match begun {
-        Ok(watcher) => watcher,
-        Err(error) => {
-            terminal::notice(&format!("{error}\n"));
-            return Ok(());
+/// Asks before a write that is doubtful, or concerns many keys.
+fn run<T: Target>(
+    mut call: Call,
+    connect: &impl Fn() -> Result<T, Failure>,
+    editor: &mut DefaultEditor,
+) -> Result<(), Failure> {
+    let (warning, dry_run) = (call.warning.take(), call.as_dry_run());
+    warning.iter().for_each(|warning| log::warning(warning));
+    dry_run.iter().try_for_each(|dry_run| commands::run(&mut connect()?, dry_run, Source::Prompt))?;
+    if !call.given.row.only_reads() && (warning.is_some() || dry_run.is_some()) {
+        let question = if call.given.row.form.starts_with("delete --prefix") {
+            "Delete so many keys?"
+        } else {
+            "Go on?"
+        };
+        let reply = editor.readline(&format!("{question} [y/N] ")).unwrap_or_default();
+        if !matches!(&reply.trim().to_lowercase()[..], "y" | "yes") {
+            return commands::print_data(b"nothing was changed\n");
         }
-    };
-    let is_over = Arc::new(AtomicBool::new(false));
-    let ends = is_over.clone();
-    let shown = thread::Builder::new().name("watch".to_owned()).spawn(move || {
-        while !ends.load(Ordering::Relaxed) && !watcher.is_over() {
-            match watcher.next_timeout(Duration::from_millis(200)) {
-                Some(WatchEvent::Update(update)) => terminal::notice(&format!("{}\n", update_line(&update))),
-                Some(_) => terminal::notice("updates are missing here: read the keys again\n"),
-                None => {}
-            }
-        }
-        if let Some(error) = watcher.end() {
-            terminal::notice(&format!("the watch has ended: {error}\n"));
-        }
-    })?;
-    let entered = editor.readline("Enter ends the watch ");
-    is_over.store(true, Ordering::Relaxed);
-    // The thread handles its own errors.
-    let _ = shown.join();
-    match entered {
-        Ok(_) | Err(ReadlineError::Eof | ReadlineError::Interrupted | ReadlineError::Signal(_)) => Ok(()),
-        Err(error) => Err(error),
     }
+    commands::run(&mut connect()?, &call, Source::Prompt)
+}
+
+/// Shows each update until Enter is pressed.
+fn watch<T: Target>(
+    mut watch: Watch,
+    connect: &(impl Fn() -> Result<T, Failure> + Sync),
+    editor: &mut DefaultEditor,
+) -> Result<(), Failure> {
+    let show = |lines: String| lines.lines().for_each(|line| terminal::notice(&format!("{line}\n")));
+    show(watch.next_lines(&mut connect()?, 0)?);
+    let is_over = AtomicBool::new(false);
+    let mut follow = || {
+        let mut target = connect()?;
+        while !is_over.load(Ordering::Relaxed) {
+            show(watch.next_lines(&mut target, 1)?);
+        }
+        Ok::<(), Failure>(())
+    };
+    thread::scope(|threads| {
+        let follower = thread::Builder::new().name("watch".into());
+        follower
+            .spawn_scoped(threads, || follow().map_err(|failure| failure.report()))
+            .map_err(Failure::failed)?;
+        // Ctrl-C ends only the watch, and a broken terminal shows at the next prompt.
+        let _ = editor.readline("Enter ends the watch ");
+        is_over.store(true, Ordering::Relaxed);
+        Ok(())
+    })
 }

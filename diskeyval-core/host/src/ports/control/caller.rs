@@ -13,17 +13,16 @@
 //! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
 
 use std::io::{self, BufReader, Write};
-use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use diskeyval_proto::{Error, Refusal};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use super::wait;
+use super::{ControlStream, wait};
 use crate::command::line::{Line, read_line};
 use crate::command::request::Request;
 use crate::command::{
-    Awaited, COMMAND_LOCK_TTL, CallerCommand, Held, Operate, Piece, Stream, answer_line, error_reply,
+    Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Held, Operate, Piece, Stream, answer_line, error_reply,
     lock_busy_reply, lock_lost_reply, text, wait_for_start,
 };
 use crate::ports::connections::Connection;
@@ -34,15 +33,15 @@ const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The other end of a connection.
 pub(super) struct Caller<'s> {
-    stream: &'s UnixStream,
-    input: BufReader<&'s Connection<UnixStream>>,
+    stream: &'s ControlStream,
+    input: BufReader<&'s Connection<ControlStream>>,
     /// The longest command, in bytes.
     longest: usize,
-    connection: &'s Connection<UnixStream>,
+    connection: &'s Connection<ControlStream>,
 }
 
 impl<'s> Caller<'s> {
-    pub(super) fn new(connection: &'s Connection<UnixStream>, longest: usize) -> Caller<'s> {
+    pub(super) fn new(connection: &'s Connection<ControlStream>, longest: usize) -> Caller<'s> {
         Caller { stream: connection.stream(), input: BufReader::new(connection), longest, connection }
     }
 
@@ -57,10 +56,19 @@ impl<'s> Caller<'s> {
                 && let Some(command) = line.strip_prefix(b"attached ")
             {
                 self.attached(node, command, &is_connected)?;
+            } else if is_watch(&line) && !self.set_waiting() {
+                self.send_line(
+                    "refused: too many callers watch this node: end some, or raise its limit of open files",
+                )?;
             } else if answer_line(&node, &line, self.longest, &mut stream, &is_connected)?.is_break() {
                 return Ok(());
             }
         }
+    }
+
+    /// Frees the place of this connection for short commands. Returns `false` if there is no other place for it.
+    fn set_waiting(&self) -> bool {
+        check_file_limit(self.stream, ConnectionKind::Program).is_ok() && self.connection.set_waiting()
     }
 
     /// Carries out a command that needs this connection. The node may end meanwhile.
@@ -76,14 +84,10 @@ impl<'s> Caller<'s> {
         }
         // Only the caller knows the file of a recording.
         let command = if command.trim_ascii() == b"record" { b"record -" } else { command };
-        let command = match CallerCommand::parse(command) {
+        let command = match Call::parse(timed.unwrap_or(command)).map(|call| call?.for_caller) {
             Ok(Some(command)) => command,
-            Ok(None) => {
-                let why = Request::parse(timed.unwrap_or(command)).err();
-                return self
-                    .send_line(&error_reply(why.as_deref().unwrap_or("this command cannot be attached")));
-            }
-            Err(why) => return self.send_line(&error_reply(&why)),
+            Ok(None) => return self.send_line(&error_reply("this command cannot be attached")),
+            Err(mistake) => return self.send_line(&error_reply(&mistake.why)),
         };
         // The recording shows why a start takes long.
         if !matches!(command, CallerCommand::Record { .. })
@@ -110,9 +114,7 @@ impl<'s> Caller<'s> {
         is_timed: bool,
         is_connected: Awaited<'_>,
     ) -> io::Result<()> {
-        if check_file_limit(self.stream, ConnectionKind::Program).is_ok() {
-            self.connection.set_holds_lock();
-        }
+        self.set_waiting();
         match node.hold(name, COMMAND_LOCK_TTL, wait, is_connected) {
             Ok(Some(lock)) => {
                 drop(node);
@@ -177,9 +179,20 @@ impl<'s> Caller<'s> {
     }
 }
 
+/// Returns `true` for a command that waits for updates.
+fn is_watch(line: &Line) -> bool {
+    let Line::Whole(line) = line else { return false };
+    // Other lines can be long, and are parsed only once.
+    let has_name = line.windows(7).take(32).any(|word| word == b"changes");
+    let waits =
+        |call: Call| matches!(call.request(), Some(Request::Changes { within, .. }) if !within.is_zero());
+    has_name && Call::parse(line).ok().flatten().is_some_and(waits)
+}
+
 /// Whether the caller has closed the connection. One that has only ended its input still reads the answers.
-fn has_left(stream: &UnixStream) -> bool {
-    let mut polled = [PollFd::new(stream, PollFlags::empty())];
+fn has_left(stream: &ControlStream) -> bool {
+    // macOS reports nothing unless it is asked for an event.
+    let mut polled = [PollFd::new(stream, PollFlags::OUT)];
     let now = Timespec { tv_sec: 0, tv_nsec: 0 };
     poll(&mut polled, Some(&now)).is_ok() && polled[0].revents().contains(PollFlags::HUP)
 }

@@ -10,6 +10,14 @@ use std::path::{Path, PathBuf};
 use rustix::io::{Errno, FdFlags, fcntl_setfd};
 use rustix::net::{AddressFamily, SocketAddrUnix, SocketType, bind as bind_socket, listen, socket};
 
+/// A connection of the control socket.
+pub type ControlStream = UnixStream;
+pub(super) type Listener = UnixListener;
+
+pub(super) fn pair() -> io::Result<(UnixStream, UnixStream)> {
+    UnixStream::pair()
+}
+
 /// The file of a listening socket.
 #[derive(Debug)]
 pub(super) struct Socket {
@@ -19,6 +27,11 @@ pub(super) struct Socket {
 }
 
 impl Socket {
+    /// The permissions of the file have admitted the caller already.
+    pub(super) fn admit(&self, _: &UnixStream) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Removes the file, unless it was replaced.
     pub(super) fn remove(&self) {
         if fs::symlink_metadata(&self.path).is_ok_and(|found| (found.dev(), found.ino()) == self.file) {

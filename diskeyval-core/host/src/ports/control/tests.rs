@@ -26,7 +26,7 @@ fn only_the_owner_can_use_the_socket_and_it_is_removed_at_the_end() {
 fn only_a_stale_socket_is_replaced() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("control");
-    drop(UnixListener::bind(&path).expect("it is free"));
+    drop(Listener::bind(&path).expect("it is free"));
     let control = bind(&path).expect("nobody listens there");
     let error = bind(&path).expect_err("somebody does").to_string();
     assert!(error.contains("another process listens there"), "{error}");

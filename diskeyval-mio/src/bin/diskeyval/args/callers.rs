@@ -2,10 +2,11 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::time::Duration;
 
+use diskeyval_host::command::list_commands;
+use diskeyval_host::options::values::time;
 use diskeyval_mio::Address;
-
-use crate::commands::list;
 
 /// The exit codes of commands that a node answers, from 2 on.
 const EXIT_CODES: &str = "  2  invalid command or option
@@ -19,32 +20,29 @@ Exit codes of `lock K SECONDS COMMAND...` are that of COMMAND (128 + N after a s
   125  the lock could not be requested
   126, 127  COMMAND cannot be run, or was not found";
 
+fn patience(text: &str) -> Result<Duration, &'static str> {
+    Some(time(text)?).filter(|time| time.as_millis() >= 10).ok_or("give at least 10ms")
+}
+
 /// Use a cluster from outside
-///
-/// Connects to one of the nodes, and goes on with another one if that fails. Runs COMMAND, prints its answer, and ends. Without
-/// COMMAND, commands are read from the terminal, or one a line from stdin. A client has the commands about keys and locks, except
-/// `ttl` and `backup`, and `status`, `members` and `health`.
-///
-/// `diskeyval certs --client NAME` makes the certificate. The nodes have to allow the client: `--allow-client NAME`.
 #[derive(Debug, clap::Args)]
 #[command(
-    verbatim_doc_comment,
     after_help = format!("\
-Commands for a node:
 {}
+`COMMAND --help` explains one. The nodes have to allow this client: `--allow-client NAME`.
+
 Examples:
-  diskeyval certs --dir certs --client web
-  diskeyval client --connect 10.0.0.1:8050,10.0.0.2:8050 --certs certs get greeting
-  diskeyval client ... lock reports 60 ./reports.sh      runs it once no other process does, for which it waits 60 s at most
+  diskeyval client --connect app.internal:8050 --secret-file secret get greeting
+  diskeyval client ... lock reports 60 ./reports.sh     waits up to 60 s, and runs it with the lock
 
 Exit codes:
   0  success
   1  no node has answered, or the command was refused and has no effect
-{EXIT_CODES}", list())
+{EXIT_CODES}", list_commands(true))
 )]
 pub(crate) struct ClientArgs {
     /// Addresses of nodes, separated by commas. One is enough, since it knows the others
-    #[arg(long, value_name = "HOST:PORT", required = true, value_delimiter = ',')]
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     pub(crate) connect: Vec<Address>,
 
     /// The file with the secret of the cluster, in place of certificates
@@ -64,72 +62,63 @@ pub(crate) struct ClientArgs {
     pub(crate) name: Option<String>,
 
     /// The certificate of the client
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["secret_file", "secret", "certs"])]
+    #[arg(long, value_name = "FILE")]
     pub(crate) cert: Option<PathBuf>,
 
     /// Its private key
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["secret_file", "secret", "certs"])]
+    #[arg(long, value_name = "FILE")]
     pub(crate) key: Option<PathBuf>,
 
     /// The certificate of the cluster's CA
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["secret_file", "secret", "certs"])]
+    #[arg(long, value_name = "FILE")]
     pub(crate) ca: Option<PathBuf>,
 
-    /// The timeout of reads and writes in milliseconds [default: 2000]
-    #[arg(long, value_name = "MS")]
-    pub(crate) timeout_ms: Option<u64>,
+    /// The timeout of reads and writes [default: 2s]
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub(crate) timeout_ms: Option<Duration>,
 
     /// A name for this process. The first write ends the session of the former one with this name and certificate
     #[arg(long, value_name = "NAME")]
     pub(crate) instance: Option<String>,
 
-    /// The command
+    /// The command. Without one, there is a prompt, or each line of stdin is one
     #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
     pub(crate) command: Vec<OsString>,
 }
 
 /// Send a command to a running node
-///
-/// Sends the command through the control socket of the node, and prints the answer: a table at a terminal, else one
-/// line. Only the user that runs the node can do so.
-///
-/// Each argument is a word of the command, and a key may hold spaces. Without COMMAND, commands are read from stdin, one a line.
-/// Files are read and written here, not where the node runs.
-#[cfg(unix)]
 #[derive(Debug, clap::Args)]
 #[command(
-    verbatim_doc_comment,
     after_help = format!("\
-Commands for a node:
 {}
+`COMMAND --help` explains one. Only the user that runs the node can send commands. Files are read
+and written here, not where the node runs.
+
 Examples:
-  diskeyval ctl --data /var/lib/n1 status
-  diskeyval ctl --data /var/lib/n1 add n4=10.0.0.4:8050
-  diskeyval ctl --data /var/lib/n1 set greeting 'hello, world'
-  diskeyval ctl --data /var/lib/n1 lock reports 60 ./reports.sh
-                                                    runs it once no other process does, for which it waits 60 s at most
-  diskeyval ctl --data /var/lib/n1 quit             once the node has stopped
-  diskeyval ctl --control /run/n1.sock status       a node that was started with --control
+  diskeyval ctl --data data status
+  diskeyval ctl --data data set 'a key' 'a value'
+  diskeyval ctl --data data get -- --key                     a key that looks like an option
+  diskeyval ctl --data data lock reports 60 ./reports.sh     waits up to 60 s, runs it with the lock
 
 Exit codes:
   0  success
   1  no node answers, or it refused the command, which has no effect
-{EXIT_CODES}", list())
+{EXIT_CODES}", list_commands(false))
 )]
 pub(crate) struct CtlArgs {
     /// The directory of the node
-    #[arg(long, value_name = "DIR", required_unless_present = "control", conflicts_with = "control")]
+    #[arg(long, value_name = "DIR", conflicts_with = "control")]
     pub(crate) data: Option<PathBuf>,
 
     /// The path of the control socket, for a node that was started with --control
     #[arg(long, value_name = "PATH")]
     pub(crate) control: Option<PathBuf>,
 
-    /// Give up after so many milliseconds without a sign of life from the node. A command that the node works on may take longer
-    #[arg(long, value_name = "MS", default_value_t = 5000, value_parser = clap::value_parser!(u64).range(10..))]
-    pub(crate) timeout_ms: u64,
+    /// Give up after so long without a sign of life from the node. A command that the node works on may take longer
+    #[arg(long, value_name = "TIME", default_value = "5s", value_parser = patience)]
+    pub(crate) timeout_ms: Duration,
 
-    /// The command for the node
+    /// The command. Without one, there is a prompt, or each line of stdin is one
     #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
     pub(crate) command: Vec<OsString>,
 }

@@ -1,4 +1,4 @@
-//! Options from variables of the environment: `DISKEYVAL_DATA` for `--data`.
+//! Variables for the flags that configure no node, such as `DISKEYVAL_DATA` for `ctl --data`. `config.rs` reads those that do.
 //!
 //! Only names of options are read. No option has the name of a variable that Kubernetes makes of a service, or that `lock` sets.
 
@@ -6,8 +6,7 @@ use std::ffi::OsString;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-
-use crate::exit::Failure;
+use diskeyval_host::options::{NodeOption, values, variables};
 
 /// The subcommands whose options describe a node or the way to it. `demo --data` must not get the directory of a real node.
 const SUBCOMMANDS: [&str; 5] = ["node", "ctl", "client", "restore", "recover"];
@@ -33,23 +32,26 @@ pub(super) fn add(
     command: &Command,
     mut words: Vec<OsString>,
     variable: impl Fn(&str) -> Option<OsString>,
-) -> Result<(Vec<OsString>, Used), Failure> {
+) -> (Vec<OsString>, Used) {
     let mut used = Used(Vec::new());
     let mut command = command.clone().ignore_errors(true);
     command.build();
     let matches = command.clone().try_get_matches_from(&words).unwrap_or_default();
-    let Some((name, given)) = matches.subcommand() else { return Ok((words, used)) };
+    let Some((name, given)) = matches.subcommand() else { return (words, used) };
     let (Some(subcommand), Some(place)) =
         (command.find_subcommand(name), words.iter().position(|word| word == name))
     else {
-        return Ok((words, used));
+        return (words, used);
     };
     let mut added: Vec<OsString> = Vec::new();
     for arg in subcommand.get_arguments().filter(|arg| arg.is_global_set() || SUBCOMMANDS.contains(&name)) {
         let Some(long) = arg.get_long().filter(|long| !NEVER.contains(long) && *long != "help") else {
             continue;
         };
-        let variable_name = format!("DISKEYVAL_{}", long.to_uppercase().replace('-', "_"));
+        if name == "node" && NodeOption::all().any(|option| option.name() == long) {
+            continue;
+        }
+        let variable_name = variables::name_of(long);
         let Some(value) =
             variable(&variable_name).filter(|value| !value.as_encoded_bytes().trim_ascii().is_empty())
         else {
@@ -58,21 +60,13 @@ pub(super) fn add(
         // The environment of a node has both, and its control socket is then not in its directory.
         let is_replaced = (name, long) == ("ctl", "data")
             && variable("DISKEYVAL_CONTROL").is_some_and(|path| !path.is_empty());
-        let options = options(arg, long, value);
-        // `DISKEYVAL_JOIN=true` stands for `--no-founding`, which `--discover` does not exclude.
-        let is_no_founding = options.as_ref().is_ok_and(|words| *words == ["--no-founding"]);
-        let meant =
-            subcommand.get_arguments().find(|other| is_no_founding && other.get_id() == "no_founding");
-        if !is_replaced && !is_overridden(subcommand, given, meant.unwrap_or(arg)) {
-            let options = options.map_err(|why| Failure::input(format!("{variable_name} {why}")))?;
-            if !(is_no_founding && added.contains(&options[0])) {
-                added.extend(options);
-            }
+        if !is_replaced && !is_overridden(subcommand, given, arg) {
+            added.extend(options(arg, long, value));
             used.0.push((format!("--{long}"), variable_name));
         }
     }
     words.splice(place + 1..=place, added);
-    Ok((words, used))
+    (words, used)
 }
 
 /// Returns `true` if the command line has this option, or one that excludes it.
@@ -91,25 +85,13 @@ fn is_overridden(subcommand: &Command, given: &ArgMatches, arg: &Arg) -> bool {
 }
 
 /// Returns the words that give an option this value.
-fn options(arg: &Arg, long: &str, value: OsString) -> Result<Vec<OsString>, &'static str> {
+fn options(arg: &Arg, long: &str, value: OsString) -> Vec<OsString> {
     let option = |value: OsString| [format!("--{long}=").into(), value].into_iter().collect::<OsString>();
-    let Some(text) = value.to_str().map(str::trim) else { return Ok(vec![option(value)]) };
-    let switch = |long: &str| match text.to_ascii_lowercase().as_str() {
-        "true" | "1" | "yes" => Some(vec![format!("--{long}").into()]),
-        "false" | "0" | "no" => Some(Vec::new()),
-        _ => None,
-    };
-    // As `Config::from_env` has it.
-    if let Some(words) = switch("no-founding").filter(|_| long == "join") {
-        return Ok(words);
+    match (value.to_str(), arg.get_action()) {
+        (Some(list), ArgAction::Append) => values::items(list).map(|item| option(item.into())).collect(),
+        (Some(text), _) => vec![option(text.trim().into())],
+        (None, _) => vec![option(value)],
     }
-    Ok(match arg.get_action() {
-        ArgAction::SetTrue => switch(long).ok_or("is `true` or `false`")?,
-        ArgAction::Append => {
-            text.split([',', ' ']).filter(|item| !item.is_empty()).map(|item| option(item.into())).collect()
-        }
-        _ => vec![option(text.into())],
-    })
 }
 
 #[cfg(test)]
@@ -124,10 +106,7 @@ mod tests {
             variables.split(';').find_map(|one| Some(one.strip_prefix(name)?.strip_prefix('=')?.into()))
         };
         let words = format!("diskeyval {line}").split(' ').map(OsString::from).collect();
-        match add(&Args::command(), words, variable) {
-            Ok((words, _)) => words[1..].join(" ".as_ref()).to_string_lossy().into_owned(),
-            Err(failure) => format!("{failure:?}"),
-        }
+        add(&Args::command(), words, variable).0[1..].join(" ".as_ref()).to_string_lossy().into_owned()
     }
 
     #[test]
@@ -140,32 +119,25 @@ mod tests {
             ("DISKEYVAL_DATA=d;DISKEYVAL_CONTROL=c", "ctl status", "ctl --control=c status"),
             ("DISKEYVAL_DATA=d;DISKEYVAL_LOG=off", "demo", "demo --log=off"),
             ("DISKEYVAL_DATA= ;DISKEYVAL_LOG=off", "--log info node", "--log info node"),
-            (
-                "DISKEYVAL_PEER=a=h:1, b=h:2;DISKEYVAL_REDIS_TLS=1",
-                "node",
-                "node --peer=a=h:1 --peer=b=h:2 --redis-tls",
-            ),
-            ("DISKEYVAL_PEER=a=h:1", "node --join b=h:2", "node --join b=h:2"),
+            ("DISKEYVAL_CONNECT=h:1,\n h:2", "client", "client --connect=h:1 --connect=h:2"),
             ("DISKEYVAL_CERTS=c", "client --cert a", "client --cert a"),
-            ("DISKEYVAL_JOIN=true", "node", "node --no-founding"),
-            ("DISKEYVAL_JOIN=false", "node", "node"),
-            ("DISKEYVAL_JOIN=true", "node --discover a:1", "node --no-founding --discover a:1"),
-            ("DISKEYVAL_ZONE=a;DISKEYVAL_TEMPORARY=true", "node", "node --zone=a --temporary"),
             ("DISKEYVAL_ACCEPT_DATA_LOSS=true", "recover", "recover"),
         ] {
             assert_eq!(with(variables, line), expected, "{variables}");
         }
-        assert!(with("DISKEYVAL_REDIS_TLS=on!", "node").contains("DISKEYVAL_REDIS_TLS is `true` or `false`"));
     }
 
     #[test]
-    fn no_option_has_the_name_of_a_variable_that_others_set() {
-        let command = Args::command();
+    fn each_variable_is_known_to_nodes_and_set_by_nobody_else() {
+        let mut command = Args::command();
+        command.build();
         let options = SUBCOMMANDS
             .iter()
             .filter_map(|name| command.find_subcommand(name))
             .flat_map(Command::get_arguments);
-        for long in options.filter_map(Arg::get_long) {
+        for long in options.filter_map(Arg::get_long).filter(|long| !NEVER.contains(long) && *long != "help")
+        {
+            assert_eq!(variables::Variables::of([(variables::name_of(long), "1")]).warnings(), [""; 0]);
             assert!(!long.split('-').any(|word| ["port", "service", "lock"].contains(&word)), "--{long}");
         }
     }

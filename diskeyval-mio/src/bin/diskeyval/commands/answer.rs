@@ -2,19 +2,23 @@
 
 use std::io::{self, Write};
 
+use super::print_data;
+use crate::exit::Failure;
+
 /// A longer answer is printed as it arrives, without a table.
 const LONGEST_KEPT: usize = 4 << 20;
 
 pub(crate) struct Answer {
     /// All of the answer, or its beginning if it is printed.
     pub(crate) kept: Vec<u8>,
-    pub(super) is_printed: bool,
+    /// The result of printing, once that has begun. The rest is taken even after an error, since the next answer follows it.
+    pub(super) printed: Option<Result<(), Failure>>,
     longest: usize,
 }
 
 impl Answer {
     pub(super) fn whole() -> Answer {
-        Answer { kept: Vec::new(), is_printed: false, longest: usize::MAX }
+        Answer { kept: Vec::new(), printed: None, longest: usize::MAX }
     }
 
     pub(super) fn printed_if_long() -> Answer {
@@ -24,15 +28,13 @@ impl Answer {
 
 impl Write for Answer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.is_printed {
-            super::print(bytes);
-        } else {
-            self.kept.extend_from_slice(bytes);
-            self.is_printed = self.kept.len() > self.longest;
-            if self.is_printed {
-                super::print(&self.kept);
+        self.printed = match self.printed.take() {
+            Some(so_far) => Some(so_far.and_then(|()| print_data(bytes))),
+            None => {
+                self.kept.extend_from_slice(bytes);
+                (self.kept.len() > self.longest).then(|| print_data(&self.kept))
             }
-        }
+        };
         Ok(bytes.len())
     }
 

@@ -4,18 +4,18 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 
-use diskeyval_host::command::{CallerCommand, Piece, text};
+use diskeyval_host::command::{Call, CallerCommand, Piece, Stream, text};
 use diskeyval_host::{io_error_text, save_chunks};
 use diskeyval_mio::{BackupError, Bytes};
 
 use super::import::{self, Pair};
-use super::{Source, Target, outcome, print};
+use super::{Source, Target, outcome, print, print_data};
 use crate::exit::Failure;
 use crate::paths;
 use crate::progress::{Counter, Progress};
 
 /// No node takes a larger value, whatever its limits are.
-const LARGEST_VALUE: u64 = 16 << 20;
+pub(super) const LARGEST_VALUE: u64 = 16 << 20;
 
 pub(super) fn run(target: &mut impl Target, command: &CallerCommand, source: Source) -> Result<(), Failure> {
     let answer = match command {
@@ -27,30 +27,26 @@ pub(super) fn run(target: &mut impl Target, command: &CallerCommand, source: Sou
         }
         CallerCommand::GetRaw { key } => return get_raw(target, key),
         CallerCommand::SetFile { key, file } => {
-            let value = read_value(open(file, source)?, file)?;
+            let value = read_value(open(file, source)?.into_reader(), file)?;
             import::write(target, &[Pair { key: key.clone(), value, seconds: None }])?
-                .map_or_else(|answer| answer, |revision| format!("ok {revision}\n").into_bytes())
+                .map_or_else(|answer| answer, |revision| format!("ok {revision}"))
         }
-        CallerCommand::Import { file } => import::run(target, open(file, source)?, file)?,
+        CallerCommand::Import { file, is_literal } => import::run(target, file, *is_literal, source)?,
     };
-    print(&answer);
-    outcome(&answer)
+    let answer = (answer + "\n").into_bytes();
+    let printed = print_data(&answer);
+    outcome(&answer).and(printed.map_err(Failure::after_an_effect))
 }
 
 /// Prints a value and nothing else. Every other answer goes to stderr.
 fn get_raw(target: &mut impl Target, key: &[u8]) -> Result<(), Failure> {
-    let answer = target.request(format!("quoted get {}", quoted(key)).as_bytes())?;
+    let answer = target.request(&Call::of("get", &[key])?)?;
     let escaped =
         str::from_utf8(&answer).ok().and_then(|line| line.strip_prefix("value ")?.strip_suffix('\n'));
     let Some(value) = escaped.and_then(text::unescape) else { return on_stderr(&answer) };
     let mut out = io::stdout();
     let end: &[u8] = if out.is_terminal() && !value.ends_with(b"\n") { b"\n" } else { b"" };
     out.write_all(&[&value, end].concat()).and_then(|()| out.flush()).map_err(|error| unwritable("-", &error))
-}
-
-/// Returns a key as a JSON string, as commands take it.
-pub(crate) fn quoted(key: &[u8]) -> String {
-    serde_json::Value::from(text::name(key)).to_string()
 }
 
 /// Reports an answer that must not be taken for data.
@@ -60,14 +56,29 @@ fn on_stderr(answer: &[u8]) -> Result<(), Failure> {
     outcome(answer)
 }
 
-fn open(file: &str, source: Source) -> Result<Box<dyn Read>, Failure> {
-    match (file, source) {
-        ("-", Source::Stdin) => {
-            Err(Failure::input("the commands come from stdin, so `-` cannot: name a file"))
+/// What a command reads.
+pub(super) enum Input {
+    /// A regular file, which can be read twice.
+    File(File),
+    Stream(Box<dyn Read>),
+}
+
+impl Input {
+    pub(super) fn into_reader(self) -> Box<dyn Read> {
+        match self {
+            Input::File(file) => Box::new(file),
+            Input::Stream(stream) => stream,
         }
-        ("-", Source::Arguments) => Ok(Box::new(io::stdin())),
+    }
+}
+
+pub(super) fn open(file: &str, source: Source) -> Result<Input, Failure> {
+    match (file, source) {
+        ("-", Source::Arguments) => Ok(Input::Stream(Box::new(io::stdin()))),
+        ("-", _) => Err(Failure::input("the commands come from stdin, so `-` cannot: name a file")),
         _ => match File::open(paths::expand(file.as_ref()).map_err(Failure::input)?) {
-            Ok(opened) => Ok(Box::new(opened)),
+            Ok(opened) if opened.metadata().is_ok_and(|found| found.is_file()) => Ok(Input::File(opened)),
+            Ok(opened) => Ok(Input::Stream(Box::new(opened))),
             Err(error) => Err(unreadable(file, &error)),
         },
     }
@@ -89,9 +100,17 @@ pub(super) fn unreadable(file: &str, error: &io::Error) -> Failure {
     Failure::input(format!("cannot read {file}: {}; check the path", io_error_text(error)))
 }
 
-fn unwritable(file: &str, error: &io::Error) -> Failure {
+pub(super) fn unwritable(file: &str, error: &io::Error) -> Failure {
     let file = if file == "-" { "stdout" } else { file };
     Failure::failed(format!("cannot write to {file}, so the output is incomplete: {}", io_error_text(error)))
+}
+
+pub(super) fn write_part(out: &mut dyn Write, part: &[u8], file: &str, is_text: bool) -> Result<(), Failure> {
+    out.write_all(part).and_then(|()| out.flush()).map_err(|error| match error.kind() {
+        // As `head` does when it has enough.
+        ErrorKind::BrokenPipe if is_text => Failure::of_command(0),
+        _ => unwritable(file, &error),
+    })
 }
 
 /// Where the chunks of an answer go.
@@ -124,12 +143,33 @@ impl Destination {
     }
 }
 
-/// Writes the chunks of an answer to a file, and prints the line after them.
 fn send(target: &mut impl Target, command: &CallerCommand, file: &str) -> Result<(), Failure> {
     let is_text = matches!(command, CallerCommand::Keys { .. } | CallerCommand::Export { .. });
+    let mut first = Some(command);
+    save(
+        || match first.take() {
+            Some(command) => target.begin(command),
+            None => target.next_piece(),
+        },
+        file,
+        is_text,
+    )
+}
+
+/// Writes lines that need no node, as `export` does.
+pub(crate) fn save_stream(mut lines: Stream<'_>, file: &str) -> Result<(), Failure> {
+    save(|| Ok(lines.next_piece()), file, true)
+}
+
+/// Writes the chunks of an answer to a file, and prints the line after them.
+fn save(
+    mut next_piece: impl FnMut() -> Result<Piece, Failure>,
+    file: &str,
+    is_text: bool,
+) -> Result<(), Failure> {
     let destination = Destination::of(file, is_text)?;
     let is_file = matches!(destination, Destination::NewFile(_));
-    let mut chunks = Chunks { next: Some(Ok(target.begin(command)?)), target, received: Counter::default() };
+    let mut chunks = Chunks { next: Some(Ok(next_piece()?)), next_piece, received: Counter::default() };
     // A reader of text may show it at this terminal.
     let progress = (is_file || !is_text).then(|| Progress::of_bytes("received", &chunks.received, None));
     let written = match destination {
@@ -138,13 +178,9 @@ fn send(target: &mut impl Target, command: &CallerCommand, file: &str) -> Result
             Ok(())
         }
         Destination::NewFile(path) => save_chunks(&mut chunks, path),
-        Destination::Stream(mut out) => chunks.try_for_each(|chunk| {
-            out.write_all(&chunk?).and_then(|()| out.flush()).map_err(|error| match error.kind() {
-                // As `head` does when it has enough.
-                ErrorKind::BrokenPipe if is_text => Failure::of_command(0),
-                _ => unwritable(file, &error),
-            })
-        }),
+        Destination::Stream(mut out) => {
+            chunks.try_for_each(|chunk| write_part(&mut out, &chunk?, file, is_text))
+        }
     };
     drop(progress);
     // What comes next is the answer to the next command.
@@ -161,21 +197,21 @@ fn send(target: &mut impl Target, command: &CallerCommand, file: &str) -> Result
 }
 
 /// The chunks of an answer. They end with an error unless they are complete.
-struct Chunks<'t, T> {
-    target: &'t mut T,
+struct Chunks<F> {
+    next_piece: F,
     /// `None` after an error.
     next: Option<Result<Piece, Failure>>,
     received: Counter,
 }
 
-impl<T: Target> Iterator for Chunks<'_, T> {
+impl<F: FnMut() -> Result<Piece, Failure>> Iterator for Chunks<F> {
     type Item = Result<Bytes, Failure>;
 
     fn next(&mut self) -> Option<Result<Bytes, Failure>> {
         match self.next.take()? {
             Ok(Piece::Chunk(bytes)) => {
                 self.received.add(bytes.len());
-                self.next = Some(self.target.next_piece());
+                self.next = Some((self.next_piece)());
                 Some(Ok(bytes))
             }
             Ok(Piece::Answer(line)) => {

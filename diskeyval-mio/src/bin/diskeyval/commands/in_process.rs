@@ -1,9 +1,9 @@
 //! A node or client of this process as the target of commands.
 
-use diskeyval_host::command::line::Line;
-use diskeyval_host::command::{CallerCommand, Operate, Piece, Reply, Stream, respond};
+use diskeyval_host::command::request::Request;
+use diskeyval_host::command::{Call, CallerCommand, Operate, Piece, Stream};
 
-use super::{Answer, LONGEST, Target};
+use super::{Answer, Target};
 use crate::exit::Failure;
 use crate::log;
 
@@ -20,13 +20,16 @@ impl<'n, N> InProcess<'n, N> {
 }
 
 impl<N: Operate> Target for InProcess<'_, N> {
-    fn request_into(&mut self, command: &[u8], answer: &mut Answer) -> Result<(), Failure> {
-        let response = match respond(self.node, &Line::Whole(command.into()), LONGEST, &|| true) {
-            Ok(response) => response,
-            Err(Reply::Answer(mistake)) => mistake.into(),
-            Err(Reply::None | Reply::Quit | Reply::End) => return Ok(()),
-        };
-        response.write_to(answer).map_err(Failure::failed)
+    fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
+        match call.request() {
+            // The owner of the node or client ends it.
+            Some(Request::Quit) => Ok(()),
+            _ => call.answer(self.node).write_to(answer).map_err(Failure::failed),
+        }
+    }
+
+    fn is_client(&self) -> bool {
+        self.node.is_client()
     }
 
     fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {

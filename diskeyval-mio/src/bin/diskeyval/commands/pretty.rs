@@ -1,37 +1,25 @@
 //! Answers for people. They are made of the JSON that a pipe gets, so those of older nodes lack only some columns.
 
-use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Command, text};
+use diskeyval_host::command::{Call, text};
 use serde_json::Value;
 
-use crate::table::{age, count, size, table};
+use crate::table::{age, count, shown, size, table};
 
 /// Returns `None` if the answer is best shown as it is.
-pub(super) fn render(command: &[u8], answer: &[u8]) -> Option<String> {
-    let command = Command::parse(command).ok()??;
-    if command == Command::Request(Request::Help) {
-        return Some(format!(
-            "{}  What fails answers `refused: WHY` (certainly no effect), or `unknown: WHY` (perhaps, or later).\n",
-            super::list()
-        ));
-    }
+pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
     let json: Value = serde_json::from_slice(answer).ok()?;
     let fields = || json.as_object().into_iter().flatten().map(|(name, value)| [name.clone(), cell(value)]);
     let or =
         |is_empty: bool, instead: &str, table: String| if is_empty { format!("{instead}\n") } else { table };
     let is_empty = items(&json).is_empty();
-    Some(match command {
-        Command::Request(Request::Status) => status(&json),
-        Command::Request(Request::Members) => {
-            or(is_empty, "no member is known", members(&json, &Value::Null))
-        }
-        Command::Request(Request::Scan { .. }) => scan(&json),
-        Command::Request(Request::State) => {
-            or(fields().count() == 0, "no keys", table(["KEY", "VALUE"], fields()))
-        }
-        Command::Request(Request::Metrics) => table(["METRIC", "COUNT"], fields()),
-        Command::Locks => or(is_empty, "no lock is held", locks(&json)),
-        Command::Slow => {
+    Some(match call.given.row.name() {
+        "status" => status(&json),
+        "members" => or(is_empty, "no member is known", members(&json, &Value::Null)),
+        "scan" | "range" => scan(&json),
+        "state" => or(fields().count() == 0, "no keys", table(["KEY", "VALUE"], fields())),
+        "metrics" => table(["METRIC", "COUNT"], fields()),
+        "locks" => or(is_empty, "no lock is held", locks(&json)),
+        "slow" => {
             let row = |one: &Value| {
                 let took = format!("{:.1} ms", one["micros"].as_f64().unwrap_or_default() / 1000.0);
                 [cell(&one["kind"]), took, age(number(&one["secondsAgo"])), cell(&one["key"])]
@@ -42,12 +30,83 @@ pub(super) fn render(command: &[u8], answer: &[u8]) -> Option<String> {
                 table(["KIND", "TOOK", "AGE", "KEY"], items(&json).iter().map(row)),
             )
         }
-        Command::Largest => {
+        "largest" => {
             let row = |one: &Value| [size(number(&one["bytes"])), cell(&one["key"])];
             or(is_empty, "no keys", table(["SIZE", "KEY"], items(&json).iter().map(row)))
         }
+        "usage" => or(json["keys"] == 0, "no keys", usage(&json)),
+        "clients" => or(is_empty, "nobody has written through this node since its start", clients(&json)),
+        "history" => history(&json),
+        "undo" => undo(&json),
         _ => return None,
     })
+}
+
+fn usage(usage: &Value) -> String {
+    let (segments, all) = (items(&usage["segments"]), number(&usage["bytes"]));
+    let row = |prefix: String, [keys, bytes]: [u64; 2]| {
+        [prefix, keys.to_string(), size(bytes), format!("{} %", bytes * 100 / all.max(1))]
+    };
+    let rows = segments
+        .iter()
+        .map(|one| row(cell(&one["prefix"]), ["keys", "bytes"].map(|name| number(&one[name]))));
+    let rest = ["keys", "bytes"]
+        .map(|name| number(&usage[name]).saturating_sub(segments.iter().map(|one| number(&one[name])).sum()));
+    table(
+        ["PREFIX", "KEYS", "SIZE", "SHARE"],
+        rows.chain((rest[0] > 0).then(|| row("(others)".into(), rest))),
+    )
+}
+
+fn clients(callers: &Value) -> String {
+    let row = |one: &Value| {
+        let [kind, name, writes, refusals, key] =
+            ["kind", "name", "writes", "refusals", "lastKey"].map(|name| cell(&one[name]));
+        [kind, name, writes, size(number(&one["bytes"])), refusals, key]
+    };
+    table(["KIND", "CALLER", "WRITES", "SIZE", "REFUSED", "LAST KEY"], items(callers).iter().map(row))
+}
+
+fn history(history: &Value) -> String {
+    let values = items(&history["values"]);
+    let row = |one: &Value| {
+        [
+            cell(&one["revision"]),
+            one["ageSeconds"].as_u64().map_or("?".into(), age),
+            cell(&one["event"]),
+            cell(&one["value"]),
+        ]
+    };
+    let rows = if values.is_empty() {
+        "no value\n".into()
+    } else {
+        table(["REVISION", "AGE", "EVENT", "VALUE"], values.iter().map(row))
+    };
+    format!("{rows}The history of this node reaches back to revision {}.\n", history["reachesBackTo"])
+}
+
+fn undo(undone: &Value) -> String {
+    let would = if undone["dryRun"] == true { "would be " } else { "" };
+    let kinds = [
+        ("restored", "restored, without a TTL", 3),
+        ("restoredWithTtl", "restored, with what is left of the TTL", 3),
+        ("deleted", "deleted, being newer", 3),
+        ("writtenSince", "left alone, being written since", 100),
+        ("expired", "left out, since the TTL is over", 3),
+        ("leased", "left alone, being a lock or part of a lease", 3),
+    ];
+    let lines =
+        kinds.into_iter().filter(|(name, ..)| !items(&undone[name]).is_empty()).map(|(name, what, most)| {
+            let keys = items(&undone[name]);
+            let more = (keys.len() > most).then(|| format!("and {} more", keys.len() - most));
+            let listed: Vec<String> = keys.iter().take(most).map(cell).chain(more).collect();
+            format!(
+                "{} {would}{what}: {}\n",
+                count(keys.len() as u64, "key", "keys"),
+                shown(&listed.join(", "))
+            )
+        });
+    Some(lines.collect::<String>()).filter(|lines| !lines.is_empty()).unwrap_or("nothing to undo\n".into())
 }
 
 fn status(status: &Value) -> String {
@@ -100,6 +159,8 @@ fn members(members: &Value, status: &Value) -> String {
         let version = member.get("version").map_or("?".to_owned(), cell);
         [
             cell(&member["nodeId"]),
+            cell(&member["hostName"]),
+            cell(&member["zone"]),
             role.to_owned(),
             version,
             lag,
@@ -107,7 +168,10 @@ fn members(members: &Value, status: &Value) -> String {
             trouble(member, status),
         ]
     };
-    table(["NODE", "ROLE", "VERSION", "LAG", "ADDRESS", "TROUBLE"], items(members).iter().map(row))
+    table(
+        ["NODE", "HOST", "ZONE", "ROLE", "VERSION", "LAG", "ADDRESS", "TROUBLE"],
+        items(members).iter().map(row),
+    )
 }
 
 fn trouble(member: &Value, status: &Value) -> String {
@@ -177,6 +241,10 @@ fn cell(value: &Value) -> String {
 mod tests {
     use super::*;
 
+    fn status_call() -> Call {
+        Call::of("status", &[]).expect("a command")
+    }
+
     #[test]
     fn the_status_of_an_older_node_is_a_table_too() {
         let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,"explanation":"a leader","members":[
@@ -187,8 +255,8 @@ mod tests {
             n1    leader   ?        0    a:1      none\n\
             n2    learner  ?        5    b:1      not connected; no answer\n\n\
             As n1 sees it: 1 key, revision 9.\n";
-        assert_eq!(render(b"status", answer).as_deref(), Some(expected));
-        assert_eq!(render(b"status", b"refused: the node stops\n"), None);
+        assert_eq!(render(&status_call(), answer).as_deref(), Some(expected));
+        assert_eq!(render(&status_call(), b"refused: the node stops\n"), None);
     }
 
     #[test]
@@ -204,6 +272,6 @@ mod tests {
             n2    voter     ?        ?    b:1      none\n\
             n9    observer  ?        ?    c:1      none\n\n\
             As n9 sees it: 1 key, revision 9.\n";
-        assert_eq!(render(b"status", answer).as_deref(), Some(expected));
+        assert_eq!(render(&status_call(), answer).as_deref(), Some(expected));
     }
 }

@@ -1,14 +1,12 @@
 //! Answers that come in chunks through the connection, each chunk after a line with its length.
 
-use std::fs;
-use std::io::{self, ErrorKind, Read};
-use std::os::unix::fs::PermissionsExt;
+use std::io::{self, Read};
 use std::path::Path;
 
-use diskeyval_host::command::{CallerCommand, Piece};
+use diskeyval_host::command::{Call, CallerCommand, Piece};
 
 use super::Connection;
-use crate::commands::{Target, quoted};
+use crate::commands::Target;
 use crate::exit::Failure;
 use crate::paths;
 
@@ -18,13 +16,18 @@ pub(super) const IS_OLDER: &[u8] = br#"error: "attached" is no command"#;
 impl Connection<'_> {
     /// Sends a command, and returns the first piece of its answer.
     pub(super) fn attach(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {
-        let (name, argument) = match command {
-            CallerCommand::Keys { prefix } => ("keys", quoted(prefix)),
-            CallerCommand::Export { prefix, .. } => ("export", quoted(prefix)),
-            CallerCommand::Backup { file } => ("backup", file.clone()),
-            _ => ("record", String::new()),
-        };
-        let first = self.exchange(format!("attached {name} {argument}").as_bytes());
+        let call = match command {
+            CallerCommand::Keys { prefix } => Call::of("keys", &[prefix]),
+            CallerCommand::Export { prefix, is_local, .. } => {
+                Call::of(if *is_local { "export --local" } else { "export" }, &[prefix])
+            }
+            CallerCommand::Backup { file } => Call::of("backup", &[file.as_bytes()]),
+            _ => Call::of("record", &[b"-"]),
+        }?;
+        let name = call.given.row.name();
+        // Older nodes know `record` only without a file.
+        let line = if name == "record" { name.into() } else { call.line() };
+        let first = self.exchange(&[b"attached ", &line[..]].concat());
         let unknown = format!(r#"error: "{name}" is no command"#);
         let is_older = first
             .as_ref()
@@ -64,14 +67,13 @@ impl Connection<'_> {
         }
         let path = std::path::absolute(file).map_err(Failure::failed)?;
         let shown = path.display().to_string();
-        if shown.contains('\n') {
-            return Err(Failure::input("a node of an older version takes no file name with a line break"));
-        }
-        let answer = self.request(format!("backup {shown}").as_bytes())?;
+        let answer = self.request(&Call::of("backup", &[shown.as_bytes()])?)?;
+        #[cfg(unix)]
         if answer.starts_with(b"ok ") {
             // The file belongs to the user of the node.
-            let secured = fs::set_permissions(&path, fs::Permissions::from_mode(0o600));
-            if secured.is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+            let secured =
+                std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o600));
+            if secured.is_err_and(|error| error.kind() == io::ErrorKind::NotFound) {
                 return Err(Failure::failed(format!(
                     "the node has written {shown} where this command does not see it, as in a container or in a service with PrivateTmp: update the node, or name a directory that both see"
                 )));

@@ -16,7 +16,6 @@ use diskeyval_host::command::{COMMAND_GRACE, lock_lost_reply};
 use super::Connection;
 use super::attached::IS_OLDER;
 use super::liveness::{ask_once, is_timeout};
-use crate::commands::Target;
 use crate::exit::Failure;
 use crate::locked::{Job, Tenure, Validity};
 
@@ -38,7 +37,10 @@ const PROBE_EVERY: Duration = Duration::from_millis(250);
 impl Connection<'_> {
     /// Runs a command while the node holds a lock for it.
     pub(super) fn with_lock(mut self, job: &Job<'_>) -> Result<(), Failure> {
-        let mut ask = |how: &[u8]| self.request(&[how, &job.line].concat()).map_err(Failure::without_lock);
+        let mut ask = |how: &[u8]| {
+            self.exchange(&[how, &job.line].concat())
+                .map_err(|error| Failure::failed(self.lose(&error)).without_lock())
+        };
         let mut answer = ask(b"attached timed ")?;
         let is_untimed = answer.starts_with(IS_UNTIMED);
         if is_untimed {
@@ -48,7 +50,7 @@ impl Connection<'_> {
         let text = text.trim_end();
         match text.strip_prefix("ok ").map(str::parse) {
             Some(Ok(token)) => {
-                let signs_of_life = is_untimed.then(|| probe(self.socket.to_owned())).transpose()?;
+                let signs_of_life = is_untimed.then(|| probe(self.socket.clone())).transpose()?;
                 self.answers.get_mut().leave_timeouts_to_caller();
                 let lock = OfNode {
                     node: self,
@@ -98,7 +100,7 @@ impl OfNode<'_> {
     fn receive(&mut self, until: Instant) -> Received {
         // A socket takes no timeout of zero.
         let span = self.clock.until(until).max(Duration::from_millis(1));
-        let timed = self.node.stream.set_read_timeout(Some(span));
+        let timed = self.node.stream().set_read_timeout(Some(span));
         match timed.and_then(|()| self.node.answers.read_until(b'\n', &mut self.line)) {
             Ok(_) if self.line.ends_with(b"\n") => Received::Line(
                 String::from_utf8_lossy(mem::take(&mut self.line).trim_ascii_end()).into_owned(),
@@ -110,7 +112,7 @@ impl OfNode<'_> {
 
     fn send(&mut self, line: &[u8]) {
         // The next read reports that the node has ended.
-        let _ = self.node.stream.write_all(line);
+        let _ = self.node.stream().write_all(line);
     }
 
     /// Returns until when to wait for the answer to a question. Mostly there is no need to. But if this process was stopped, the

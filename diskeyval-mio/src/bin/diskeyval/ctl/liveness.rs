@@ -1,19 +1,18 @@
 //! Tells a node that works on a slow command from one that is frozen: only the first answers `status` on another connection.
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
-use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::Duration;
 
-use diskeyval_host::connect;
+use diskeyval_host::{ControlStream, connect};
 
 /// The patience is divided into so many reads. Counting them ignores a time in which this process was stopped.
 const STEPS: u32 = 10;
 
 /// Connects to a node. That blocks once many callers wait for a frozen one.
-pub(super) fn connect_within(socket: &Path, patience: Duration) -> io::Result<UnixStream> {
+pub(super) fn connect_within(socket: &Path, patience: Duration) -> io::Result<ControlStream> {
     let ((sender, connected), socket) = (mpsc::channel(), socket.to_owned());
     let connecting =
         thread::Builder::new().name("connect".to_owned()).spawn(move || sender.send(connect(&socket)))?;
@@ -39,31 +38,36 @@ pub(super) fn is_timeout(error: &io::Error) -> bool {
 }
 
 /// What a node sends. A read fails with [`ErrorKind::TimedOut`] if the node shows no sign of life for too long.
-pub(super) struct Answers<'a> {
-    stream: &'a UnixStream,
-    socket: &'a Path,
+pub(super) struct Answers {
+    pub(super) stream: ControlStream,
+    socket: PathBuf,
+    /// For so long the next answer is meant to wait.
+    pub(super) expected_silence: Duration,
     /// `None` if the caller sets the timeouts of the stream.
     patience: Option<Duration>,
 }
 
-impl<'a> Answers<'a> {
-    pub(super) fn new(stream: &'a UnixStream, socket: &'a Path, patience: Duration) -> Answers<'a> {
-        Answers { stream, socket, patience: Some(patience) }
+impl Answers {
+    pub(super) fn new(stream: ControlStream, socket: PathBuf, patience: Duration) -> Answers {
+        Answers { stream, socket, expected_silence: Duration::ZERO, patience: Some(patience) }
     }
 
     /// From now on, reads are those of the stream.
+    #[cfg(unix)]
     pub(super) fn leave_timeouts_to_caller(&mut self) {
         self.patience = None;
     }
 }
 
-impl Read for Answers<'_> {
+impl Read for Answers {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let Some(patience) = self.patience else { return self.stream.read(into) };
-        // Some systems refuse this once the node has closed the connection. The read does not wait then.
-        let _ = self.stream.set_read_timeout(Some(patience / STEPS));
         let (mut silent, mut probe) = (0, None::<Receiver<()>>);
         while silent < STEPS {
+            // Some systems refuse this once the node has closed the connection. The read does not wait then.
+            let _ = self
+                .stream
+                .set_read_timeout(Some(patience / STEPS + std::mem::take(&mut self.expected_silence)));
             match self.stream.read(into) {
                 Err(error) if is_timeout(&error) => silent += 1,
                 read => return read,
@@ -71,7 +75,7 @@ impl Read for Answers<'_> {
             match &probe {
                 Some(answered) if answered.try_recv().is_ok() => (silent, probe) = (0, None),
                 Some(_) => {}
-                None => probe = Some(start_probe(self.socket.to_owned())?),
+                None => probe = Some(start_probe(self.socket.clone())?),
             }
         }
         Err(ErrorKind::TimedOut.into())

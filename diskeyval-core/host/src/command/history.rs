@@ -1,0 +1,88 @@
+//! Reads the past from the history of watches, for `history` and `undo`.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use diskeyval_proto::internal::{Age, PositionExt, StatusExt};
+use diskeyval_proto::{Cause, Error, KeyRange, Position, Read, Update, View, Watched};
+use serde::Serialize;
+
+use super::answer::json;
+use super::response::write_list;
+use super::{Arguments, Awaited, Operate, Response, text};
+
+/// How many values `history` shows by default.
+const SHOWN: usize = 100;
+
+/// Passes on each update of a range after a revision, up to a view. Returns `false` if the history lacks some of them.
+pub(super) fn replay(
+    node: &dyn Operate,
+    range: &KeyRange,
+    mut after: u64,
+    until: &View,
+    mut each: impl FnMut(Update),
+) -> Result<bool, Error> {
+    while after < until.revision() {
+        match node.watched(range.clone(), Position::new(until.position().cluster(), after), Duration::ZERO)? {
+            Watched::Updates { updates, position } if position.revision() > after => {
+                updates.into_iter().filter(|update| update.revision <= until.revision()).for_each(&mut each);
+                after = position.revision();
+            }
+            _ => return Ok(false),
+        }
+    }
+    Ok(true)
+}
+
+pub(super) fn of_key(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Line<'v> {
+        revision: u64,
+        /// `None` for the value with which the history begins.
+        event: Option<&'static str>,
+        value: Option<&'v str>,
+        age_seconds: Option<u64>,
+    }
+
+    let (key, limit) = (given.bytes(0), given.number(1).unwrap_or(SHOWN));
+    let (view, status) = (node.view_with(Read::Linearizable)?, node.status()?);
+    let (mut after, mut latest) = (status.history_after(), VecDeque::new());
+    let mut oldest = view.get(&key).cloned();
+    while !replay(node, &KeyRange::one(key.clone()), after, &view, |update| {
+        latest.push_front(update);
+        latest.truncate(limit);
+    })? {
+        // Writes have pushed the oldest updates out meanwhile.
+        after += (view.revision() - after).div_ceil(16);
+        latest.clear();
+    }
+    latest.back().into_iter().for_each(|first| oldest = first.previous.clone());
+    Ok(Response::lazy(move |f| {
+        let updates =
+            latest.iter().map(|update| (update.revision, Some(event(update.cause)), update.value.as_ref()));
+        let all = updates.chain(oldest.iter().map(|found| (found.revision, None, Some(&found.value))));
+        let lines = all.take(limit).map(|(revision, event, value)| {
+            let age_seconds =
+                if let Age::About(age) = status.age_of(revision) { Some(age.as_secs()) } else { None };
+            json(&Line {
+                revision,
+                event,
+                value: value.map(|value| text::name(value)).as_deref(),
+                age_seconds,
+            })
+        });
+        write!(f, r#"{{"reachesBackTo":{after},"values":"#)?;
+        write_list(f, ["[", "]}"], lines)
+    }))
+}
+
+fn event(cause: Cause) -> &'static str {
+    match cause {
+        Cause::Added => "added",
+        Cause::Expiry => "new TTL",
+        Cause::Deleted => "deleted",
+        Cause::Expired => "expired",
+        _ => "set",
+    }
+}

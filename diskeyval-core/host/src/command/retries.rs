@@ -1,0 +1,122 @@
+//! Lets a command of many writes wait out the refusals that pass by themselves.
+
+use std::thread;
+use std::time::Duration;
+
+use diskeyval_proto::{Batch, BatchResult, Error, Instant, Op};
+
+use super::{Awaited, Operate};
+use crate::Clock;
+
+/// A command gives up after so long without a success.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// The beginnings of answers that mean load, and of those that mean an election. `ctl` and remote clients get refusals only as text.
+const LOAD: [&str; 2] = ["refused: overloaded", "refused: the log holds"];
+const ELECTION: [&str; 4] = [
+    "refused: no quorum",
+    "refused: not admitted",
+    "refused: the cluster has ended this node's session",
+    "unknown: ",
+];
+
+/// Decides whether a step of a long command is repeated. Repeating the step must be harmless.
+#[derive(Debug, Default)]
+pub struct Retries {
+    /// Before that, a cluster without a majority is reported at once.
+    has_succeeded: bool,
+    failing_since: Option<Instant>,
+}
+
+impl Retries {
+    /// Notes a step that has succeeded.
+    pub fn succeeded(&mut self) {
+        *self = Retries { has_succeeded: true, failing_since: None };
+    }
+
+    /// Pauses and returns `true` if a step with this answer shall be repeated.
+    pub fn wait_after(&mut self, answer: &str) -> bool {
+        let now = Clock::new().now();
+        let is_repeated = self.passes(answer) && now.since(*self.failing_since.get_or_insert(now)) < PATIENCE;
+        if is_repeated {
+            thread::sleep(PAUSE);
+        }
+        is_repeated
+    }
+
+    fn passes(&self, answer: &str) -> bool {
+        LOAD.iter()
+            .chain(ELECTION.iter().filter(|_| self.has_succeeded))
+            .any(|start| answer.starts_with(start))
+    }
+}
+
+/// The steps of a long command at a node.
+pub(super) struct Steps<'c> {
+    node: &'c dyn Operate,
+    is_caller_waiting: Awaited<'c>,
+    retries: Retries,
+    /// The most operations of one write.
+    pub(super) limit: usize,
+    /// Whether a write has taken effect, or may have.
+    pub(super) may_have_written: bool,
+}
+
+impl<'c> Steps<'c> {
+    pub(super) fn new(node: &'c dyn Operate, is_caller_waiting: Awaited<'c>) -> Steps<'c> {
+        Steps { node, is_caller_waiting, retries: Retries::default(), limit: 1000, may_have_written: false }
+    }
+
+    pub(super) fn repeat<T>(&mut self, mut step: impl FnMut() -> Result<T, Error>) -> Result<T, Error> {
+        loop {
+            let done = step();
+            self.may_have_written |= matches!(done, Err(Error::Unknown(_)));
+            match done {
+                Err(error) if (self.is_caller_waiting)() && self.retries.wait_after(&error.to_string()) => {}
+                done => return done.inspect(|_| self.retries.succeeded()),
+            }
+        }
+    }
+
+    /// Carries out as many of the first operations as fit into one write, each by itself. There is a result for each of those.
+    pub(super) fn write(&mut self, ops: &[Op]) -> Result<BatchResult, Error> {
+        loop {
+            let (node, first) = (self.node, &ops[..ops.len().min(self.limit)]);
+            match self.repeat(|| node.batch(Batch::from(first.to_vec()).independent())) {
+                // The limits of the node may allow no batch of this size.
+                Err(error @ Error::Refused(_)) if first.len() > 1 && !error.is_retryable() => {
+                    self.limit = first.len() / 2
+                }
+                done => return done.inspect(|_| self.may_have_written = true),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use diskeyval_proto::Refusal;
+
+    use super::*;
+
+    #[test]
+    fn the_texts_are_those_of_the_refusals() {
+        let passes = |refusal: Refusal| {
+            let answer = Error::from(refusal).to_string();
+            [false, true].map(|has_succeeded| Retries { has_succeeded, failing_since: None }.passes(&answer))
+        };
+        assert_eq!(
+            [Refusal::LogFull { limit: 1 }, Refusal::Overloaded { limit: "" }].map(passes),
+            [[true, true]; 2]
+        );
+        let why = String::new;
+        assert_eq!(
+            [Refusal::NoQuorum { why: why() }, Refusal::NotAdmitted { why: why() }, Refusal::SessionEnded]
+                .map(passes),
+            [[false, true]; 3]
+        );
+        assert_eq!([Refusal::DiskFull, Refusal::Stopped].map(passes), [[false, false]; 2]);
+    }
+}

@@ -1,0 +1,256 @@
+//! Copies the strings and hashes of a running Redis, with their TTLs. It only reads there.
+
+use std::env;
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::net::TcpStream;
+use std::time::Duration;
+
+use diskeyval_host::command::from_hex;
+use diskeyval_host::{io_error_text, redis_keys, resolve};
+use diskeyval_mio::{Address, Bytes};
+
+use super::{Item, Pair, Sink};
+use crate::commands::files::LARGEST_VALUE;
+use crate::exit::Failure;
+
+/// The keys of one round trip. Redis buffers their values.
+const PAGE: &[u8] = b"250";
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// What a URL says. It has no `Debug`, and no message quotes it: it may have a password.
+pub(super) struct Server {
+    address: Address,
+    /// The arguments of `AUTH`.
+    login: Vec<Vec<u8>>,
+    /// `None` stands for all.
+    database: Option<u64>,
+}
+
+impl Server {
+    /// Returns `None` if this is the name of a file.
+    pub(super) fn of(name: &str) -> Result<Option<Server>, Failure> {
+        match name.split_once("://") {
+            Some(("redis" | "valkey", rest)) => Server::parse(rest).map(Some).ok_or_else(|| {
+                Failure::input("the form of the URL is redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE]")
+            }),
+            Some(("rediss" | "valkeys", _)) => {
+                Err(Failure::input("`import` does not speak TLS to Redis: use a tunnel, such as stunnel"))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    fn parse(url: &str) -> Option<Server> {
+        let (login, rest) = url.rsplit_once('@').unwrap_or(("", url));
+        let (host, database) = rest.split_once('/').unwrap_or((rest, ""));
+        let (user, password) = match login.split_once(':') {
+            Some((user, password)) => (user, Some(decoded(password)?)),
+            None => (login, env::var_os("REDISCLI_AUTH").map(|password| password.into_encoded_bytes())),
+        };
+        // As for redis-cli, a single word before the `@` is the password if there is no other.
+        let login = [decoded(user)?].into_iter().chain(password).filter(|word| !word.is_empty()).collect();
+        let address = host.parse().or_else(|_| format!("{host}:6379").parse()).ok()?;
+        Some(Server {
+            address,
+            login,
+            database: if database.is_empty() { None } else { Some(database.parse().ok()?) },
+        })
+    }
+
+    pub(super) fn copy(&self, sink: Sink<'_>) -> Result<(), Failure> {
+        let mut redis = Connection::open(&self.address)?;
+        if !self.login.is_empty() {
+            redis.ask(
+                &[&b"AUTH"[..]].into_iter().chain(self.login.iter().map(Vec::as_slice)).collect::<Vec<_>>(),
+            )?;
+        }
+        let info = match redis.ask(&[b"INFO"]) {
+            // A user that may only read keys has to name the database.
+            Err(_) if self.database.is_some() => String::new(),
+            info => String::from_utf8_lossy(&info?.concat()).into_owned(),
+        };
+        if info.contains("cluster_enabled:1") {
+            sink(Item::Warning(
+                "this Redis is one shard of a cluster: import from each of its masters".into(),
+            ))?;
+        }
+        let used =
+            info.lines().filter_map(|line| line.strip_prefix("db")?.split_once(":keys=")?.0.parse().ok());
+        let databases: Vec<u64> = self.database.map_or_else(|| used.collect(), |only| vec![only]);
+        databases.into_iter().try_for_each(|database| redis.copy_database(database, sink))
+    }
+}
+
+/// Replaces each `%NN`.
+fn decoded(text: &str) -> Option<Vec<u8>> {
+    let mut parts = text.as_bytes().split(|byte| *byte == b'%');
+    let first = parts.next()?.to_vec();
+    parts.try_fold(first, |bytes, part| Some([&bytes, &from_hex(part.get(..2)?)?, &part[2..]].concat()))
+}
+
+/// A reply of Redis.
+#[derive(Debug, PartialEq)]
+pub(super) enum Reply {
+    /// All of its strings and numbers, in order. A null has none.
+    Words(Vec<Bytes>),
+    TooLarge,
+    Error(String),
+}
+
+/// Reads one reply of RESP 2, in bounded memory.
+pub(super) fn read_reply(input: &mut impl BufRead) -> io::Result<Reply> {
+    let invalid = || io::Error::new(ErrorKind::InvalidData, "the answer is none of Redis");
+    let (mut words, mut missing, mut bytes) = (Vec::new(), 1_u64, 0_u64);
+    while missing > 0 {
+        missing -= 1;
+        let mut line = Vec::new();
+        if input.take(4096).read_until(b'\n', &mut line)? == 0 {
+            return Err(ErrorKind::UnexpectedEof.into());
+        }
+        let (kind, text) = line.strip_suffix(b"\r\n").and_then(<[u8]>::split_first).ok_or_else(invalid)?;
+        let length = str::from_utf8(text).ok().and_then(|text| text.parse::<u64>().ok());
+        bytes = bytes
+            .saturating_add(line.len() as u64)
+            .saturating_add(length.filter(|_| *kind == b'$').unwrap_or(0));
+        let fits = bytes <= 2 * LARGEST_VALUE;
+        match (kind, length) {
+            (b'-', _) => return Ok(Reply::Error(String::from_utf8_lossy(text).into_owned())),
+            (b'+' | b':', _) => words.extend(fits.then(|| Bytes::copy_from_slice(text))),
+            (b'*' | b'$', None) if text == b"-1" => {}
+            (b'*', Some(length)) => missing = missing.saturating_add(length),
+            (b'$', Some(length)) => {
+                let mut word = Vec::new();
+                let to: &mut dyn Write = if fits { &mut word } else { &mut io::sink() };
+                io::copy(&mut input.take(length), to)?;
+                input.read_exact(&mut [0; 2])?;
+                words.extend(fits.then(|| word.into()));
+            }
+            _ => return Err(invalid()),
+        }
+    }
+    Ok(if bytes <= 2 * LARGEST_VALUE { Reply::Words(words) } else { Reply::TooLarge })
+}
+
+struct Connection<'a> {
+    address: &'a Address,
+    stream: BufReader<TcpStream>,
+    /// The commands that are sent before the next reply is read.
+    queued: Vec<u8>,
+}
+
+fn failure(address: &Address, why: &str) -> Failure {
+    let remedy = if why.starts_with("NOAUTH") || why.starts_with("WRONGPASS") {
+        "; give the password in REDISCLI_AUTH"
+    } else {
+        ""
+    };
+    Failure::failed(format!("cannot copy from Redis at {address}: {}{remedy}", why.trim_end_matches('.')))
+}
+
+impl Connection<'_> {
+    fn open(address: &Address) -> Result<Connection<'_>, Failure> {
+        let open = || {
+            let mut stream = Err(io::Error::from(ErrorKind::NotFound));
+            for one in resolve(address)? {
+                stream = stream.or_else(|_| TcpStream::connect_timeout(&one, TIMEOUT));
+            }
+            let stream = stream?;
+            stream.set_read_timeout(Some(TIMEOUT))?;
+            stream.set_write_timeout(Some(TIMEOUT)).map(|()| stream)
+        };
+        let stream = open().map_err(|error| failure(address, &io_error_text(&error)))?;
+        Ok(Connection { address, stream: BufReader::new(stream), queued: Vec::new() })
+    }
+
+    fn queue(&mut self, words: &[&[u8]]) {
+        self.queued.extend(format!("*{}\r\n", words.len()).bytes());
+        words.iter().for_each(|word| {
+            self.queued.extend([format!("${}\r\n", word.len()).as_bytes(), word, b"\r\n"].concat())
+        });
+    }
+
+    fn reply(&mut self) -> Result<Reply, Failure> {
+        let sent = self.stream.get_mut().write_all(&std::mem::take(&mut self.queued));
+        sent.and_then(|()| read_reply(&mut self.stream))
+            .map_err(|error| failure(self.address, &io_error_text(&error)))
+    }
+
+    fn words(&mut self) -> Result<Vec<Bytes>, Failure> {
+        match self.reply()? {
+            Reply::Words(words) => Ok(words),
+            Reply::TooLarge => Err(failure(self.address, "an answer is too large")),
+            // The arguments of an unknown command may be the password.
+            Reply::Error(why) => {
+                Err(failure(self.address, why.split(", with args").next().unwrap_or_default()))
+            }
+        }
+    }
+
+    fn ask(&mut self, command: &[&[u8]]) -> Result<Vec<Bytes>, Failure> {
+        self.queue(command);
+        self.words()
+    }
+
+    fn copy_database(&mut self, database: u64, sink: Sink<'_>) -> Result<(), Failure> {
+        // A connection begins in the first one, and not every server has `SELECT`.
+        if database > 0 {
+            self.ask(&[b"SELECT", database.to_string().as_bytes()])?;
+        }
+        let mut cursor = Some(Bytes::from("0"));
+        while let Some(at) = cursor {
+            let page = self.ask(&[b"SCAN", &at, b"COUNT", PAGE])?;
+            self.copy_keys(database, page.get(1..).unwrap_or_default(), sink)?;
+            cursor = page.into_iter().next().filter(|next| next != "0");
+        }
+        Ok(())
+    }
+
+    fn copy_keys(&mut self, database: u64, names: &[Bytes], sink: Sink<'_>) -> Result<(), Failure> {
+        let left_out =
+            |name: &Bytes, why: &str| Item::LeftOut(name.to_vec(), format!("{why} (database {database})"));
+        names.iter().for_each(|name| self.queue(&[b"TYPE", name]));
+        let types: Vec<Vec<u8>> =
+            names.iter().map(|_| Ok(self.words()?.concat())).collect::<Result<_, Failure>>()?;
+        let mut asked = Vec::new();
+        for (name, kind) in names.iter().zip(&types) {
+            match (&kind[..], redis_keys::key(database, name)) {
+                (b"none", _) => {}
+                (_, Err(why)) => sink(left_out(name, why))?,
+                (b"string" | b"hash", Ok(key)) => {
+                    self.queue(&[if kind == b"hash" { b"HGETALL" } else { b"GET" }, name]);
+                    self.queue(&[b"PTTL", name]);
+                    asked.push((name, key.to_vec(), kind == b"hash"));
+                }
+                _ => sink(left_out(name, &format!("it is a {}", kind.escape_ascii())))?,
+            }
+        }
+        for (name, key, is_hash) in asked {
+            let (value, ttl) = (self.reply()?, self.words()?.concat());
+            let ttl: f64 = String::from_utf8_lossy(&ttl)
+                .parse()
+                .map_err(|_| failure(self.address, "a TTL is no number"))?;
+            let pair = |value: Bytes| {
+                Item::Pair(Pair {
+                    key: key.clone(),
+                    value: value.into(),
+                    seconds: (ttl >= 0.0).then(|| ttl.max(10.0) / 1000.0),
+                })
+            };
+            sink(match value {
+                // The key is gone by now.
+                Reply::Words(words) if words.is_empty() || ttl < -1.0 => continue,
+                Reply::Words(words) if is_hash => pair(redis_keys::hash(words.as_chunks().0)),
+                Reply::Words(words) => {
+                    redis_keys::string(words[0].clone()).map_or_else(|why| left_out(name, why), pair)
+                }
+                Reply::TooLarge => Item::TooLarge(key),
+                Reply::Error(why) if why.starts_with("WRONGTYPE") => {
+                    left_out(name, "its type has just changed")
+                }
+                Reply::Error(why) => return Err(failure(self.address, &why)),
+            })?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,174 @@
+//! Writes the keys of an import in batches, and lists those that are left out.
+
+use std::time::Duration;
+
+use diskeyval_host::command::{Call, Retries, text, to_hex};
+use diskeyval_host::is_lock_key;
+use serde_json::{Value, json};
+
+use super::{Item, Pair, Sink};
+use crate::commands::Target;
+use crate::exit::Failure;
+use crate::log;
+use crate::progress::{Counter, Progress};
+use crate::table::count;
+
+/// One write has this many keys at most, and ends after this many bytes.
+const BATCH_KEYS: usize = 1000;
+const BATCH_BYTES: usize = 256 << 10;
+
+/// The longest TTL that `batch` takes as `seconds`, which older nodes know.
+const TEN_YEARS: f64 = 315_360_000.0;
+
+const TOO_LARGE: &str =
+    "refused: the key or the value is larger than this node allows (`maxKey`, `maxValue`)";
+
+pub(super) struct Writer<'t, T> {
+    target: &'t mut T,
+    batch: Vec<Pair>,
+    bytes: usize,
+    retries: Retries,
+    written: Counter,
+    revision: u64,
+    left_out: u64,
+    too_large: u64,
+    /// The answer that has ended the import.
+    refusal: Option<String>,
+    progress: Progress,
+}
+
+impl<'t, T: Target> Writer<'t, T> {
+    pub(super) fn new(target: &'t mut T, total: Option<u64>) -> Writer<'t, T> {
+        let (written, of_all) =
+            (Counter::default(), total.map(|total| format!(" of {total}")).unwrap_or_default());
+        let shown = written.clone();
+        let progress = Progress::start(move || format!("{}{of_all} keys are written", shown.get()));
+        Writer {
+            target,
+            batch: Vec::new(),
+            bytes: 0,
+            retries: Retries::default(),
+            written,
+            revision: 0,
+            left_out: 0,
+            too_large: 0,
+            refusal: None,
+            progress,
+        }
+    }
+
+    /// Writes all that a source has, and returns the answer.
+    pub(super) fn write_all(
+        mut self,
+        source: impl FnOnce(Sink<'_>) -> Result<(), Failure>,
+    ) -> Result<String, Failure> {
+        let done = source(&mut |item| self.take(item)).and_then(|()| self.flush());
+        drop(self.progress);
+        let written = self.written.get();
+        let are_written = format!("{} written", count(written, "key is", "keys are"));
+        if self.left_out > 0 {
+            log::warning(&format!("{} left out", count(self.left_out, "key is", "keys are")));
+        }
+        match (self.refusal, done) {
+            (Some(answer), _) if written == 0 => Ok(answer),
+            (Some(answer), _) => Ok(format!("unknown: only {are_written}: repeat the import ({answer})")),
+            (None, Err(failure)) if written == 0 => Err(failure),
+            (None, Err(failure)) => {
+                failure.report();
+                Ok(format!("unknown: only {are_written}: repeat the import"))
+            }
+            (None, Ok(())) if self.too_large > 0 && written == 0 => Ok(TOO_LARGE.into()),
+            (None, Ok(())) if self.too_large > 0 => Ok(format!(
+                "unknown: {are_written}, and {} too large: store such values elsewhere, or raise `maxValue`",
+                count(self.too_large, "is", "are")
+            )),
+            (None, Ok(())) => Ok(format!("ok {} {written}", self.revision)),
+        }
+    }
+
+    fn take(&mut self, item: Item) -> Result<(), Failure> {
+        match item {
+            Item::Pair(pair) if is_lock_key(&pair.key) => {
+                self.leave_out(&pair.key, "it would be a lock that nobody releases")
+            }
+            Item::Pair(pair) => {
+                self.bytes += pair.key.len() + pair.value.len();
+                self.batch.push(pair);
+            }
+            Item::LeftOut(key, why) => self.leave_out(&key, &why),
+            Item::TooLarge(key) => {
+                self.too_large += 1;
+                self.leave_out(&key, "it is too large");
+            }
+            Item::Warning(warning) => log::warning(&warning),
+        }
+        if self.batch.len() >= BATCH_KEYS || self.bytes >= BATCH_BYTES { self.flush() } else { Ok(()) }
+    }
+
+    fn leave_out(&mut self, key: &[u8], why: &str) {
+        self.left_out += 1;
+        log::notice(&format!("left out {:.200}: {why}", text::escape(key)));
+    }
+
+    fn flush(&mut self) -> Result<(), Failure> {
+        self.bytes = 0;
+        let batch = std::mem::take(&mut self.batch);
+        if batch.is_empty() { Ok(()) } else { self.write(&batch) }
+    }
+
+    /// Writes pairs, in halves if the node takes no batch of their size.
+    fn write(&mut self, pairs: &[Pair]) -> Result<(), Failure> {
+        loop {
+            match write(self.target, pairs)? {
+                Ok(revision) => {
+                    self.revision = revision;
+                    self.written.add(pairs.len());
+                    self.retries.succeeded();
+                    return Ok(());
+                }
+                Err(answer)
+                    if answer == TOO_LARGE
+                        || answer.starts_with("refused: ") && answer.contains("bytes, and the limit is") =>
+                {
+                    return match pairs {
+                        [pair] => self.take(Item::TooLarge(pair.key.clone())),
+                        _ => pairs.chunks(pairs.len().div_ceil(2)).try_for_each(|half| self.write(half)),
+                    };
+                }
+                Err(answer) if self.retries.wait_after(&answer) => {}
+                Err(answer) => return Err(Failure::failed(self.refusal.insert(answer))),
+            }
+        }
+    }
+}
+
+/// Sets keys in one write. Returns its revision, or the answer if it has failed.
+pub(in crate::commands) fn write(
+    target: &mut impl Target,
+    pairs: &[Pair],
+) -> Result<Result<u64, String>, Failure> {
+    let operations: Value = pairs.iter().map(operation).collect();
+    let answer = target.request(&Call::of("batch", &[operations.to_string().as_bytes()])?)?;
+    let revision = serde_json::from_slice::<Value>(&answer).ok().and_then(|done| done["revision"].as_u64());
+    Ok(revision.ok_or_else(|| match answer.starts_with(b"error: the line is longer") {
+        true => TOO_LARGE.into(),
+        false => String::from_utf8_lossy(answer.trim_ascii_end()).into_owned(),
+    }))
+}
+
+fn operation(Pair { key, value, seconds }: &Pair) -> Value {
+    let mut operation = json!({"set": text::name(key), "value": text::name(value)});
+    // A node takes lines of twice the largest value, and escapes can take more.
+    if operation["value"].to_string().len() > 2 * value.len() + 2 {
+        operation = json!({"set": text::name(key), "hex": to_hex(value)});
+    }
+    match *seconds {
+        Some(seconds @ ..=TEN_YEARS) => operation["seconds"] = seconds.into(),
+        Some(seconds) => {
+            let ttl = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX);
+            operation["milliseconds"] = i64::try_from(ttl.as_millis()).unwrap_or(i64::MAX).into();
+        }
+        None => {}
+    }
+    operation
+}
