@@ -98,9 +98,9 @@ mod readme {}
 
 /// Compiles and runs the examples of the manual.
 #[cfg(all(doctest, feature = "dev-certs", feature = "ring"))]
-#[doc = include_str!("../../docs/src/discovery.md")]
+#[doc = include_str!("../../docs/src/api.md")]
 #[doc = include_str!("../../docs/src/getting-started.md")]
 #[doc = include_str!("../../docs/src/locks.md")]
 #[doc = include_str!("../../docs/src/clients.md")]
-#[doc = include_str!("../../docs/src/memory.md")]
+#[doc = include_str!("../../docs/src/membership.md")]
 mod manual {}
