@@ -30,6 +30,7 @@ SIZES = [1000, 1500, 2000, 3000, 4000, 2500, 6000, 8000, 100, 500, 700, 12_000, 
 READS = [
     "state", 'keys ""', 'export ""', "backup -", "record -", "scan k", "count k", "get h0", "get --raw h1", "getlocal h2", "ttl h0",
     "changes h now 1", "largest", "slow", "locks", "health", "status", "members", "peers", "leader", "metrics", "help",
+    "usage", "clients", "history h0",
 ]  # fmt: skip
 
 over = threading.Event()

@@ -86,6 +86,13 @@ impl Shell {
         self.presses(&format!("{line}\n"));
     }
 
+    /// Waits for a prompt, and types a line.
+    pub(crate) fn answers(&mut self, prompt: &str, line: &str) {
+        self.screen.wait_for(prompt);
+        self.screen.text.clear();
+        self.types(line);
+    }
+
     pub(crate) fn presses(&mut self, keys: &str) {
         self.terminal.write_all(keys.as_bytes()).expect("a terminal");
     }

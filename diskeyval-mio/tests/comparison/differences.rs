@@ -12,7 +12,7 @@ const DIFFERENCES: &[(&str, &[&[&str]])] = &[
         &[&["CONFIG", "SET", "notify-keyspace-events", ""], &["SET", "k", "v"]],
     ),
     ("A key that is set to have expired is deleted.", &[&["SET", "k", "v", "EXAT", "1"], &["GET", "k"]]),
-    ("A list of keys is no condition of a transaction.", &[]),
+    ("Listing keys inside `MULTI` is not isolated.", &[]),
     ("`WATCH` of an absent key can fail without need.", &[]),
     ("Each node has its own clock.", &[]),
     (

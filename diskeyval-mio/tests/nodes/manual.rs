@@ -192,12 +192,8 @@ fn subcommands() -> Vec<Subcommand> {
         let done = run(path.iter().chain(&["--help"]));
         assert!(done.status.success(), "{path:?}: {}", text(&done.stderr));
         let help = text(&done.stdout);
-        let listed = |title: &str| -> Vec<&str> {
-            let lines = help.lines().skip_while(|line| *line != title).skip(1);
-            lines.take_while(|line| line.is_empty() || line.starts_with(' ')).map(str::trim_start).collect()
-        };
-        // `-h, --help`, or `--data <DIR>`.
-        let options = listed("Options:").into_iter().filter(|line| line.starts_with('-'));
+        // `-h, --help`, or `--data <DIR>`. A description is indented further.
+        let options = help.lines().filter(|line| line.starts_with("  -") || line.starts_with("      --"));
         let mut options: BTreeSet<String> = options
             .flat_map(|line| line.split_whitespace().find(|word| word.starts_with("--")))
             .map(str::to_owned)

@@ -71,7 +71,7 @@ fn prefixes_of_many_pages_are_listed_exported_imported_and_deleted() {
         format!("p/{number:04}{}", if number < 1000 { "x".repeat(3000) } else { String::new() })
     };
     let lines: String = (0..5000)
-        .map(|number| format!("{{\"key\":\"{}\",\"value\":\"\\\\xff{number}\"}}\n", key(number)))
+        .map(|number| format!("{{\"key\":\"{}\",\"valueHex\":\"ff{number:04}\"}}\n", key(number)))
         .collect();
     dev.ask("ctl", &["set", "q", "stays"]);
     for caller in CALLERS {

@@ -1,39 +1,15 @@
 //! The list of problems at real nodes: in the log, in `health` and `status`, and at remote clients.
 
-use std::fs;
-
 use rustix::process::Signal;
 
-use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
-
-/// Returns a directory with a secret.
-fn scratch() -> Scratch {
-    let dir = Scratch::new();
-    fs::write(dir.file("secret"), run(&["secret"]).stdout).expect("a file");
-    fs::set_permissions(dir.file("secret"), std::os::unix::fs::PermissionsExt::from_mode(0o600))
-        .expect("a file");
-    dir
-}
-
-fn replica(dir: &Scratch, listed: &[u16], port: u16, more: &[&str]) -> Node {
-    let names: Vec<String> = listed.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-    let mut command = diskeyval();
-    command.args(["node", "--discover", &names.join(","), "--listen", &format!("127.0.0.1:{port}")]);
-    command.args(["--secret-file", &dir.file("secret"), "--founding-grace-ms", "100"]);
-    // A busy machine must not cause elections.
-    Node::of(command.args(["--election-timeout-ms", "1000"]).args(more))
-}
+use crate::common::{Node, Scratch, ports, run, text, until};
+use crate::replicas::{replica, scratch, settle};
 
 #[test]
 fn a_faultless_start_and_rollout_log_no_warning() {
     let (dir, ports) = (scratch(), ports::<4>());
     // A disk of a busy machine can be slow, which is a warning.
     let start = |port| replica(&dir, &ports, port, &[]);
-    let settle = |nodes: &mut [Node]| {
-        let is_well =
-            |node: &mut Node| node.ask("health").ends_with("tolerates 1 failure, and nothing is wrong");
-        until("all is well", || nodes.iter_mut().all(is_well));
-    };
     let (mut nodes, mut log) = (ports.map(start), Vec::new());
     settle(&mut nodes);
     for (place, port) in ports.into_iter().enumerate() {

@@ -1,7 +1,9 @@
 //! Runs every `console` block of the README and the manual, and compares the output. Each page has a shell and a new `diskeyval dev`.
+//! `runbooks.rs` sets the scene for the runbooks.
 //!
 //! Revisions, terms, ports, times and sizes may differ from those on the page; `…` stands for any text.
 
+use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
@@ -18,57 +20,91 @@ fn the_transcripts_of_the_manual_are_true() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let manual =
         fs::read_dir(root.join("docs/src")).expect("the manual").map(|entry| entry.expect("an entry").path());
-    let pages: Vec<PathBuf> =
-        manual.filter(|path| path.extension().is_some_and(|ending| ending == "md")).collect();
+    let is_page = |path: &PathBuf| {
+        path.extension().is_some_and(|ending| ending == "md") && !path.ends_with("runbooks.md")
+    };
     let mut count = 0;
-    for page in pages.iter().chain([&root.join("README.md")]) {
-        let steps = steps(&fs::read_to_string(page).expect("a page"));
-        count += steps.len();
-        if !steps.is_empty() {
-            run(page, &steps);
+    for path in manual.filter(is_page).chain([root.join("README.md")]) {
+        let page = fs::read_to_string(&path).expect("a page");
+        if !steps(&page).is_empty() {
+            let dev = Dev::start(&[]);
+            let mut reader =
+                Reader::new(&path.to_string_lossy(), &page, dev.prepare(&mut Command::new("sh")));
+            count += reader.steps.len();
+            reader.welcome = dev.welcome.clone();
+            reader.follow_all();
         }
     }
     assert!(count > 40, "only {count} commands were found");
 }
 
 /// Returns each command with its output.
-fn steps(page: &str) -> Vec<(String, Vec<String>)> {
-    let mut steps: Vec<(String, Vec<String>)> = Vec::new();
+fn steps(page: &str) -> VecDeque<(String, Vec<String>)> {
+    let mut steps: VecDeque<(String, Vec<String>)> = VecDeque::new();
     let blocks = page.split("```console\n").skip(1).map(|rest| rest.split_once("```").expect("an end").0);
-    for line in blocks.flat_map(str::lines) {
-        match line.strip_prefix("$ ") {
-            Some(command) => steps.push((command.to_owned(), Vec::new())),
-            None => steps.last_mut().expect("a command first").1.push(line.to_owned()),
+    for line in blocks.flat_map(|block| block.trim_end().lines()) {
+        match line.trim_start().strip_prefix("$ ") {
+            Some(command) => steps.push_back((command.to_owned(), Vec::new())),
+            None => steps.back_mut().expect("a command first").1.push(line.to_owned()),
         }
     }
     steps
 }
 
-fn run(page: &Path, steps: &[(String, Vec<String>)]) {
-    let dev = Dev::start(&[]);
-    let programs = Path::new(env!("CARGO_BIN_EXE_diskeyval")).parent().expect("a directory");
-    let path = format!("{}:{}", programs.display(), env::var("PATH").expect("a path"));
-    let mut shell =
-        Node::of(dev.prepare(&mut Command::new("sh")).env("PATH", path).env("DISKEYVAL_PRETTY", "always"));
-    for (command, expected) in steps {
+/// Types the commands of a text into a shell.
+pub(crate) struct Reader {
+    title: String,
+    shell: Node,
+    steps: VecDeque<(String, Vec<String>)>,
+    /// The output of `diskeyval dev`, which runs already.
+    welcome: Vec<String>,
+}
+
+impl Reader {
+    pub(crate) fn new(title: &str, text: &str, shell: &mut Command) -> Reader {
+        let programs = Path::new(env!("CARGO_BIN_EXE_diskeyval")).parent().expect("a directory");
+        let path = format!("{}:{}", programs.display(), env::var("PATH").expect("a path"));
+        let shell = Node::of(shell.env("PATH", path).env("DISKEYVAL_PRETTY", "always"));
+        Reader { title: title.into(), shell, steps: steps(text), welcome: Vec::new() }
+    }
+
+    /// Runs the remaining commands, of which there is at least one.
+    pub(crate) fn follow_all(&mut self) {
+        (0..self.steps.len().max(1)).for_each(|_| self.follow());
+    }
+
+    /// Runs the next command.
+    pub(crate) fn follow(&mut self) {
+        let (command, expected) = self.steps.pop_front().expect("another command");
         // These only look, and what they show takes a moment to come about.
         let is_repeated =
             ["ctl status", " health", "ctl locks", "n2\" get"].iter().any(|part| command.contains(part));
         let end = Instant::now() + PATIENCE;
-        loop {
-            let output =
-                if command == "diskeyval dev" { dev.welcome.clone() } else { output_of(&mut shell, command) };
+        let output = loop {
+            let output = if command == "diskeyval dev" {
+                self.welcome.clone()
+            } else {
+                output_of(&mut self.shell, &command)
+            };
             if output.len() == expected.len()
-                && output.iter().zip(expected).all(|(line, expected)| matches(line, expected))
+                && output.iter().zip(&expected).all(|(line, expected)| matches(line, expected))
             {
-                break;
+                break output;
             }
             assert!(
                 is_repeated && Instant::now() < end,
                 "{}: `{command}` prints:\n{}",
-                page.display(),
+                self.title,
                 output.join("\n")
             );
+        };
+        // A command that the output suggests is copied from the screen, with its numbers.
+        let Some((next, _)) = self.steps.front_mut() else { return };
+        let suggested = |(line, expected): (&String, &String)| {
+            Some(line.strip_prefix(expected.strip_suffix(&**next)?)?.to_owned())
+        };
+        if let Some(copied) = output.iter().zip(&expected).find_map(suggested) {
+            *next = copied;
         }
     }
 }
@@ -105,6 +141,7 @@ fn generalized(line: &str) -> String {
             None if is_exact => (*word).to_owned(),
             None if matches!(bare, "bytes" | "KiB" | "MiB" | "GiB") => "unit".to_owned(),
             None if bare.len() == 32 && bare.bytes().all(|byte| byte.is_ascii_hexdigit()) => "id".to_owned(),
+            None if bare.len() == 14 && bare.starts_with("n-") => "node".to_owned(),
             None => {
                 let is_number = |char: char| char.is_ascii_digit() || char == '.';
                 let mut chars: Vec<char> =

@@ -1,0 +1,156 @@
+//! Incidents of three replicas with discovery. The commands that solve them are read from the manual's runbooks.
+
+use std::fs;
+use std::process::Command;
+
+use rustix::process::Signal;
+
+use crate::common::{Node, Scratch, ports, run, text, until};
+use crate::redis::{ask, connect};
+use crate::replicas::{replica, scratch, settle};
+use crate::transcripts::Reader;
+
+struct Fleet {
+    nodes: Vec<Node>,
+    dir: Scratch,
+    ports: [u16; 3],
+    redis: [u16; 3],
+}
+
+impl Fleet {
+    fn start() -> Fleet {
+        let mut fleet = Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports() };
+        fleet.nodes = (0..3).map(|which| fleet.replica(which)).collect();
+        settle(&mut fleet.nodes);
+        fleet
+    }
+
+    fn data(&self, which: usize) -> String {
+        self.dir.file(&format!("data-{which}"))
+    }
+
+    fn replica(&self, which: usize) -> Node {
+        let redis = format!("127.0.0.1:{}", self.redis[which]);
+        let options = [
+            "--data",
+            &self.data(which),
+            "--redis",
+            &redis,
+            "--state-bytes",
+            "2Mi",
+            "--proposal-timeout-ms",
+            "5s",
+        ];
+        replica(&self.dir, &self.ports, self.ports[which], &options)
+    }
+
+    fn lose(&mut self, which: usize) {
+        self.nodes[which].ends_on(Signal::KILL);
+        fs::remove_dir_all(self.data(which)).expect("a directory");
+    }
+
+    /// Opens a section of the runbooks, with a shell at the first replica.
+    fn runbook(&self, heading: &str) -> Reader {
+        let (_, rest) = include_str!("../../../docs/src/runbooks.md")
+            .split_once(&format!("\n## {heading}\n"))
+            .expect(heading);
+        let mut shell = Command::new("sh");
+        shell.current_dir(self.dir.path()).env("DISKEYVAL_DATA", self.data(0));
+        Reader::new(heading, rest.split("\n## ").next().expect("a section"), &mut shell)
+    }
+
+    fn ctl(&self, which: usize, args: &[&str]) -> String {
+        let done = run(["ctl", "--data", &self.data(which)].iter().chain(args));
+        assert!(done.status.success(), "{args:?}: {}{}", text(&done.stdout), text(&done.stderr));
+        text(&done.stdout)
+    }
+
+    /// Gives the first `count` settings a value. Returns all settings.
+    fn configure(&self, count: usize, value: &str) -> String {
+        let line =
+            |number| format!("{{\"key\":\"config/app/{number:03}\",\"value\":\"{value} {number}\"}}\n");
+        fs::write(self.dir.file("settings"), (0..count).map(line).collect::<String>()).expect("a file");
+        self.ctl(0, &["import", &self.dir.file("settings")]);
+        self.ctl(0, &["export", "config/"])
+    }
+
+    fn has_everywhere(&self, settings: &str) {
+        assert_eq!(settings.lines().count(), 320);
+        (0..3).for_each(|which| assert_eq!(self.ctl(which, &["export", "config/"]), settings));
+    }
+}
+
+#[test]
+fn two_of_three_are_lost() {
+    let mut fleet = Fleet::start();
+    let settings = fleet.configure(320, "blue");
+    (1..3).for_each(|which| fleet.lose(which));
+    // The platform starts the replicas again, with empty directories.
+    (1..3).for_each(|which| fleet.nodes[which] = fleet.replica(which));
+    until("no leader is known", || fleet.nodes[0].leader().is_none());
+
+    fleet.runbook("A majority is lost").follow_all();
+    assert_eq!(fs::read_to_string(fleet.dir.file("survivor.jsonl")).expect("the export"), settings);
+    settle(&mut fleet.nodes);
+    fleet.has_everywhere(&settings);
+}
+
+#[test]
+fn small_keys_of_one_writer_fill_the_quota() {
+    let mut fleet = Fleet::start();
+    let named = |name: &str| {
+        let mut stream = connect(fleet.redis[0]).expect("the port");
+        assert_eq!(ask(&mut stream, &format!("CLIENT SETNAME {name}")).expect("a reply"), "+OK");
+        stream
+    };
+    let (mut web, mut mailer) = (named("web"), named("mailer"));
+    // The largest keys are innocent.
+    for number in 0..16 {
+        until("a page is set", || {
+            ask(&mut web, &format!("SET pages/{number} {}", "x".repeat(4000))).expect("a reply") == "+OK"
+        });
+    }
+    let is_refused = |round: &usize| {
+        let pairs: String =
+            (0..100).map(|number| format!(" sent:{} {}", round * 100 + number, "y".repeat(60))).collect();
+        ask(&mut mailer, &format!("MSET{pairs}")).expect("a reply").starts_with("-OOM")
+    };
+    assert!((0..1000).find(is_refused).is_some());
+
+    fleet.runbook("The quota is full").follow_all();
+    fleet.nodes[1].set("new", &"x".repeat(100_000));
+    assert_eq!(fleet.ctl(2, &["count", "pages/"]), "count 16\n");
+}
+
+#[test]
+fn a_wrong_deletion_is_undone_with_the_values_that_the_backup_lacks() {
+    let fleet = Fleet::start();
+    let saved = fleet.configure(320, "blue");
+    fleet.runbook("Take a backup").follow_all();
+    let settings = fleet.configure(70, "green");
+
+    let mut runbook = fleet.runbook("Keys were deleted by mistake");
+    runbook.follow();
+    assert_eq!(fleet.ctl(1, &["count", "config/"]), "count 0\n");
+    runbook.follow();
+    fleet.has_everywhere(&settings);
+    runbook.follow_all();
+
+    fleet.runbook("Restore some keys").follow_all();
+    fleet.has_everywhere(&saved);
+}
+
+#[test]
+fn all_replicas_are_lost() {
+    let mut fleet = Fleet::start();
+    let settings = fleet.configure(320, "blue");
+    fleet.runbook("Take a backup").follow_all();
+    (0..3).for_each(|which| fleet.lose(which));
+
+    let mut runbook = fleet.runbook("Restore a backup");
+    runbook.follow();
+    (0..3).for_each(|which| fleet.nodes[which] = fleet.replica(which));
+    runbook.follow_all();
+    settle(&mut fleet.nodes);
+    fleet.has_everywhere(&settings);
+}
