@@ -268,12 +268,15 @@ pub(crate) fn split_leader(nodes: [Node; 3]) -> (Node, Vec<Node>) {
     (nodes.remove(place), nodes)
 }
 
-/// One line on stderr, which says all of this, and an exit code.
+/// One line on stderr, which says all of this, and an exit code. A node may have said before where it keeps its data.
 pub(crate) fn fails<'a>(args: &[&str], code: i32, said: impl IntoIterator<Item = &'a str>) {
     let done = run(args);
     let errors = text(&done.stderr);
     assert_eq!(done.status.code(), Some(code), "{args:?}: {errors}");
-    let [line] = errors.lines().collect::<Vec<_>>()[..] else { panic!("{args:?}: {errors}") };
+    let [line] = errors.lines().filter(|line| !line.contains(" INFO this node ")).collect::<Vec<_>>()[..]
+    else {
+        panic!("{args:?}: {errors}")
+    };
     assert!(line.starts_with("error: "), "{args:?}: {line}");
     for part in said {
         assert!(line.contains(part), "{args:?}: no {part:?} in: {line}");

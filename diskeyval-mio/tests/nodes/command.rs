@@ -212,7 +212,7 @@ fn a_node_is_given_a_directory_which_is_its_own() {
     node(&["--compact-every", "65536"], 2, &["--compact-every", "--data"]);
     node(&["--data", "/dev/null"], 1, &["/dev/null", "something else", "another directory"]);
     node(&["--data", "x", "--compact-every", "1"], 2, &["compactEvery", "64 KiB"]);
-    node(&["--data", "x", "--compact-every", "1G"], 2, &["'1G'", "--compact-every"]);
+    node(&["--data", "x", "--compact-every", "1X"], 2, &["512Mi", "--compact-every"]);
     fs::write(&file, r#"{"nodeId": "a", "persistence": {"path": "x"}}"#).expect("a file");
     fails(&["node", "--config", config], 2, ["node.json", "`path`", "`dir`"]);
 }
@@ -526,7 +526,7 @@ fn wrong_options_are_named_in_one_line() {
     node(&["--advertise", "127.0.0.1"], 2, &["there is no port"]);
     node(&["--frobnicate"], 2, &["'--frobnicate'", "--help"]);
     node(&["--heartbeat-ms", "150"], 2, &["heartbeatMs", "a third"]);
-    node(&["--heartbeat-ms", "soon"], 2, &["'soon'", "--heartbeat-ms"]);
+    node(&["--heartbeat-ms", "soon"], 2, &["250ms", "--heartbeat-ms"]);
     node(&["--log", "loud"], 2, &["'loud'", "warn"]);
     node(&["--cluster", ""], 2, &["name of a cluster"]);
     let peers: Vec<_> = (2..9).map(|n| format!("n{n}=127.0.0.1:{n}")).collect();
@@ -677,16 +677,15 @@ fn help_and_version_are_no_errors() {
             &["node", "--help"],
             &[
                 "Examples:",
-                "cas K OLD NEW",
                 "ready HOST:PORT",
                 "--data <DIR>",
                 "--compact-every",
                 "--leader-priority",
                 "--join <ID=HOST:PORT>",
                 "--advertise",
-                "promote ID",
             ],
         ),
+        (&["ctl", "--help"], &["cas K OLD NEW", "promote ID"]),
         (&["wal", "--help"], &["dump", "verify", "Exit codes:", "changes nothing"]),
         (&["wal", "dump", "--help"], &["<DIR>", "--data"]),
         (&["--version"], &[env!("CARGO_PKG_VERSION")]),

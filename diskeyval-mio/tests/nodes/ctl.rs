@@ -152,6 +152,7 @@ fn answers_have_exit_codes() {
         (&["get a"], 5, "absent\n"),
         (&["cas", "a key", "-", "b"], 5, "mismatch "),
         (&["sett", "k", "v"], 2, "error: "),
+        (&["set k a\nb"], 2, "error: a line cannot hold a line break"),
         (&["recover"], 2, "error: "),
         (&["transfer", "n2"], 1, "refused: "),
     ] {
@@ -159,7 +160,6 @@ fn answers_have_exit_codes() {
         assert!(text(&said.stdout).starts_with(answer), "{command:?}: {}", text(&said.stdout));
         assert_eq!((said.status.code(), text(&said.stderr).as_str()), (Some(code), ""), "{command:?}");
     }
-    fails(&["ctl", "--data", &node.data, "set", "k", "a\nb"], 2, ["cannot hold a line break"]);
 
     // Several at once.
     thread::scope(|scope| {

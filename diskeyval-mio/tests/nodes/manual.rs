@@ -163,7 +163,7 @@ fn commands_in_the_manual_have_options_that_exist() {
             // A program that runs with a lock has options of its own.
             let options = given
                 .split([' ', '`'])
-                .take_while(|word| !word.starts_with("./"))
+                .take_while(|word| !word.starts_with("./") && *word != "--")
                 .filter(|word| word.starts_with("--"));
             // All subcommands have the options of the first, and some commands for a node have options, too.
             let is_known = |option: &str| {
@@ -195,7 +195,7 @@ fn subcommands() -> Vec<Subcommand> {
         // `-h, --help`, or `--data <DIR>`. A description is indented further.
         let options = help.lines().filter(|line| line.starts_with("  -") || line.starts_with("      --"));
         let mut options: BTreeSet<String> = options
-            .flat_map(|line| line.split_whitespace().find(|word| word.starts_with("--")))
+            .flat_map(|line| line.split([' ', '[']).find(|word| word.starts_with("--")))
             .map(str::to_owned)
             .collect();
         if let Some(shared) = found.first() {

@@ -183,7 +183,7 @@ fn typing_mistakes_change_nothing() {
         (&["transfer", "n33"], 1, "n33"),
         (&["address", "n33=127.0.0.1:1"], 1, "n33 is no member"),
         (&["delete", "--prefix", ""], 2, "would delete every key"),
-        (&["delete", "--prefix"], 2, "`delete --prefix PREFIX`"),
+        (&["delete", "--prefix"], 2, "`delete --prefix PREFIX"),
         (&["set", "visits"], 2, "`setfile K FILE`"),
         (&["batch", r#"[{"set":"visits","value":"2","value":"3"}]"#], 2, "given twice"),
         (&["backup", "~nobody/b"], 2, "begins with ~"),
