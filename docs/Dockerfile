@@ -1,15 +1,15 @@
 # In a clone: docker build --file docs/Dockerfile --tag diskeyval .
-FROM rust:1.95-bookworm AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends musl-tools
+# The base image needs a glibc that is no older than that of the Rust image, and `sh` and `find`.
+ARG RUST_IMAGE=rust:1.95-bookworm
+ARG BASE_IMAGE=debian:bookworm-slim
+
+FROM $RUST_IMAGE AS build
 WORKDIR /source
 COPY . .
-RUN rustup target add "$(uname -m)-unknown-linux-musl"
-RUN TARGET_CC=musl-gcc cargo install --locked --path diskeyval-mio --features cli \
-    --target "$(uname -m)-unknown-linux-musl" --root /installed
+RUN cargo install --locked --path diskeyval-mio --features cli --root /installed
 
-# Its `find` removes old backups.
-FROM busybox:1.37
-COPY --from=build /installed/bin/diskeyval /bin/
+FROM $BASE_IMAGE
+COPY --from=build /installed/bin/diskeyval /usr/bin/
 RUN mkdir /data /certs && chown 65532:65532 /data /certs
 USER 65532:65532
 VOLUME /data
