@@ -47,6 +47,8 @@ spec:
       labels: {app: diskeyval}
     spec:
       automountServiceAccountToken: false
+      # The service would become variables that look like options, such as DISKEYVAL_PORT.
+      enableServiceLinks: false
       # At least --handover-ms (10 s) and 5 s to stop.
       terminationGracePeriodSeconds: 30
       securityContext:
@@ -55,13 +57,15 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      # Preferences, so that the pods also start on one machine, and on machines without a zone.
       affinity:
         podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {app: diskeyval}
-      # With DoNotSchedule, no pod would start on machines without this label.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: diskeyval}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -147,6 +151,7 @@ spec:
         spec:
           restartPolicy: OnFailure
           automountServiceAccountToken: false
+          enableServiceLinks: false
           securityContext:
             runAsNonRoot: true
             runAsUser: 65532
@@ -162,9 +167,7 @@ spec:
           initContainers:
             - name: backup
               image: diskeyval:1
-              env:
-                - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-              args: [ctl, --data, /data, backup, /backups/$(POD).dkv]
+              command: [sh, -c, "exec diskeyval ctl --data /data backup /backups/`date -u +%F-%H%M%S`.dkv"]
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities: {drop: [ALL]}
