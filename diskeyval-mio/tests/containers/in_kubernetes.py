@@ -1,0 +1,231 @@
+"""Runs the manifests of docs/deploy with the commands of the manual, under load.
+
+    python3 in_kubernetes.py DIRECTORY PART
+
+DIRECTORY is that of build_images.py. The parts are statefulset and backups, and for the model service deployment and scaling.
+"""
+
+import json
+import sys
+import time
+from pathlib import Path
+
+from checked_load import Address, Load, RedisLoad, ShopLoad, Status, voters
+from local_kubernetes import add_machine, get, grow_to_three_zones, start_control_plane
+from sandbox import enter, fails, manual, released_file, say, sh, start, task, until
+
+ROLLED_OUT = "kubectl rollout status statefulset diskeyval"
+
+
+def pods(app: str) -> list[Status]:
+    return get(f"pods --selector app={app}")["items"]
+
+
+def statuses(app: str) -> list[Status]:
+    def status(pod: Status) -> Status:
+        name = pod["metadata"]["name"]
+        answer = json.loads(sh(task("Show the status").replace("diskeyval-0", name)))
+        return answer | {"pod": name, "machine": pod["spec"]["nodeName"]}
+
+    return [status(pod) for pod in pods(app)]
+
+
+def addresses(app: str, port: int) -> list[Address]:
+    return [(pod["status"]["podIP"], port) for pod in pods(app)]
+
+
+def service(name: str, port: int) -> Address:
+    return get(f"service {name}")["spec"]["clusterIP"], port
+
+
+def leader(load: Load) -> Status:
+    return next(status for status in load.settle() if status["role"] == "leader")
+
+
+def scale(kind: str, app: str, count: int) -> None:
+    sh(f"kubectl scale {kind} {app} --replicas {count}; kubectl rollout status {kind} {app}")
+    until(f"{count} pods are left", lambda: len(pods(app)) == count)
+
+
+def assert_three_zones(load: Load, count: int = 3) -> None:
+    replicas = load.settle(count)
+    zones = {status["nodeId"]: f"zone-{status['machine']}" for status in replicas}
+    chosen = voters(next(status for status in replicas if status["role"] == "leader"))
+    assert all(voter.get("zone") == zones[voter["nodeId"]] for voter in chosen), chosen
+    assert len({voter["zone"] for voter in chosen}) == 3, chosen
+
+
+def assert_no_restart(app: str) -> None:
+    assert {pod["status"]["containerStatuses"][0]["restartCount"] for pod in pods(app)} == {0}
+
+
+def drain(machine: str) -> str:
+    return task("Drain a machine").replace("MACHINE", machine)
+
+
+def send(signal: str, name: str) -> None:
+    pod = get(f"pod {name}")
+    container = pod["status"]["containerStatuses"][0]["containerID"].split("/")[-1]
+    sh(f"ctr --address {pod['spec']['nodeName']}/containerd.sock --namespace k8s.io tasks kill --signal {signal} {container}")
+
+
+def lose(names: list[str]) -> None:
+    """Deletes pods without a handover. The shortest grace period is long enough for one, so they are frozen first."""
+    for name in names:
+        send("STOP", name)
+    sh(f"kubectl delete pods {' '.join(names)} --grace-period 1")
+
+
+def install() -> RedisLoad:
+    sh(manual("secret generic diskeyval"))
+    load = RedisLoad(lambda: statuses("diskeyval"), lambda: addresses("diskeyval", 6379))
+    load.password, load.entrances = sh(task("Print the password")), [service("diskeyval", 6379)]
+    say("the StatefulSet is ready")
+    return load
+
+
+def statefulset(images: list[Path]) -> None:
+    grow_to_three_zones(images)
+    manifest = Path("docs/deploy/kubernetes.yaml")
+    current = manifest.read_text()
+    manifest.write_text(released_file(str(manifest)).replace("diskeyval:1", "released:1"))
+    load = install()
+    with load.case("rollout from the image and the manifest of 0.1.3"):
+        manifest.write_text(current)
+        sh(task("Upgrade"))
+        sh(ROLLED_OUT)
+        assert {pod["spec"]["containers"][0]["image"] for pod in pods("diskeyval")} == {"diskeyval:1"}
+        assert_three_zones(load)
+    # The second time, the pods find the volumes of replicas that were removed.
+    for volumes in "new", "former":
+        with load.case(f"scaling to 5, with {volumes} volumes", 5):
+            sh(task("Scale to 5"))
+            sh(ROLLED_OUT)
+            assert_three_zones(load, 5)
+            assert_no_restart("diskeyval")
+        with load.case("scaling back to 3"):
+            scale("statefulset", "diskeyval", 3)
+    with load.case("eviction of the leader, while the budget refuses a second one"):
+        first = leader(load)["machine"]
+        second = "m2" if first == "m1" else "m1"
+        sh(drain(first))
+        assert "disruption budget" in fails(drain(second) + " --timeout 8s")
+        load.progress()
+        sh(f"kubectl uncordon {first} {second}; {ROLLED_OUT}")
+    with load.case("lost volume"):
+        former = load.settle()[1]["nodeId"]
+        sh(task("Replace a lost volume"))
+        sh(ROLLED_OUT)
+        assert load.settle()[1]["nodeId"] != former
+    with load.case("scaling to 0 and back", outage=True):
+        scale("statefulset", "diskeyval", 0)
+        scale("statefulset", "diskeyval", 3)
+    assert_no_restart("diskeyval")
+
+
+def backups(images: list[Path]) -> None:
+    load = install()
+    with load.case("one machine without a zone"):
+        assert [voter.get("zone") for voter in voters(leader(load))] == [None] * 3
+    grow_to_three_zones(images)
+
+    def back_up() -> None:
+        sh(manual("ls /backups"))
+        for name, days in ("old", 16), ("recent", 13):
+            sh(f"kubectl exec diskeyval-backups -- touch -d '{days} days ago' /backups/{name}.dkv")
+        sh(manual("backup-now"))
+
+    def restore() -> None:
+        *_, newest, recent = listed = sh(manual("ls /backups")).splitlines()
+        assert recent == "recent.dkv" and "old.dkv" not in listed, listed
+        sh(f"kubectl cp diskeyval-backups:/backups/{newest} copy; kubectl cp copy diskeyval-backups:/backups/0-{newest}")
+        with load.case("an empty backup deletes nothing"):
+            fails(f"BACKUP={recent}\n" + manual("restore.yaml"))
+        sh(f"BACKUP=0-{newest}\n" + manual("restore.yaml"))
+
+    # The second time, the pods are in three zones, and the job of the first restore is still there.
+    for _ in range(2):
+        load.backup_and_restore(back_up, restore)
+        assert_three_zones(load)
+
+
+def install_shop() -> ShopLoad:
+    sh(manual("secret generic shop"))
+    load = ShopLoad(lambda: statuses("shop"), lambda: addresses("shop", 3000))
+    load.log_in(service("shop", 80))
+    return load
+
+
+def deployment(images: list[Path]) -> None:
+    load = install_shop()
+    with load.case("one machine without a zone"):
+        former = {status["nodeId"] for status in load.settle()}
+    grow_to_three_zones(images)
+    with load.case("rollout into three zones"):
+        sh(manual("DISKEYVAL_JOIN"))
+        assert not former & {status["nodeId"] for status in load.settle()}
+        assert_three_zones(load)
+    with load.case("crash of the leader, and a backup"):
+        victim = leader(load)
+        send("KILL", victim["pod"])
+        sh(f"kubectl wait --timeout 3m --for 'jsonpath={{.status.containerStatuses[0].restartCount}}=1' pod/{victim['pod']}")
+        assert victim["nodeId"] in {status["nodeId"] for status in load.settle()}
+        sh("""kubectl exec deployment/shop -- diskeyval ctl --data /data backup - |
+            kubectl exec -i deployment/shop -- diskeyval backup verify -""")
+    with load.case("loss of the leader with its disk"):
+        lose([leader(load)["pod"]])
+        sh("kubectl rollout status deployment shop")
+    lose_all_pods()
+
+
+def scaling(images: list[Path]) -> None:
+    grow_to_three_zones(images)
+    load = install_shop()
+    with load.case("scaling to 12", 12):
+        scale("deployment", "shop", 12)
+        assert_three_zones(load, 12)
+    # Kubernetes does not look at zones when it scales down, and two machines have only two of them.
+    load.accepted_problems.add("majority_in_zone")
+    with load.case("scaling back to 3"):
+        for status in load.settle(12):
+            if status["standing"]["is"] == "member":
+                sh(f"kubectl annotate pod {status['pod']} controller.kubernetes.io/pod-deletion-cost=-1")
+        scale("deployment", "shop", 3)
+        say(f"the voters went first; the pods are on {[pod['spec']['nodeName'] for pod in pods('shop')]}")
+    with load.case("eviction of the leader"):
+        sh(drain(leader(load)["machine"]))
+    assert_no_restart("shop")
+
+
+def lose_all_pods() -> None:
+    lose([pod["metadata"]["name"] for pod in pods("shop")])
+    # Longer than the DNS cache and the founding take.
+    assert "timed out" in fails("kubectl rollout status deployment shop --timeout 60s")
+    assert [status["clusterId"] for status in statuses("shop")] == [None] * 3
+    say("loss of all pods: the new ones found no empty cluster")
+    began = time.monotonic()
+    sh(f"kubectl delete pod {pods('shop')[0]['metadata']['name']}")
+    assert time.monotonic() - began < 55, "a pod that waits for its cluster has ignored SIGTERM"
+
+
+def main() -> None:
+    parts = {
+        "statefulset": (statefulset, ["diskeyval", "released"]),
+        "backups": (backups, ["diskeyval"]),
+        "deployment": (deployment, ["shop"]),
+        "scaling": (scaling, ["shop"]),
+    }
+    if len(sys.argv) != 3 or sys.argv[2] not in parts:
+        sys.exit(__doc__)
+    directory, (part, names) = Path(sys.argv[1]).resolve(), parts[sys.argv[2]]
+    images = [directory / f"{name}.tar" for name in ("pause", *names)]
+    enter(directory / "logs" / sys.argv[2])
+    start_control_plane()
+    start("events", "exec kubectl get events --watch")
+    add_machine(1, images)
+    part(images)
+    say("all is well")
+
+
+if __name__ == "__main__":
+    main()
