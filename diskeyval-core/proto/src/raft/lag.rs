@@ -15,6 +15,8 @@ pub(super) struct Lag {
     round: Option<(Index, Instant)>,
     /// A round has ended in time at the last heartbeat.
     is_short: bool,
+    /// The follower has caught up, and no round has taken too long since.
+    is_steady: bool,
 }
 
 impl Lag {
@@ -25,6 +27,12 @@ impl Lag {
         if matched < wanted {
             self.round.get_or_insert((wanted, now + timeout));
         }
+        let was_steady = self.is_steady || self.is_short;
+        self.is_steady = self.round.is_none_or(|(_, too_late)| was_steady && now < too_late);
+    }
+
+    pub(super) fn is_steady(&self) -> bool {
+        self.is_steady
     }
 
     pub(super) fn is_short(&self) -> bool {
@@ -44,6 +52,18 @@ mod tests {
             lag.beat(now, Index(wanted - behind), Index(wanted), heartbeat * 6);
             lag.is_short()
         })
+    }
+
+    #[test]
+    fn a_follower_is_steady_from_catching_up_until_a_round_takes_too_long() {
+        let (mut lag, heartbeat) = (Lag::default(), Duration::from_millis(50));
+        let mut now = Instant::ZERO;
+        let steady = [(0, 5), (5, 5), (5, 6), (5, 7), (5, 8), (6, 9), (9, 9)].map(|(matched, wanted)| {
+            now = now + heartbeat;
+            lag.beat(now, Index(matched), Index(wanted), heartbeat * 2);
+            lag.is_steady()
+        });
+        assert_eq!(steady, [false, true, true, true, false, false, true]);
     }
 
     #[test]

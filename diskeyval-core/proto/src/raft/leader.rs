@@ -207,6 +207,12 @@ impl Leader {
         *matched >= self.first && (*matched >= self.committed_at_beat || keeps_up())
     }
 
+    /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds during a round, too.
+    pub(super) fn keeps_up(&self, follower: &Follower) -> bool {
+        let Progress { matched, lag, .. } = &follower.progress;
+        self.has_caught_up(follower) || *matched >= self.first && lag.is_steady()
+    }
+
     /// Returns `true` if the admitted incarnation of a member, whose node id another process uses now, was
     /// silent for an election timeout.
     pub(super) fn is_replaced_silent(&self, common: &Common, id: &NodeId) -> bool {

@@ -549,7 +549,7 @@ impl Raft {
             let matched = follower.filter(|follower| follower.linked || follower.progress.matched > Index(0));
             let lag =
                 matched.map(|follower| self.common.commit.0.saturating_sub(follower.progress.matched.0));
-            let keeps_up = follower.is_some_and(|follower| follower.linked && leader.has_caught_up(follower));
+            let keeps_up = follower.is_some_and(|follower| follower.linked && leader.keeps_up(follower));
             (!keeps_up && lag != Some(0)).then(|| (seat.id.clone(), lag))
         });
         Some(lags.collect())
