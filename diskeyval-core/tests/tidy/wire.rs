@@ -15,6 +15,7 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Probe.cluster_name", "which cluster is meant"),
     ("Probe.incarnation", "which life of the node that the certificate names"),
     ("Hello.node", "compared with the certificate before anything else, and then forgotten"),
+    ("HostName", "only shown in the status, beside the id from the certificate"),
     ("Introduction.zone", "the failure domain of the node that the certificate names"),
     ("LedBy.id", "who leads, as the member of an observer knows: for the program, and never for a decision"),
     ("NotYet", "for people"),

@@ -90,7 +90,10 @@ fn or_help<'w>(
     read: Result<Reading, Mistake>,
 ) -> Result<Reading, Mistake> {
     let is_asked = match &read {
-        Ok((given, warning)) => warning.is_some() && given.values == [b"--help"],
+        Ok((given, warning)) => {
+            given.values == [b"--help"]
+                && (warning.is_some() || given.typed().all(|(kind, _)| !kind.is_key()))
+        }
         Err(_) => words.any(is_help) && TABLE.iter().any(|row| row.name().as_bytes() == name),
     };
     if is_asked { Ok((read_list(&[b"help", name])?, None)) } else { read }

@@ -130,7 +130,7 @@ fn the_least_quota_is_a_warning_at_80_percent_and_a_problem_at_95() {
         (
             |all| fill(all, 950),
             "there is a leader, node-1, in term 7; the keys take 95 % of the quota of node-3 (950 of 1000 bytes), and writes that do \
-             not fit are refused as out of memory: delete keys, or give node-3 more memory",
+             not fit are refused as out of memory: delete keys (`usage` and `clients` show whose), or give node-3 more memory",
         ),
     ]);
 }
