@@ -8,6 +8,7 @@ Rustdoc's JSON output is the source. A stable compiler writes it with RUSTC_BOOT
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tomllib
@@ -22,7 +23,7 @@ FEATURES = {
     "core": ["", "tls", "ring", "host", "dev-certs", "inspect", "host,inspect"],
     "mio": ["", "dev-certs", "parsers"],
     "smol": ["", "dev-certs"],
-    "sim": ["", "processes", "timeline", "simulator", "proptest", "arbitrary", "conformance"],
+    "sim": ["", "processes", "timeline", "testing", "simulator", "proptest", "arbitrary", "conformance"],
 }
 
 PRELUDE = {
@@ -58,35 +59,44 @@ UNCHECKED_TRAITS = {
 # Items that exist on Unix only.
 UNIX = ["std::os::", "mio::event::Source", "break_connections"]
 
+# Types that have private fields on some systems.
+OPAQUE = {"api::host::Clock"}
+
 
 class Crate:
     """The documentation of one package with one set of features."""
 
-    def __init__(self, doc: Json, core: "Crate | None") -> None:
+    def __init__(self, doc: Json, parts: list["Crate"]) -> None:
         self.index: Json = doc["index"]
         self.paths: Json = doc["paths"]
-        self.exports = list(self.walk(self.index[str(doc["root"])], "api"))
-        # The shortest public path of each item, by the path of its definition.
+        self.root: Json = self.index[str(doc["root"])]
+        # The items of the parts, by the place of their definition.
+        self.of_parts = {part.place(one): (part, item) for part in parts for one, item in part.index.items() if one in part.paths}
+        # The shortest public path of each item, by the place of its definition.
         self.public: dict[str, str] = {}
-        if core:
-            self.public = {key: path.replace("api", "diskeyval_core", 1) for key, path in core.public.items()}
-        for path, item in sorted(self.exports, key=lambda export: -export[0].count("::")):
-            if item and str(item["id"]) in self.paths:
-                self.public["::".join(self.paths[str(item["id"])]["path"])] = path
         self.own_type = "Self"
 
-    def walk(self, module: Json, prefix: str) -> Iterator[tuple[str, Json | None]]:
-        """Yields each public path with its item, which is `None` if another crate defines it."""
+    def place(self, item_id: int | str) -> str:
+        summary = self.paths.get(str(item_id))
+        return f"{summary['kind']} {'::'.join(summary['path'])}" if summary else ""
+
+    def walk(self, module: Json, prefix: str) -> Iterator[tuple[str, "Crate", Json]]:
+        """Yields each public path with its crate and its item. The item is empty unless this crate or a part defines it."""
         for child in self.items(module["inner"]["module"]["items"]):
-            name, item = child["name"], child
+            name, owner, item = child["name"], self, child
             if use := child["inner"].get("use"):
-                name, item = use["name"], self.index.get(str(use["id"]), {})
+                name = use["name"]
+                owner, item = self.of_parts.get(self.place(use["id"]), (self, self.index.get(str(use["id"]), {})))
                 if use["is_glob"]:
-                    yield from self.walk(item, prefix)
+                    yield from owner.walk(item, prefix)
                     continue
-            yield f"{prefix}::{name}", item or None
+            yield f"{prefix}::{name}", owner, item
             if item and "module" in item["inner"]:
-                yield from self.walk(item, f"{prefix}::{name}")
+                yield from owner.walk(item, f"{prefix}::{name}")
+
+    def public_paths(self, prefix: str) -> dict[str, str]:
+        exports = sorted(self.walk(self.root, prefix), key=lambda export: -export[0].count("::"))
+        return {owner.place(item["id"]): path for path, owner, item in exports if item}
 
     def items(self, ids: list[int | None]) -> list[Json]:
         return [self.index[str(one)] for one in ids if str(one) in self.index]
@@ -95,7 +105,7 @@ class Crate:
         parts = self.paths[str(path["id"])]["path"]
         name, is_std = parts[-1], parts[0] in ("core", "alloc", "std")
         if parts[0].startswith("diskeyval"):
-            text = self.public.get("::".join(parts), "_")
+            text = self.public.get(self.place(path["id"]), "_")
         elif is_std and name in PRELUDE and parts[1] not in ("io", "fmt"):
             text = name
         elif parts[0] == "proptest" and name == "Arbitrary":
@@ -185,6 +195,8 @@ class Crate:
         """Returns a function that calls another one with its released signature."""
         params, clauses = self.generics(*outer, function["generics"])
         inputs = [self.type(of) for _, of in function["sig"]["inputs"]]
+        if any(re.search(r"(?<!')\b_\b", of) for of in inputs):
+            return f"// `{callee}` takes a type that programs cannot name."
         names = "abcdefghijk"[: len(inputs)]
         explicit = [param["name"] for param in type_params(function["generics"])]
         call = callee + (f"::<{', '.join(explicit)}>" if explicit else "") + f"({', '.join(names)})"
@@ -217,7 +229,7 @@ class Crate:
             arms += ["_ => {}"] * ("non_exhaustive" in item["attrs"])
         params, clauses = self.generics(inner["generics"])
         names = ", ".join(param["name"] for param in inner["generics"]["params"])
-        if arms and arms != [f"{path} {{ .. }} => {{}}"]:
+        if arms and arms != [f"{path} {{ .. }} => {{}}"] and path not in OPAQUE:
             head = f"fn _shape{params}(a: &{path}{f'<{names}>' if names else ''}){clauses} {{ match a {{"
             yield "\n        ".join([head, *arms]) + "\n    } }"
         traits = []
@@ -227,6 +239,9 @@ class Crate:
                 yield from self.of_impl(block)
             elif self.is_checked(block) and self.own_type == path:
                 traits.append(self.path(block["trait"]).replace("<'de>", "<'static>"))
+            elif self.is_checked(block) and self.path(block["trait"]) == f"From<&{path}>":
+                # The documentation of the other type lacks this conversion if another part defines that type.
+                yield f"fn _(a: &{path}) {{ let _: {self.own_type} = a.into(); }}"
         traits = [trait.replace("&", "&'static ").replace("'static '", "'") for trait in traits if trait != "_"]
         if traits := [trait for trait in traits if "'a" not in trait]:
             yield f"fn _traits() where {path}: {' + '.join(sorted(traits))} {{}}"
@@ -281,43 +296,55 @@ class Crate:
         arguments = ", ".join(f"{arg}: {of}" for arg, of in inputs)
         return f"fn {name}{params}({arguments}) -> {output}{clauses} {{ {body} }}"
 
-    def checks(self) -> Iterator[tuple[str, str]]:
+    def of_item(self, path: str, item: Json) -> Iterator[str]:
+        [(kind, inner)] = item["inner"].items()
+        if kind in ("struct", "enum"):
+            yield from self.of_type(path, item)
+        elif kind == "trait":
+            yield from self.of_trait(item)
+        elif kind == "function":
+            yield self.call("_", path, inner)
+        elif kind == "constant":
+            yield f"const _: {self.type(inner['type'])} = {path};"
+
+    def checks(self, of_core: dict[str, str]) -> Iterator[tuple[str, str]]:
         """Yields each check, with the path that it is about."""
-        for path, item in self.exports:
+        public = of_core | self.public_paths("api")
+        for path, owner, item in self.walk(self.root, "api"):
             yield path, f"use {path} as _;"
-            if not item or self.public.get("::".join(self.paths[str(item["id"])]["path"])) != path:
-                continue
-            [(kind, inner)] = item["inner"].items()
-            if kind in ("struct", "enum"):
-                yield from ((path, check) for check in self.of_type(path, item))
-            elif kind == "trait":
-                yield from ((path, check) for check in self.of_trait(item))
-            elif kind == "function":
-                yield path, self.call("_", path, inner)
-            elif kind == "constant":
-                yield path, f"const _: {self.type(inner['type'])} = {path};"
+            if item and public[owner.place(item["id"])] == path:
+                owner.public = public
+                yield from ((path, check) for check in owner.of_item(path, item))
 
 
 def type_params(generics: Json) -> list[Json]:
     return [p for p in generics["params"] if "type" in p["kind"] and not p["kind"]["type"]["is_synthetic"]]
 
 
-def document(release: Path, package: str, features: str) -> Json:
+def document(release: Path, package: str, features: str) -> Crate:
+    """Documents a package. The core only exports what its parts define, so those are documented with it."""
     target = Path(os.environ.get("CARGO_TARGET_DIR", release / "target"))
-    command = f"cargo rustdoc --quiet --locked --lib --package diskeyval-{package} --no-default-features".split()
-    options = ["--", "-Zunstable-options", "--output-format=json", "--document-hidden-items", "--cap-lints=allow"]
-    environment = os.environ | {"RUSTC_BOOTSTRAP": "1"}
-    subprocess.run([*command, "--features", features, *options], cwd=release, env=environment, check=True)
-    doc: Json = json.loads((target / "doc" / f"diskeyval_{package}.json").read_text())
-    return doc
+    has_host = "host" in features or "dev-certs" in features
+    names = ["proto", *["redis", "host"] * has_host, "core"] if package == "core" else [package]
+    command = ["cargo", "doc", "--quiet", "--locked", "--lib", "--no-deps", "--no-default-features"]
+    command += [f"--package=diskeyval-{name}" for name in names]
+    # The simulator is a dependency of its own tests, to which its name would refer here.
+    owner = "" if package == "sim" else f"diskeyval-{package}/"
+    command += [f"--features={owner}{feature}" for feature in features.split(",") if feature]
+    options = "-Zunstable-options --output-format=json --document-hidden-items --cap-lints=allow"
+    subprocess.run(command, cwd=release, env=os.environ | {"RUSTC_BOOTSTRAP": "1", "RUSTDOCFLAGS": options}, check=True)
+    crates: list[Crate] = []
+    for name in names:
+        crates.append(Crate(json.loads((target / "doc" / f"diskeyval_{name}.json").read_text()), crates))
+    return crates[-1]
 
 
-def source(package: str, crates: list[tuple[str, Crate]]) -> str:
+def source(package: str, crates: list[tuple[str, Crate]], of_core: dict[str, str]) -> str:
     blocks: dict[tuple[str, str], list[str]] = {}
     seen = set()
     for features, crate in crates:
         conditions = [f'feature = "{feature}"' for feature in features.split(",") if feature]
-        for path, check in crate.checks():
+        for path, check in crate.checks(of_core):
             if check not in seen:
                 seen.add(check)
                 unix = ["unix"] * (any(word in check for word in UNIX) or path.endswith("::connect"))
@@ -333,14 +360,13 @@ def source(package: str, crates: list[tuple[str, Crate]]) -> str:
 
 def main(release: Path) -> None:
     root = Path(__file__).resolve().parents[3]
-    core = None
+    of_core = document(release, "core", "dev-certs,inspect,ring").public_paths("diskeyval_core")
     for package, sets in FEATURES.items():
         known = tomllib.loads((release / f"diskeyval-{package}" / "Cargo.toml").read_text())["features"]
         sets = [features for features in sets if all(one in known for one in features.split(",") if one)]
-        crates = [(features, Crate(document(release, package, features), core)) for features in sets]
-        if package == "core":
-            core = Crate(document(release, package, "dev-certs,inspect,ring"), None)
-        (root / f"diskeyval-{package}" / "tests" / "released_api" / "names.rs").write_text(source(package, crates))
+        crates = [(features, document(release, package, features)) for features in sets]
+        text = source(package, crates, {} if package == "core" else of_core)
+        (root / f"diskeyval-{package}" / "tests" / "released_api" / "names.rs").write_text(text)
 
 
 if __name__ == "__main__":

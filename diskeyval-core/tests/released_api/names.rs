@@ -28,6 +28,8 @@ const _: () = {
         api::Answer::Recovered { 0: _0 } => { let _: &Result<api::Recovery, api::Error> = _0; }
         api::Answer::LinksRenewed {} => {}
         api::Answer::Stopped {} => {}
+        api::Answer::Journal { 0: _0 } => { let _: &Result<Box<_>, api::Error> = _0; }
+        api::Answer::Discovered {} => {}
         _ => {}
     } }
     fn _traits() where api::Answer: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
@@ -35,9 +37,11 @@ const _: () = {
 const _: () = {
     use api::Backup as _;
     fn _1(a: &api::Backup) { let _: api::View = <api::Backup>::view(a); }
-    fn _2(a: &api::Backup) { let _: u64 = <api::Backup>::revision(a); }
-    fn _3(a: &api::Backup) { let _: api::ClusterId = <api::Backup>::cluster(a); }
-    fn _4(a: &api::Backup) { let _: api::Position = <api::Backup>::position(a); }
+    fn _2(a: &api::Backup) { let _: Option<std::time::Duration> = <api::Backup>::date(a); }
+    fn _3(a: api::Backup, b: std::time::Duration) { let _: api::Backup = <api::Backup>::as_of(a, b); }
+    fn _4(a: &api::Backup) { let _: u64 = <api::Backup>::revision(a); }
+    fn _5(a: &api::Backup) { let _: api::ClusterId = <api::Backup>::cluster(a); }
+    fn _6(a: &api::Backup) { let _: api::Position = <api::Backup>::position(a); }
     fn _traits() where api::Backup: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
 };
 const _: () = {
@@ -48,7 +52,8 @@ const _: () = {
 };
 const _: () = {
     use api::BackupStream as _;
-    fn _1(a: &api::BackupStream) { let _: u64 = <api::BackupStream>::revision(a); }
+    fn _1(a: &mut api::BackupStream, b: std::time::Duration) { let _: () = <api::BackupStream>::set_date(a, b); }
+    fn _2(a: &api::BackupStream) { let _: u64 = <api::BackupStream>::revision(a); }
     fn _traits() where api::BackupStream: Clone + Iterator + Send + Sync + std::fmt::Debug + std::hash::Hash {}
 };
 const _: () = {
@@ -124,7 +129,7 @@ const _: () = {
 const _: () = {
     use api::ClientConfig as _;
     fn _shape(a: &api::ClientConfig) { match a {
-        api::ClientConfig { name, nodes, tls, tls_files, timeout, instance, .. } => { let _: &String = name; let _: &Vec<api::Address> = nodes; let _: &Option<api::Tls> = tls; let _: &Option<api::TlsFiles> = tls_files; let _: &std::time::Duration = timeout; let _: &Option<String> = instance; }
+        api::ClientConfig { name, nodes, tls, tls_files, tls_from, timeout, instance, .. } => { let _: &String = name; let _: &Vec<api::Address> = nodes; let _: &Option<api::Tls> = tls; let _: &Option<api::TlsFiles> = tls_files; let _: &Option<api::Secret> = tls_from; let _: &std::time::Duration = timeout; let _: &Option<String> = instance; }
     } }
     fn _2(a: &str) { let _: Result<api::ClientConfig, api::ConfigError> = <api::ClientConfig>::new(a); }
     fn _3(a: api::ClientConfig, b: &str, c: u16) { let _: Result<api::ClientConfig, api::ConfigError> = <api::ClientConfig>::node(a, b, c); }
@@ -133,8 +138,12 @@ const _: () = {
     fn _6(a: api::ClientConfig, b: std::time::Duration) { let _: api::ClientConfig = <api::ClientConfig>::timeout(a, b); }
     fn _7(a: api::ClientConfig, b: &str) { let _: Result<api::ClientConfig, api::ConfigError> = <api::ClientConfig>::instance(a, b); }
     fn _8(a: &api::ClientConfig) { let _: Result<api::ClientSettings, api::ConfigError> = <api::ClientConfig>::validate(a); }
-    fn _traits() where api::ClientConfig: Clone + Send + Sync + std::fmt::Debug {}
+    fn _9(a: api::ClientConfig, b: &str) { let _: api::ClientConfig = <api::ClientConfig>::secret_file(a, b); }
+    fn _10(a: api::ClientConfig, b: &str) { let _: api::ClientConfig = <api::ClientConfig>::secret(a, b); }
+    fn _traits() where api::ClientConfig: Clone + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
 };
+#[cfg(feature = "host")]
+const _: () = { fn _0(a: api::ClientConfig, b: impl AsRef<std::path::Path>, c: impl AsRef<std::path::Path>, d: impl AsRef<std::path::Path>) { let _: Result<api::ClientConfig, api::ConfigError> = <api::ClientConfig>::tls_files_at(a, b, c, d); } };
 const _: () = {
     use api::ClientEngine as _;
     fn _1(a: api::ClientSettings, b: api::Seed) { let _: api::ClientEngine = <api::ClientEngine>::open(a, b); }
@@ -192,7 +201,7 @@ const _: () = {
         api::CloseReason::Broken { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::CloseReason: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::CloseReason: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::ClusterId as _;
@@ -219,20 +228,34 @@ const _: () = {
 const _: () = {
     use api::Config as _;
     fn _shape(a: &api::Config) { match a {
-        api::Config { node_id, host, port, advertise, join, peers, tls, tls_files, cluster, election_timeout, heartbeat, max_clock_drift, proposal_timeout, rpc_timeout, founding_grace, leader_priority, persistence, control, monitor, redis, clients, hold_level, record, limits, .. } => { let _: &api::NodeId = node_id; let _: &String = host; let _: &u16 = port; let _: &Option<api::Address> = advertise; let _: &bool = join; let _: &Vec<api::Peer> = peers; let _: &Option<api::Tls> = tls; let _: &Option<api::TlsFiles> = tls_files; let _: &String = cluster; let _: &std::time::Duration = election_timeout; let _: &std::time::Duration = heartbeat; let _: &Option<u32> = max_clock_drift; let _: &std::time::Duration = proposal_timeout; let _: &std::time::Duration = rpc_timeout; let _: &std::time::Duration = founding_grace; let _: &u8 = leader_priority; let _: &Option<api::Persistence> = persistence; let _: &Option<String> = control; let _: &Option<api::Address> = monitor; let _: &Option<api::Redis> = redis; let _: &Vec<api::ClientAccess> = clients; let _: &bool = hold_level; let _: &Option<String> = record; let _: &api::Limits = limits; }
+        api::Config { node_id, host, port, advertise, join, peers, discovery, tls_from, tls, tls_files, cluster, election_timeout, heartbeat, max_clock_drift, proposal_timeout, rpc_timeout, founding_grace, leader_priority, persistence, control, monitor, redis, clients, hold_level, record, limits, .. } => { let _: &api::NodeId = node_id; let _: &String = host; let _: &u16 = port; let _: &Option<api::Address> = advertise; let _: &bool = join; let _: &Vec<api::Peer> = peers; let _: &Option<api::Discovery> = discovery; let _: &Option<api::Secret> = tls_from; let _: &Option<api::Tls> = tls; let _: &Option<api::TlsFiles> = tls_files; let _: &String = cluster; let _: &std::time::Duration = election_timeout; let _: &std::time::Duration = heartbeat; let _: &Option<u32> = max_clock_drift; let _: &std::time::Duration = proposal_timeout; let _: &std::time::Duration = rpc_timeout; let _: &std::time::Duration = founding_grace; let _: &u8 = leader_priority; let _: &Option<api::Persistence> = persistence; let _: &Option<String> = control; let _: &Option<api::Address> = monitor; let _: &Option<api::Redis> = redis; let _: &Vec<api::ClientAccess> = clients; let _: &bool = hold_level; let _: &Option<String> = record; let _: &api::Limits = limits; }
     } }
-    fn _2(a: &str) { let _: Result<api::Config, api::ConfigError> = <api::Config>::new(a); }
-    fn _3(a: api::Config, b: &str) { let _: api::Config = <api::Config>::persist(a, b); }
-    fn _4(a: api::Config, b: &str) { let _: api::Config = <api::Config>::control(a, b); }
-    fn _5(a: api::Config, b: &str) { let _: api::Config = <api::Config>::record(a, b); }
-    fn _6(a: api::Config) { let _: api::Config = <api::Config>::join(a); }
-    fn _7(a: api::Config, b: &str, c: u16) { let _: api::Config = <api::Config>::listen(a, b, c); }
-    fn _8(a: api::Config, b: &str, c: &str, d: u16) { let _: Result<api::Config, api::ConfigError> = <api::Config>::peer(a, b, c, d); }
-    fn _9(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls(a, b, c, d); }
-    fn _10(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls_files(a, b, c, d); }
-    fn _11(a: api::Config, b: api::ClientAccess) { let _: api::Config = <api::Config>::allow(a, b); }
-    fn _12(a: &api::Config) { let _: Result<api::Settings, api::ConfigError> = <api::Config>::validate(a); }
+    fn _2(a: &str) { let _: Result<api::Config, api::ConfigError> = <api::Config>::discover(a); }
+    fn _3(a: api::Config, b: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>) { let _: Result<api::Config, api::ConfigError> = <api::Config>::members(a, b); }
+    fn _4(a: api::Config, b: &str) { let _: api::Config = <api::Config>::secret_file(a, b); }
+    fn _5(a: api::Config, b: &str) { let _: api::Config = <api::Config>::secret(a, b); }
+    fn _6(a: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>) { let _: Result<api::Config, api::ConfigError> = <api::Config>::from_variables(a); }
+    fn _7(a: &str) { let _: Result<api::Config, api::ConfigError> = <api::Config>::new(a); }
+    fn _8(a: api::Config, b: &str) { let _: api::Config = <api::Config>::persist(a, b); }
+    fn _9(a: api::Config, b: &str) { let _: api::Config = <api::Config>::control(a, b); }
+    fn _10(a: api::Config, b: &str) { let _: api::Config = <api::Config>::record(a, b); }
+    fn _11(a: api::Config) { let _: api::Config = <api::Config>::join(a); }
+    fn _12(a: api::Config, b: &str, c: u16) { let _: api::Config = <api::Config>::listen(a, b, c); }
+    fn _13(a: api::Config, b: &str, c: &str, d: u16) { let _: Result<api::Config, api::ConfigError> = <api::Config>::peer(a, b, c, d); }
+    fn _14(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls(a, b, c, d); }
+    fn _15(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls_files(a, b, c, d); }
+    fn _16(a: api::Config, b: api::ClientAccess) { let _: api::Config = <api::Config>::allow(a, b); }
+    fn _17(a: &api::Config) { let _: Result<api::Settings, api::ConfigError> = <api::Config>::validate(a); }
     fn _traits() where api::Config: Clone + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+};
+#[cfg(feature = "host")]
+const _: () = {
+    fn _0(a: api::Config, b: impl AsRef<std::path::Path>) { let _: Result<api::Config, api::ConfigError> = <api::Config>::persist_at(a, b); }
+    fn _1(a: api::Config, b: impl AsRef<std::path::Path>) { let _: Result<api::Config, api::ConfigError> = <api::Config>::secret_file_at(a, b); }
+    fn _2(a: api::Config, b: impl AsRef<std::path::Path>) { let _: Result<api::Config, api::ConfigError> = <api::Config>::control_at(a, b); }
+    fn _3(a: api::Config, b: impl AsRef<std::path::Path>) { let _: Result<api::Config, api::ConfigError> = <api::Config>::record_at(a, b); }
+    fn _4(a: api::Config, b: impl AsRef<std::path::Path>, c: impl AsRef<std::path::Path>, d: impl AsRef<std::path::Path>) { let _: Result<api::Config, api::ConfigError> = <api::Config>::tls_files_at(a, b, c, d); }
+    fn _5() { let _: Result<api::Config, api::ConfigError> = <api::Config>::from_env(); }
 };
 const _: () = {
     use api::ConfigError as _;
@@ -253,6 +276,13 @@ const _: () = {
         api::ConfigError::BadTls { part, why } => { let _: &&'static str = part; let _: &String = why; }
         api::ConfigError::BadInstance { given } => { let _: &String = given; }
         api::ConfigError::BadRedisFile { path, why } => { let _: &String = path; let _: &String = why; }
+        api::ConfigError::NotListed { id, .. } => { let _: &api::NodeId = id; }
+        api::ConfigError::BadPath { given, .. } => { let _: &String = given; }
+        api::ConfigError::BadDiscovery { why, .. } => { let _: &&'static str = why; }
+        api::ConfigError::BadSecret { why } => { let _: &String = why; }
+        api::ConfigError::BadVariable { name, why } => { let _: &String = name; let _: &String = why; }
+        api::ConfigError::EmptyRedisPassword {} => {}
+        api::ConfigError::NoTls12 {} => {}
         _ => {}
     } }
     fn _traits() where api::ConfigError: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
@@ -269,7 +299,7 @@ const _: () = {
     fn _shape(a: &api::Damage) { match a {
         api::Damage { file, at, what } => { let _: &api::FileName = file; let _: &u64 = at; let _: &String = what; }
     } }
-    fn _traits() where api::Damage: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Damage: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::Deadline as _;
@@ -288,7 +318,7 @@ const _: () = {
         api::DialError::Other { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::DialError: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::DialError: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::DialId as _;
@@ -296,6 +326,22 @@ const _: () = {
         api::DialId { 0: _0 } => { let _: &u64 = _0; }
     } }
     fn _traits() where api::DialId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+};
+const _: () = {
+    use api::Discovery as _;
+    fn _shape(a: &api::Discovery) { match a {
+        api::Discovery { names, voters, replace_after, .. } => { let _: &Vec<api::Address> = names; let _: &usize = voters; let _: &std::time::Duration = replace_after; }
+    } }
+    fn _2() { let _: &'static str = <api::Discovery>::DRAWN_ID; }
+    fn _3(a: &str) { let _: Result<api::Discovery, api::ConfigError> = <api::Discovery>::at(a); }
+    fn _traits() where api::Discovery: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+};
+const _: () = {
+    use api::DiscoveryStatus as _;
+    fn _shape(a: &api::DiscoveryStatus) { match a {
+        api::DiscoveryStatus { addresses, decisions, obstacles, .. } => { let _: &Vec<String> = addresses; let _: &Vec<String> = decisions; let _: &Vec<String> = obstacles; }
+    } }
+    fn _traits() where api::DiscoveryStatus: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
 };
 const _: () = {
     use api::DiskDone as _;
@@ -315,7 +361,7 @@ const _: () = {
         api::DiskError::Failed { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::DiskError: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::DiskError: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::DiskOp as _;
@@ -342,7 +388,7 @@ const _: () = {
         api::Doubt::MayStillLead { node } => { let _: &api::NodeId = node; }
         _ => {}
     } }
-    fn _traits() where api::Doubt: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Doubt: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::Effect as _;
@@ -430,6 +476,9 @@ const _: () = {
         api::Event::Admitted {} => {}
         api::Event::Removed {} => {}
         api::Event::NotAdmitted { why } => { let _: &String = why; }
+        api::Event::QuotaRaised { used, default, quota, .. } => { let _: &usize = used; let _: &usize = default; let _: &usize = quota; }
+        api::Event::Decision { what, .. } => { let _: &String = what; }
+        api::Event::Obstacle { why, .. } => { let _: &String = why; }
         _ => {}
     } }
     fn _traits() where api::Event: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
@@ -455,8 +504,6 @@ const _: () = {
     } }
     fn _traits() where api::Expiry: Clone + Copy + Default + Eq + From<api::LeaseId> + From<std::time::Duration> + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "host")]
-const _: () = { fn _traits() where api::Expiry: Clone + Copy + Default + Eq + From<&'static api::host::Lease> + From<api::LeaseId> + From<std::time::Duration> + PartialEq + Send + Sync + std::fmt::Debug {} };
 const _: () = {
     use api::Explanation as _;
     fn _shape(a: &api::Explanation) { match a {
@@ -476,7 +523,7 @@ const _: () = {
         api::Fault::Corrupted { at } => { let _: &api::Index = at; }
         _ => {}
     } }
-    fn _traits() where api::Fault: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Fault: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::FileName as _;
@@ -520,6 +567,8 @@ const _: () = {
         api::Finding::Lags { node, last, committed } => { let _: &api::NodeId = node; let _: &api::Index = last; let _: &api::Index = committed; }
         api::Finding::Applies { node, applied, committed } => { let _: &api::NodeId = node; let _: &api::Index = applied; let _: &api::Index = committed; }
         api::Finding::Uncommitted { leader, committed, last } => { let _: &api::NodeId = leader; let _: &api::Index = committed; let _: &api::Index = last; }
+        api::Finding::SlowVoters { node, voters, took, election_timeout, .. } => { let _: &api::NodeId = node; let _: &Vec<api::NodeId> = voters; let _: &std::time::Duration = took; let _: &std::time::Duration = election_timeout; }
+        api::Finding::NearQuota { node, used, quota, .. } => { let _: &api::NodeId = node; let _: &usize = used; let _: &usize = quota; }
         _ => {}
     } }
     fn _traits() where api::Finding: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
@@ -535,7 +584,7 @@ const _: () = {
         api::Hindrance::NobodyElse { leader } => { let _: &api::NodeId = leader; }
         _ => {}
     } }
-    fn _traits() where api::Hindrance: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Hindrance: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::Incarnation as _;
@@ -562,6 +611,7 @@ const _: () = {
         api::Input::Ask { ticket, request, budget } => { let _: &api::Ticket = ticket; let _: &api::Request = request; let _: &std::time::Duration = budget; }
         api::Input::Disk { op, result } => { let _: &api::OpId = op; let _: &Result<api::DiskDone, api::DiskError> = result; }
         api::Input::Listen { changes } => { let _: &bool = changes; }
+        api::Input::Dropped { ticket } => { let _: &api::Ticket = ticket; }
         _ => {}
     } }
     fn _traits() where api::Input: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
@@ -603,7 +653,7 @@ const _: () = {
 const _: () = {
     use api::Limits as _;
     fn _shape(a: &api::Limits) { match a {
-        api::Limits { max_key, max_value, max_writes, max_write_bytes, max_reads, max_uncommitted, log_bytes, append_window, send_buffer, max_strangers, max_connections, max_per_identity, max_watchers, history_bytes, max_clients, flight_bytes, .. } => { let _: &usize = max_key; let _: &usize = max_value; let _: &usize = max_writes; let _: &usize = max_write_bytes; let _: &usize = max_reads; let _: &usize = max_uncommitted; let _: &usize = log_bytes; let _: &usize = append_window; let _: &usize = send_buffer; let _: &usize = max_strangers; let _: &usize = max_connections; let _: &usize = max_per_identity; let _: &usize = max_watchers; let _: &usize = history_bytes; let _: &usize = max_clients; let _: &usize = flight_bytes; }
+        api::Limits { max_key, max_value, max_writes, max_write_bytes, max_reads, max_uncommitted, log_bytes, append_window, send_buffer, max_strangers, max_connections, max_per_identity, max_watchers, history_bytes, max_clients, flight_bytes, memory_bytes, state_bytes, buffer_bytes, max_operations, .. } => { let _: &usize = max_key; let _: &usize = max_value; let _: &usize = max_writes; let _: &usize = max_write_bytes; let _: &usize = max_reads; let _: &usize = max_uncommitted; let _: &usize = log_bytes; let _: &usize = append_window; let _: &usize = send_buffer; let _: &usize = max_strangers; let _: &usize = max_connections; let _: &usize = max_per_identity; let _: &usize = max_watchers; let _: &usize = history_bytes; let _: &usize = max_clients; let _: &usize = flight_bytes; let _: &Option<usize> = memory_bytes; let _: &Option<usize> = state_bytes; let _: &usize = buffer_bytes; let _: &usize = max_operations; }
     } }
     fn _traits() where api::Limits: Clone + Default + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
 };
@@ -641,7 +691,7 @@ const _: () = {
 const _: () = {
     use api::MemberStatus as _;
     fn _shape(a: &api::MemberStatus) { match a {
-        api::MemberStatus { node_id, part, address, seat, linked, trouble, disk_full, matched, heard, .. } => { let _: &api::NodeId = node_id; let _: &api::Part = part; let _: &String = address; let _: &Option<api::Incarnation> = seat; let _: &bool = linked; let _: &Option<String> = trouble; let _: &bool = disk_full; let _: &Option<api::Index> = matched; let _: &Option<std::time::Duration> = heard; }
+        api::MemberStatus { node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, .. } => { let _: &api::NodeId = node_id; let _: &api::Part = part; let _: &String = address; let _: &Option<api::Incarnation> = seat; let _: &bool = linked; let _: &Option<String> = trouble; let _: &bool = disk_full; let _: &Option<usize> = quota_bytes; let _: &Option<api::Index> = matched; let _: &Option<std::time::Duration> = heard; let _: &Option<String> = version; let _: &Option<u64> = lag; let _: &Option<u64> = snapshot_bytes; }
     } }
     fn _traits() where api::MemberStatus: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
 };
@@ -673,7 +723,7 @@ const _: () = {
         api::Obstacle::Undone { leader } => { let _: &api::NodeId = leader; }
         _ => {}
     } }
-    fn _traits() where api::Obstacle: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Obstacle: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::Op as _;
@@ -807,7 +857,7 @@ const _: () = {
 const _: () = {
     use api::Redis as _;
     fn _shape(a: &api::Redis) { match a {
-        api::Redis { listen, password, lease_reads, password_file, users_file, tls, advertise, sentinels, .. } => { let _: &api::Address = listen; let _: &Option<String> = password; let _: &bool = lease_reads; let _: &Option<String> = password_file; let _: &Option<String> = users_file; let _: &Option<api::RedisTls> = tls; let _: &Option<api::Address> = advertise; let _: &Vec<api::Address> = sentinels; }
+        api::Redis { listen, password, lease_reads, password_file, users_file, tls, advertise, sentinels, sentinel, .. } => { let _: &api::Address = listen; let _: &Option<String> = password; let _: &bool = lease_reads; let _: &Option<String> = password_file; let _: &Option<String> = users_file; let _: &Option<api::RedisTls> = tls; let _: &Option<api::Address> = advertise; let _: &Vec<api::Address> = sentinels; let _: &Option<api::Address> = sentinel; }
     } }
     fn _2(a: &str, b: u16) { let _: Result<api::Redis, api::ConfigError> = <api::Redis>::listen(a, b); }
     fn _3(a: api::Redis, b: &str) { let _: api::Redis = <api::Redis>::password(a, b); }
@@ -816,7 +866,7 @@ const _: () = {
 const _: () = {
     use api::RedisTls as _;
     fn _shape(a: &api::RedisTls) { match a {
-        api::RedisTls { cert, key, client_ca, .. } => { let _: &Option<String> = cert; let _: &Option<String> = key; let _: &Option<String> = client_ca; }
+        api::RedisTls { cert, key, client_ca, tls12, .. } => { let _: &Option<String> = cert; let _: &Option<String> = key; let _: &Option<String> = client_ca; let _: &bool = tls12; }
     } }
     fn _traits() where api::RedisTls: Clone + Default + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
 };
@@ -847,9 +897,12 @@ const _: () = {
         api::Refusal::Stopped {} => {}
         api::Refusal::Halted { 0: _0 } => { let _: &api::Fault = _0; }
         api::Refusal::Codec { why } => { let _: &String = why; }
+        api::Refusal::OutOfMemory { used, quota, member, .. } => { let _: &u64 = used; let _: &u64 = quota; let _: &api::NodeId = member; }
+        api::Refusal::Contended { attempts, .. } => { let _: &u32 = attempts; }
+        api::Refusal::NotFetched {} => {}
         _ => {}
     } }
-    fn _traits() where api::Refusal: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Refusal: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::Request as _;
@@ -873,6 +926,9 @@ const _: () = {
         api::Request::Recover {} => {}
         api::Request::RenewLinks {} => {}
         api::Request::Stop {} => {}
+        api::Request::Journal { 0: _0 } => { let _: &Option<_> = _0; }
+        api::Request::Leave {} => {}
+        api::Request::Discovered { addresses, trouble } => { let _: &Vec<api::Address> = addresses; let _: &Option<String> = trouble; }
         _ => {}
     } }
     fn _traits() where api::Request: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
@@ -897,6 +953,15 @@ const _: () = {
     fn _6(a: &api::Scan) { let _: Option<&api::View> = <api::Scan>::view(a); }
     fn _7(a: &api::Scan) { let _: Result<(), api::Error> = <api::Scan>::check(a); }
     fn _traits() where api::Scan: Clone + From<api::KeyRange> + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+};
+const _: () = {
+    use api::Secret as _;
+    fn _shape(a: &api::Secret) { match a {
+        api::Secret::File { 0: _0 } => { let _: &String = _0; }
+        api::Secret::Text { 0: _0 } => { let _: &String = _0; }
+        _ => {}
+    } }
+    fn _traits() where api::Secret: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
 };
 const _: () = {
     use api::Seed as _;
@@ -935,8 +1000,9 @@ const _: () = {
 const _: () = {
     use api::Status as _;
     fn _shape(a: &api::Status) { match a {
-        api::Status { node_id, incarnation, cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied, keys, released_index, log_bytes, level, state_hash, members, trouble, certificates, .. } => { let _: &api::NodeId = node_id; let _: &api::Incarnation = incarnation; let _: &Option<api::ClusterId> = cluster_id; let _: &api::Standing = standing; let _: &api::RoleName = role; let _: &api::Term = term; let _: &Option<api::NodeId> = leader; let _: &api::Index = last_index; let _: &api::Term = last_term; let _: &api::Index = commit_index; let _: &api::Index = last_applied; let _: &usize = keys; let _: &api::Index = released_index; let _: &usize = log_bytes; let _: &u16 = level; let _: &u128 = state_hash; let _: &Vec<api::MemberStatus> = members; let _: &Option<String> = trouble; let _: &Option<api::Certificates> = certificates; }
+        api::Status { node_id, incarnation, cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied, keys, state_bytes, released_index, log_bytes, log_limit, level, state_hash, members, trouble, certificates, redis_certificates, discovery, .. } => { let _: &api::NodeId = node_id; let _: &api::Incarnation = incarnation; let _: &Option<api::ClusterId> = cluster_id; let _: &api::Standing = standing; let _: &api::RoleName = role; let _: &api::Term = term; let _: &Option<api::NodeId> = leader; let _: &api::Index = last_index; let _: &api::Term = last_term; let _: &api::Index = commit_index; let _: &api::Index = last_applied; let _: &usize = keys; let _: &usize = state_bytes; let _: &api::Index = released_index; let _: &usize = log_bytes; let _: &usize = log_limit; let _: &u16 = level; let _: &u128 = state_hash; let _: &Vec<api::MemberStatus> = members; let _: &Option<String> = trouble; let _: &Option<api::Certificates> = certificates; let _: &Vec<api::CertificateStatus> = redis_certificates; let _: &Option<api::DiscoveryStatus> = discovery; }
     } }
+    fn _2(a: &api::Status) { let _: Option<(usize, &api::NodeId)> = <api::Status>::quota(a); }
     fn _traits() where api::Status: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
 };
 const _: () = {
@@ -949,7 +1015,7 @@ const _: () = {
         api::StorageFault::Failed { what, why } => { let _: &String = what; let _: &String = why; }
         _ => {}
     } }
-    fn _traits() where api::StorageFault: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::StorageFault: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
 const _: () = {
     use api::Term as _;
@@ -1008,6 +1074,7 @@ const _: () = {
     fn _shape(a: &api::Update) { match a {
         api::Update { key, value, revision, previous, cause, .. } => { let _: &bytes::Bytes = key; let _: &Option<bytes::Bytes> = value; let _: &u64 = revision; let _: &Option<api::Versioned> = previous; let _: &api::Cause = cause; }
     } }
+    fn _2(a: &api::Update) { let _: api::Change = a.into(); }
     fn _traits() where api::Update: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
 };
 const _: () = {
@@ -1124,6 +1191,7 @@ const _: () = {
         api::host::Added::OutOfRange { value } => { let _: &i64 = value; }
         _ => {}
     } }
+    fn _2(a: &api::host::Added) { let _: Option<i64> = <api::host::Added>::value(a); }
     fn _traits() where api::host::Added: Clone + Copy + Eq + From<api::BatchResult> + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
 };
 #[cfg(feature = "host")]
@@ -1174,6 +1242,7 @@ const _: () = {
 const _: () = {
     use api::host::Campaign as _;
     async fn _1(a: &mut api::host::Campaign) { let _: Option<Result<api::host::Lock, api::Error>> = <api::host::Campaign>::next(a).await; }
+    fn _2(a: &mut api::host::Campaign, b: &mut std::task::Context<'_>) { let _: std::task::Poll<Option<Result<api::host::Lock, api::Error>>> = <api::host::Campaign>::poll_next(a, b); }
     fn _traits() where api::host::Campaign: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
@@ -1187,12 +1256,9 @@ const _: () = {
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Clock as _;
-    fn _shape(a: &api::host::Clock) { match a {
-        api::host::Clock {} => {}
-    } }
-    fn _2() { let _: api::host::Clock = <api::host::Clock>::new(); }
-    fn _3(a: &api::host::Clock) { let _: api::Instant = <api::host::Clock>::now(a); }
-    fn _4(a: &api::host::Clock, b: api::Instant) { let _: std::time::Duration = <api::host::Clock>::until(a, b); }
+    fn _1() { let _: api::host::Clock = <api::host::Clock>::new(); }
+    fn _2(a: &api::host::Clock) { let _: api::Instant = <api::host::Clock>::now(a); }
+    fn _3(a: &api::host::Clock, b: api::Instant) { let _: std::time::Duration = <api::host::Clock>::until(a, b); }
     fn _traits() where api::host::Clock: Clone + Default + Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "dev-certs")]
@@ -1238,7 +1304,11 @@ const _: () = {
     fn _traits() where api::host::Directory: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
+const _: () = { use api::host::DiskBackend as _; };
+#[cfg(feature = "host")]
 const _: () = { use api::host::DiskReport as _; };
+#[cfg(feature = "host")]
+const _: () = { use api::host::DiskWorker as _; };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Driven as _;
@@ -1256,10 +1326,11 @@ const _: () = {
         api::host::Encoding::Json {} => {}
         _ => {}
     } }
-    fn _2<T: serde::Serialize>(a: api::host::Encoding, b: &T) { let _: Result<bytes::Bytes, api::Error> = <api::host::Encoding>::encode::<T>(a, b); }
-    fn _3<T: serde::de::DeserializeOwned>(a: api::host::Encoding, b: &[u8], c: &api::Versioned) { let _: Result<api::Versioned<T>, api::Error> = <api::host::Encoding>::decode::<T>(a, b, c); }
-    fn _4<T: serde::de::DeserializeOwned>(a: api::host::Encoding, b: api::Page) { let _: api::host::TypedPage<T> = <api::host::Encoding>::page::<T>(a, b); }
-    fn _5<T: serde::de::DeserializeOwned>(a: api::host::Encoding) { let _: fn(api::Update) -> api::host::TypedUpdate<T> = <api::host::Encoding>::of_updates::<T>(a); }
+    fn _2<T: serde::de::DeserializeOwned>(a: api::host::Encoding, b: &mut api::host::Transaction, c: impl api::IntoBytes) { let _: Result<Option<T>, api::Error> = <api::host::Encoding>::get_in::<T>(a, b, c); }
+    fn _3<T: serde::Serialize>(a: api::host::Encoding, b: &T) { let _: Result<bytes::Bytes, api::Error> = <api::host::Encoding>::encode::<T>(a, b); }
+    fn _4<T: serde::de::DeserializeOwned>(a: api::host::Encoding, b: &[u8], c: &api::Versioned) { let _: Result<api::Versioned<T>, api::Error> = <api::host::Encoding>::decode::<T>(a, b, c); }
+    fn _5<T: serde::de::DeserializeOwned>(a: api::host::Encoding, b: api::Page) { let _: api::host::TypedPage<T> = <api::host::Encoding>::page::<T>(a, b); }
+    fn _6<T: serde::de::DeserializeOwned>(a: api::host::Encoding) { let _: fn(api::Update) -> api::host::TypedUpdate<T> = <api::host::Encoding>::of_updates::<T>(a); }
     fn _traits() where api::host::Encoding: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
@@ -1317,18 +1388,18 @@ const _: () = {
     use api::host::Handle as _;
     fn _1(a: &api::host::Handle, b: &api::Tls) { let _: Result<api::host::Pending<()>, api::host::RenewalError> = <api::host::Handle>::reload_tls(a, b); }
     fn _2(a: &api::host::Handle) { let _: Result<Option<api::host::Pending<()>>, api::host::RenewalError> = <api::host::Handle>::reload(a); }
-    fn _3(a: &api::host::Handle, b: api::Command) { let _: api::host::Pending<api::Outcome> = <api::host::Handle>::submit(a, b); }
-    fn _4(a: &api::host::Handle, b: impl api::IntoBytes, c: impl api::IntoBytes) { let _: api::host::Pending<api::host::Commit> = <api::host::Handle>::set(a, b, c); }
-    fn _5(a: &api::host::Handle, b: impl api::IntoBytes) { let _: api::host::Pending<api::host::Deleted> = <api::host::Handle>::delete(a, b); }
-    fn _6(a: &api::host::Handle, b: impl Into<api::Batch>) { let _: api::host::Pending<api::BatchResult> = <api::host::Handle>::batch(a, b); }
-    fn _7(a: &api::host::Handle, b: impl api::IntoBytes, c: i64) { let _: api::host::Pending<api::host::Added> = <api::host::Handle>::add(a, b, c); }
-    async fn _8(a: &api::host::Handle, b: impl api::IntoBytes) { let _: Result<i64, api::Error> = <api::host::Handle>::counter(a, b).await; }
-    fn _9(a: &api::host::Handle, b: impl api::IntoBytes, c: impl api::IntoBytes, d: impl Into<api::Expiry>) { let _: api::host::Pending<api::host::Commit> = <api::host::Handle>::set_with(a, b, c, d); }
-    fn _10(a: &api::host::Handle, b: impl api::IntoBytes, c: impl Into<api::Expiry>) { let _: api::host::Pending<bool> = <api::host::Handle>::expire(a, b, c); }
-    fn _11(a: &api::host::Handle, b: impl api::IntoBytes, c: api::Expect) { let _: api::host::Pending<api::host::Swap> = <api::host::Handle>::compare_and_delete(a, b, c); }
-    async fn _12(a: &api::host::Handle, b: impl api::IntoBytes, c: api::Expect, d: impl api::IntoBytes) { let _: Result<api::host::Swap, api::Error> = <api::host::Handle>::compare_and_set(a, b, c, d).await; }
-    async fn _13<V: api::IntoBytes>(a: &api::host::Handle, b: impl api::IntoBytes, c: impl FnMut(Option<&[u8]>) -> V) { let _: Result<api::host::Commit, api::Error> = <api::host::Handle>::update::<V>(a, b, c).await; }
-    async fn _14<T: serde::Serialize + serde::de::DeserializeOwned>(a: &api::host::Handle, b: impl api::IntoBytes, c: api::host::Encoding, d: impl FnMut(Option<T>) -> T) { let _: Result<api::host::Commit, api::Error> = <api::host::Handle>::update_typed::<T>(a, b, c, d).await; }
+    async fn _3(a: &api::host::Handle, b: impl api::IntoBytes) { let _: Result<Option<api::host::Holder>, api::Error> = <api::host::Handle>::holder(a, b).await; }
+    async fn _4(a: &api::host::Handle, b: impl api::IntoBytes) { let _: Result<api::host::HolderWatcher, api::Error> = <api::host::Handle>::watch_holder(a, b).await; }
+    fn _5(a: &api::host::Handle, b: api::Command) { let _: api::host::Pending<api::Outcome> = <api::host::Handle>::submit(a, b); }
+    fn _6(a: &api::host::Handle, b: impl api::IntoBytes, c: impl api::IntoBytes) { let _: api::host::Pending<api::host::Commit> = <api::host::Handle>::set(a, b, c); }
+    fn _7(a: &api::host::Handle, b: impl api::IntoBytes) { let _: api::host::Pending<api::host::Deleted> = <api::host::Handle>::delete(a, b); }
+    fn _8(a: &api::host::Handle, b: impl Into<api::Batch>) { let _: api::host::Pending<api::BatchResult> = <api::host::Handle>::batch(a, b); }
+    fn _9(a: &api::host::Handle, b: impl api::IntoBytes, c: i64) { let _: api::host::Pending<api::host::Added> = <api::host::Handle>::add(a, b, c); }
+    async fn _10(a: &api::host::Handle, b: impl api::IntoBytes) { let _: Result<i64, api::Error> = <api::host::Handle>::counter(a, b).await; }
+    fn _11(a: &api::host::Handle, b: impl api::IntoBytes, c: impl api::IntoBytes, d: impl Into<api::Expiry>) { let _: api::host::Pending<api::host::Commit> = <api::host::Handle>::set_with(a, b, c, d); }
+    fn _12(a: &api::host::Handle, b: impl api::IntoBytes, c: impl Into<api::Expiry>) { let _: api::host::Pending<bool> = <api::host::Handle>::expire(a, b, c); }
+    fn _13(a: &api::host::Handle, b: impl api::IntoBytes, c: api::Expect) { let _: api::host::Pending<api::host::Swap> = <api::host::Handle>::compare_and_delete(a, b, c); }
+    async fn _14(a: &api::host::Handle, b: impl api::IntoBytes, c: api::Expect, d: impl api::IntoBytes) { let _: Result<api::host::Swap, api::Error> = <api::host::Handle>::compare_and_set(a, b, c, d).await; }
     fn _15(a: &api::host::Handle, b: impl api::IntoBytes) { let _: api::host::Pending<Option<bytes::Bytes>> = <api::host::Handle>::get(a, b); }
     fn _16(a: &api::host::Handle, b: impl api::IntoBytes, c: api::Read) { let _: api::host::Pending<Option<api::Versioned>> = <api::host::Handle>::get_with(a, b, c); }
     async fn _17(a: &api::host::Handle, b: impl api::IntoBytes, c: impl Into<api::Expiry>) { let _: Result<Option<api::Versioned>, api::Error> = <api::host::Handle>::get_and_expire(a, b, c).await; }
@@ -1353,29 +1424,52 @@ const _: () = {
     fn _36(a: &api::host::Handle, b: Option<&api::NodeId>) { let _: api::host::Pending<()> = <api::host::Handle>::transfer_leadership(a, b); }
     async fn _37(a: &api::host::Handle) { let _: Result<api::Recovery, api::Error> = <api::host::Handle>::recover_accepting_data_loss(a).await; }
     fn _38(a: &api::host::Handle) { let _: api::host::Pending<u64> = <api::host::Handle>::snapshot(a); }
-    fn _39(a: &api::host::Handle) { let _: api::host::Pending<api::View> = <api::host::Handle>::view(a); }
-    fn _40(a: &api::host::Handle, b: api::Read) { let _: api::host::Pending<api::View> = <api::host::Handle>::view_with(a, b); }
-    async fn _41(a: &api::host::Handle, b: impl Into<api::Scan>, c: api::Read) { let _: Result<api::Page, api::Error> = <api::host::Handle>::scan(a, b, c).await; }
-    async fn _42(a: &api::host::Handle, b: api::KeyRange) { let _: Result<u64, api::Error> = <api::host::Handle>::count(a, b).await; }
-    async fn _43(a: &api::host::Handle) { let _: Result<usize, api::Error> = <api::host::Handle>::len(a).await; }
-    async fn _44(a: &api::host::Handle) { let _: Result<bool, api::Error> = <api::host::Handle>::is_empty(a).await; }
-    async fn _45(a: &api::host::Handle, b: impl Into<api::host::Watch>) { let _: Result<api::host::Watcher, api::Error> = <api::host::Handle>::watch(a, b).await; }
-    async fn _46(a: &api::host::Handle, b: impl api::IntoBytes) { let _: Result<api::host::Watcher, api::Error> = <api::host::Handle>::watch_prefix(a, b).await; }
-    fn _47(a: &api::host::Handle, b: api::KeyRange, c: api::Position) { let _: api::host::Pending<api::Watched> = <api::host::Handle>::watched(a, b, c); }
-    fn _48(a: &api::host::Handle, b: api::Read) { let _: api::host::Pending<api::BackupStream> = <api::host::Handle>::backup(a, b); }
-    async fn _49(a: &api::host::Handle, b: &api::Backup) { let _: Result<usize, api::Error> = <api::host::Handle>::load(a, b).await; }
-    fn _50(a: &api::host::Handle, b: Option<api::host::Backlog>) { let _: Result<api::host::Subscription, api::host::TooManyWatchers> = <api::host::Handle>::subscribe(a, b); }
-    fn _51(a: std::sync::Arc<api::host::Link>, b: std::time::Duration) { let _: api::host::Handle = <api::host::Handle>::new(a, b); }
-    fn _52(a: &api::host::Handle) { let _: Option<api::record::FlightRecording> = <api::host::Handle>::record(a); }
-    fn _53(a: &api::host::Handle, b: std::time::Duration) { let _: api::host::Handle = <api::host::Handle>::with_timeout(a, b); }
-    fn _54(a: &api::host::Handle) { let _: &std::sync::Arc<api::host::Link> = <api::host::Handle>::link(a); }
-    fn _55(a: &api::host::Handle) { let _: &api::NodeId = <api::host::Handle>::id(a); }
-    fn _56<T>(a: &api::host::Handle, b: api::Request, c: api::host::ReadAnswer<T>) { let _: api::host::Pending<T> = <api::host::Handle>::ask::<T>(a, b, c); }
-    async fn _57(a: &api::host::Handle, b: api::Request) { let _: api::Answer = <api::host::Handle>::answer(a, b).await; }
-    fn _58(a: &api::host::Handle) { let _: api::Instant = <api::host::Handle>::now(a); }
-    fn _59(a: &api::host::Handle, b: std::time::Duration) { let _: api::host::Sleep = <api::host::Handle>::sleep(a, b); }
-    async fn _60<T>(a: &api::host::Handle, b: std::time::Duration, c: impl Future<Output = T>) { let _: Option<T> = <api::host::Handle>::within::<T>(a, b, c).await; }
+    async fn _39(a: &api::host::Handle, b: impl api::IntoBytes) { let _: Result<api::host::Mirror<bytes::Bytes>, api::Error> = <api::host::Handle>::mirror(a, b).await; }
+    async fn _40<T: serde::de::DeserializeOwned + Send + Sync + 'static>(a: &api::host::Handle, b: impl api::IntoBytes, c: api::host::Encoding) { let _: Result<api::host::Mirror<T>, api::Error> = <api::host::Handle>::mirror_typed::<T>(a, b, c).await; }
+    fn _41(a: &api::host::Handle) { let _: api::host::Pending<api::View> = <api::host::Handle>::view(a); }
+    fn _42(a: &api::host::Handle, b: api::Read) { let _: api::host::Pending<api::View> = <api::host::Handle>::view_with(a, b); }
+    async fn _43(a: &api::host::Handle, b: impl Into<api::Scan>, c: api::Read) { let _: Result<api::Page, api::Error> = <api::host::Handle>::scan(a, b, c).await; }
+    async fn _44(a: &api::host::Handle, b: api::KeyRange) { let _: Result<u64, api::Error> = <api::host::Handle>::count(a, b).await; }
+    async fn _45(a: &api::host::Handle) { let _: Result<usize, api::Error> = <api::host::Handle>::len(a).await; }
+    async fn _46(a: &api::host::Handle) { let _: Result<bool, api::Error> = <api::host::Handle>::is_empty(a).await; }
+    async fn _47(a: &api::host::Handle, b: impl Into<api::host::Watch>) { let _: Result<api::host::Watcher, api::Error> = <api::host::Handle>::watch(a, b).await; }
+    async fn _48(a: &api::host::Handle, b: impl api::IntoBytes) { let _: Result<api::host::Watcher, api::Error> = <api::host::Handle>::watch_prefix(a, b).await; }
+    fn _49(a: &api::host::Handle, b: api::KeyRange, c: api::Position) { let _: api::host::Pending<api::Watched> = <api::host::Handle>::watched(a, b, c); }
+    fn _50(a: &api::host::Handle, b: api::Read) { let _: api::host::Pending<api::BackupStream> = <api::host::Handle>::backup(a, b); }
+    async fn _51(a: &api::host::Handle, b: &api::Backup) { let _: Result<usize, api::Error> = <api::host::Handle>::load(a, b).await; }
+    fn _52(a: &api::host::Handle, b: Option<api::host::Backlog>) { let _: Result<api::host::Subscription, api::host::TooManyWatchers> = <api::host::Handle>::subscribe(a, b); }
+    async fn _53<T, E: From<api::Error>>(a: &api::host::Handle, b: impl FnMut(&mut api::host::Transaction) -> Result<T, E>) { let _: Result<T, E> = <api::host::Handle>::transaction::<T, E>(a, b).await; }
+    async fn _54<V: api::IntoBytes, T, E: From<api::Error>>(a: &api::host::Handle, b: impl api::IntoBytes, c: impl FnMut(Option<&[u8]>) -> Result<(V, T), E>) { let _: Result<T, E> = <api::host::Handle>::try_update::<V, T, E>(a, b, c).await; }
+    async fn _55<V: serde::Serialize + serde::de::DeserializeOwned, T, E: From<api::Error>>(a: &api::host::Handle, b: impl api::IntoBytes, c: api::host::Encoding, d: impl FnMut(Option<V>) -> Result<(V, T), E>) { let _: Result<T, E> = <api::host::Handle>::try_update_typed::<V, T, E>(a, b, c, d).await; }
+    async fn _56<V: api::IntoBytes>(a: &api::host::Handle, b: impl api::IntoBytes, c: impl FnMut(Option<&[u8]>) -> V) { let _: Result<api::host::Commit, api::Error> = <api::host::Handle>::update::<V>(a, b, c).await; }
+    async fn _57<T: serde::Serialize + serde::de::DeserializeOwned>(a: &api::host::Handle, b: impl api::IntoBytes, c: api::host::Encoding, d: impl FnMut(Option<T>) -> T) { let _: Result<api::host::Commit, api::Error> = <api::host::Handle>::update_typed::<T>(a, b, c, d).await; }
+    fn _58(a: std::sync::Arc<api::host::Link>, b: std::time::Duration) { let _: api::host::Handle = <api::host::Handle>::new(a, b); }
+    fn _59(a: &api::host::Handle) { let _: Option<api::record::FlightRecording> = <api::host::Handle>::record(a); }
+    fn _60(a: &api::host::Handle, b: std::time::Duration) { let _: api::host::Handle = <api::host::Handle>::with_timeout(a, b); }
+    fn _61(a: &api::host::Handle) { let _: &std::sync::Arc<api::host::Link> = <api::host::Handle>::link(a); }
+    fn _62(a: &api::host::Handle) { let _: &api::NodeId = <api::host::Handle>::id(a); }
+    fn _63<T>(a: &api::host::Handle, b: api::Request, c: api::host::ReadAnswer<T>) { let _: api::host::Pending<T> = <api::host::Handle>::ask::<T>(a, b, c); }
+    async fn _64(a: &api::host::Handle, b: api::Request) { let _: api::Answer = <api::host::Handle>::answer(a, b).await; }
+    fn _65(a: &api::host::Handle) { let _: api::Instant = <api::host::Handle>::now(a); }
+    fn _66(a: &api::host::Handle, b: std::time::Duration) { let _: api::host::Sleep = <api::host::Handle>::sleep(a, b); }
+    async fn _67<T>(a: &api::host::Handle, b: std::time::Duration, c: impl Future<Output = T>) { let _: Option<T> = <api::host::Handle>::within::<T>(a, b, c).await; }
+    fn _68(a: &api::host::Handle) { let _: bool = <api::host::Handle>::is_client(a); }
     fn _traits() where api::host::Handle: AsRef<api::host::Handle> + Clone + Send + Sync + std::fmt::Debug {}
+};
+#[cfg(feature = "host")]
+const _: () = {
+    use api::host::Holder as _;
+    fn _shape(a: &api::host::Holder) { match a {
+        api::host::Holder { name, token, .. } => { let _: &String = name; let _: &u64 = token; }
+    } }
+    fn _traits() where api::host::Holder: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+};
+#[cfg(feature = "host")]
+const _: () = {
+    use api::host::HolderWatcher as _;
+    fn _1(a: &api::host::HolderWatcher) { let _: Option<api::host::Holder> = <api::host::HolderWatcher>::current(a); }
+    async fn _2(a: &mut api::host::HolderWatcher) { let _: Result<Option<api::host::Holder>, api::Error> = <api::host::HolderWatcher>::changed(a).await; }
+    fn _traits() where api::host::HolderWatcher: Clone + Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1389,7 +1483,8 @@ const _: () = {
     fn _7<R: api::host::Requester>(a: &api::host::Inbox<R>, b: bool) { let _: () = <api::host::Inbox<R>>::listen(a, b); }
     fn _8<R: api::host::Requester>(a: &api::host::Inbox<R>, b: &api::host::RenewalError) { let _: () = <api::host::Inbox<R>>::refuse_certificates(a, b); }
     fn _9<R: api::host::Requester>(a: &api::host::Inbox<R>) { let _: bool = <api::host::Inbox<R>>::may_wait(a); }
-    fn _10<R: api::host::Requester>(a: &api::host::Inbox<R>, b: &api::host::End) { let _: () = <api::host::Inbox<R>>::end(a, b); }
+    fn _10<R: api::host::Requester>(a: &api::host::Inbox<R>) { let _: () = <api::host::Inbox<R>>::end_wait(a); }
+    fn _11<R: api::host::Requester>(a: &api::host::Inbox<R>, b: &api::host::End) { let _: () = <api::host::Inbox<R>>::end(a, b); }
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1412,7 +1507,9 @@ const _: () = {
     fn _2(a: &api::host::Lease) { let _: std::time::Duration = <api::host::Lease>::remaining(a); }
     fn _3(a: &api::host::Lease) { let _: bool = <api::host::Lease>::is_lost(a); }
     async fn _4(a: &api::host::Lease, b: std::time::Duration) { let _: bool = <api::host::Lease>::wait_lost(a, b).await; }
-    async fn _5(a: api::host::Lease) { let _: Result<(), api::Error> = <api::host::Lease>::revoke(a).await; }
+    async fn _5(a: &api::host::Lease) { let _: () = <api::host::Lease>::lost(a).await; }
+    async fn _6(a: api::host::Lease) { let _: Result<(), api::Error> = <api::host::Lease>::revoke(a).await; }
+    fn _7(a: &api::host::Lease) { let _: api::Expiry = a.into(); }
     fn _traits() where api::host::Lease: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
@@ -1426,9 +1523,10 @@ const _: () = {
     fn _4(a: api::host::About, b: &api::Limits, c: Option<api::host::Renewal>, d: impl api::host::Runtime + 'static, e: impl Fn() + Send + Sync + 'static) { let _: api::host::Link = <api::host::Link>::new(a, b, c, d, e); }
     fn _5(a: api::host::Link, b: Option<api::host::Flight>) { let _: api::host::Link = <api::host::Link>::with_flight(a, b); }
     fn _6(a: &api::host::Link) { let _: () = <api::host::Link>::stop(a); }
-    fn _7(a: &api::host::Link) { let _: Vec<(api::Request, std::time::Duration, api::host::Promise)> = <api::host::Link>::take_requests(a); }
-    fn _8(a: &api::host::Link, b: u64, c: Option<api::Instant>) { let _: () = <api::host::Link>::lease(a, b, c); }
-    fn _9(a: &api::host::Link, b: &api::host::End) { let _: () = <api::host::Link>::end(a, b); }
+    fn _7(a: &api::host::Link) { let _: () = <api::host::Link>::leave(a); }
+    fn _8(a: &api::host::Link) { let _: Vec<(api::Request, std::time::Duration, api::host::Promise)> = <api::host::Link>::take_requests(a); }
+    fn _9(a: &api::host::Link, b: u64, c: Option<api::Instant>) { let _: () = <api::host::Link>::lease(a, b, c); }
+    fn _10(a: &api::host::Link, b: &api::host::End) { let _: () = <api::host::Link>::end(a, b); }
     fn _traits() where api::host::Link: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(all(feature = "host", feature = "inspect"))]
@@ -1466,6 +1564,22 @@ const _: () = {
 };
 #[cfg(feature = "host")]
 const _: () = {
+    use api::host::Mirror as _;
+    fn _1<T>(a: &api::host::Mirror<T>) { let _: api::host::MirrorView<T> = <api::host::Mirror<T>>::view(a); }
+    fn _2<T>(a: &api::host::Mirror<T>) { let _: std::time::Duration = <api::host::Mirror<T>>::age(a); }
+    async fn _3<T>(a: &mut api::host::Mirror<T>) { let _: Result<api::host::MirrorView<T>, api::Error> = <api::host::Mirror<T>>::changed(a).await; }
+};
+#[cfg(feature = "host")]
+const _: () = {
+    use api::host::MirrorView as _;
+    fn _1<T>(a: &api::host::MirrorView<T>) { let _: u64 = <api::host::MirrorView<T>>::revision(a); }
+    fn _2<T>(a: &api::host::MirrorView<T>, b: impl AsRef<[u8]>) { let _: Result<Option<&T>, api::Error> = <api::host::MirrorView<T>>::get(a, b); }
+    fn _3<T>(a: &api::host::MirrorView<T>) { let _ = <api::host::MirrorView<T>>::iter(a); }
+    fn _4<T>(a: &api::host::MirrorView<T>) { let _: usize = <api::host::MirrorView<T>>::len(a); }
+    fn _5<T>(a: &api::host::MirrorView<T>) { let _: bool = <api::host::MirrorView<T>>::is_empty(a); }
+};
+#[cfg(feature = "host")]
+const _: () = {
     use api::host::Monitor as _;
     fn _1(a: &api::Config) { let _: Result<Option<api::host::Monitor>, api::host::StartError> = <api::host::Monitor>::bind(a); }
     fn _2(a: &api::host::Monitor) { let _: std::net::SocketAddr = <api::host::Monitor>::local_addr(a); }
@@ -1488,6 +1602,10 @@ const _: () = {
     fn _8(a: &api::host::News) { let _: Option<api::Fault> = <api::host::News>::fault(a); }
     fn _traits() where api::host::News: Clone + Default + Send + Sync + std::fmt::Debug {}
 };
+#[cfg(feature = "host")]
+const _: () = { use api::host::NodeInfo as _; };
+#[cfg(feature = "host")]
+const _: () = { use api::host::NodeState as _; };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Notice as _;
@@ -1530,6 +1648,10 @@ const _: () = {
         fn perform(self: &mut Self, what: api::DiskOp) -> Result<api::DiskDone, api::DiskError> { unreachable!() }
     }
 };
+#[cfg(feature = "host")]
+const _: () = { use api::host::PreparedClient as _; };
+#[cfg(feature = "host")]
+const _: () = { use api::host::PreparedNode as _; };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Promise as _;
@@ -1583,10 +1705,12 @@ const _: () = {
 const _: () = {
     use api::host::RedisPort as _;
     fn _1(a: &api::Config) { let _: Result<Option<api::host::RedisPort>, api::host::StartError> = <api::host::RedisPort>::bind(a); }
-    fn _2(a: &api::host::RedisPort) { let _: std::net::SocketAddr = <api::host::RedisPort>::local_addr(a); }
-    fn _3(a: &api::host::RedisPort, b: &api::host::Handle) { let _: () = <api::host::RedisPort>::reload_with(a, b); }
-    fn _4<N: api::host::ServeRedis>(a: &api::host::RedisPort, b: impl Fn() -> Option<N> + Send + 'static) { let _: Result<(), api::host::StartError> = <api::host::RedisPort>::serve::<N>(a, b); }
-    fn _5(a: &api::host::RedisPort) { let _: () = <api::host::RedisPort>::close(a); }
+    fn _2(a: &api::host::RedisPort) { let _: Option<std::net::SocketAddr> = <api::host::RedisPort>::sentinel_addr(a); }
+    fn _3(a: &api::host::RedisPort) { let _: std::net::SocketAddr = <api::host::RedisPort>::local_addr(a); }
+    fn _4(a: &api::host::RedisPort, b: &api::host::Handle) { let _: () = <api::host::RedisPort>::reload_with(a, b); }
+    fn _5<N: api::host::ServeRedis>(a: &api::host::RedisPort, b: impl Fn() -> Option<N> + Send + 'static) { let _: Result<(), api::host::StartError> = <api::host::RedisPort>::serve::<N>(a, b); }
+    // `<api::host::RedisPort>::serve_with` takes a type that programs cannot name.
+    fn _7(a: &api::host::RedisPort) { let _: () = <api::host::RedisPort>::close(a); }
     fn _traits() where api::host::RedisPort: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
@@ -1615,6 +1739,7 @@ const _: () = {
     use api::host::Requester as _;
     fn _1<S: api::host::Requester>(a: &mut S) { let _: () = <S as api::host::Requester>::doubtful(a); }
     fn _2<S: api::host::Requester>(a: S, b: api::Refusal) { let _: () = <S as api::host::Requester>::refuse(a, b); }
+    // `<S as api::host::Requester>::report_drop` takes a type that programs cannot name.
     struct Own<S>(S); impl<S: api::host::Requester> api::host::Requester for Own<S> {
         fn doubtful(self: &mut Self) -> () { unreachable!() }
         fn refuse(self: Self, why: api::Refusal) -> () { unreachable!() }
@@ -1635,6 +1760,7 @@ const _: () = {
     fn _1<S: api::host::ServeRedis>(a: &S, b: api::Read) { let _ = <S as api::host::ServeRedis>::submit_view(a, b); }
     fn _2<S: api::host::ServeRedis>(a: &S, b: api::Batch) { let _ = <S as api::host::ServeRedis>::submit_batch(a, b); }
     fn _3<S: api::host::ServeRedis>(a: &S, b: api::Position) { let _ = <S as api::host::ServeRedis>::submit_watch(a, b); }
+    fn _4<S: api::host::ServeRedis>(a: &S) { let _: Option<&api::host::Handle> = <S as api::host::ServeRedis>::redis_handle(a); }
     struct Own<S>(S); impl<S: api::host::ServeRedis> api::host::ServeRedis for Own<S> {
         fn submit_view(self: &Self, read: api::Read) -> impl Future<Output = Result<api::View, api::Error>> + Send + 'static { self.0.submit_view(read) }
         fn submit_batch(self: &Self, batch: api::Batch) -> impl Future<Output = Result<api::BatchResult, api::Error>> + Send + 'static { self.0.submit_batch(batch) }
@@ -1645,10 +1771,13 @@ const _: () = {
 const _: () = {
     use api::host::SimulatedRedis as _;
     fn _1(a: api::host::Handle, b: std::time::Duration) { let _: api::host::SimulatedRedis = <api::host::SimulatedRedis>::new(a, b); }
-    fn _2(a: &mut api::host::SimulatedRedis, b: u64) { let _: () = <api::host::SimulatedRedis>::connect(a, b); }
-    fn _3(a: &mut api::host::SimulatedRedis, b: u64, c: &[u8]) { let _: () = <api::host::SimulatedRedis>::receive(a, b, c); }
-    fn _4(a: &mut api::host::SimulatedRedis, b: std::time::Duration, c: std::time::Duration, d: &mut std::task::Context<'_>) { let _: () = <api::host::SimulatedRedis>::poll(a, b, c, d); }
-    fn _5(a: &mut api::host::SimulatedRedis, b: u64) { let _: Vec<u8> = <api::host::SimulatedRedis>::take(a, b); }
+    fn _2(a: api::host::Handle, b: std::time::Duration, c: impl Fn() -> api::Instant + Send + Sync + 'static) { let _: api::host::SimulatedRedis = <api::host::SimulatedRedis>::with_script_clock(a, b, c); }
+    fn _3(a: &mut api::host::SimulatedRedis, b: u64) { let _: () = <api::host::SimulatedRedis>::connect(a, b); }
+    fn _4(a: &mut api::host::SimulatedRedis, b: u64) { let _: bool = <api::host::SimulatedRedis>::take_closed(a, b); }
+    fn _5(a: &mut api::host::SimulatedRedis, b: u64) { let _: () = <api::host::SimulatedRedis>::disconnect(a, b); }
+    fn _6(a: &mut api::host::SimulatedRedis, b: u64, c: &[u8]) { let _: () = <api::host::SimulatedRedis>::receive(a, b, c); }
+    fn _7(a: &mut api::host::SimulatedRedis, b: std::time::Duration, c: std::time::Duration, d: &mut std::task::Context<'_>) { let _: () = <api::host::SimulatedRedis>::poll(a, b, c, d); }
+    fn _8(a: &mut api::host::SimulatedRedis, b: u64) { let _: Vec<u8> = <api::host::SimulatedRedis>::take(a, b); }
     fn _traits() where api::host::SimulatedRedis: Send + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
@@ -1670,6 +1799,18 @@ const _: () = {
     } }
     fn _2(a: &'static str, b: std::io::Error) { let _: api::host::StartError = <api::host::StartError>::io(a, b); }
     fn _traits() where api::host::StartError: From<api::ConfigError> + From<api::StorageFault> + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+};
+#[cfg(feature = "host")]
+const _: () = { use api::host::StopReason as _; };
+#[cfg(feature = "host")]
+const _: () = {
+    use api::host::StoreConfig as _;
+    fn _shape(a: &api::host::StoreConfig) { match a {
+        api::host::StoreConfig::Node { 0: _0 } => { let _: &api::Config = _0; }
+        api::host::StoreConfig::Client { 0: _0 } => { let _: &api::ClientConfig = _0; }
+        _ => {}
+    } }
+    fn _traits() where api::host::StoreConfig: Clone + From<api::ClientConfig> + From<api::Config> + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1721,6 +1862,15 @@ const _: () = {
         api::host::TooManyWatchers { limit } => { let _: &usize = limit; }
     } }
     fn _traits() where api::host::TooManyWatchers: Clone + Copy + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+};
+#[cfg(feature = "host")]
+const _: () = {
+    use api::host::Transaction as _;
+    fn _1(a: &mut api::host::Transaction, b: impl api::IntoBytes) { let _: Result<Option<bytes::Bytes>, api::Error> = <api::host::Transaction>::get(a, b); }
+    fn _2(a: &mut api::host::Transaction, b: impl api::IntoBytes, c: impl api::IntoBytes) { let _: () = <api::host::Transaction>::set(a, b, c); }
+    fn _3(a: &mut api::host::Transaction, b: impl api::IntoBytes, c: impl api::IntoBytes, d: impl Into<api::Expiry>) { let _: () = <api::host::Transaction>::set_with(a, b, c, d); }
+    fn _4(a: &mut api::host::Transaction, b: impl api::IntoBytes) { let _: () = <api::host::Transaction>::delete(a, b); }
+    fn _traits() where api::host::Transaction: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1854,7 +2004,8 @@ const _: () = {
     fn _3(a: &api::host::certs::Authority) { let _: &str = <api::host::certs::Authority>::cert_pem(a); }
     fn _4(a: &api::host::certs::Authority) { let _: String = <api::host::certs::Authority>::key_pem(a); }
     fn _5(a: &api::host::certs::Authority, b: &api::NodeId) { let _: Result<api::host::certs::Issued, api::host::certs::CertsError> = <api::host::certs::Authority>::issue_node(a, b); }
-    fn _6(a: &api::host::certs::Authority, b: &str) { let _: Result<api::host::certs::Issued, api::host::certs::CertsError> = <api::host::certs::Authority>::issue_client(a, b); }
+    fn _6(a: &api::host::certs::Authority, b: &api::NodeId, c: &[String]) { let _: Result<api::host::certs::Issued, api::host::certs::CertsError> = <api::host::certs::Authority>::issue_node_for_hosts(a, b, c); }
+    fn _7(a: &api::host::certs::Authority, b: &str) { let _: Result<api::host::certs::Issued, api::host::certs::CertsError> = <api::host::certs::Authority>::issue_client(a, b); }
     fn _traits() where api::host::certs::Authority: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "dev-certs")]
@@ -1862,6 +2013,7 @@ const _: () = {
     use api::host::certs::CertsError as _;
     fn _shape(a: &api::host::certs::CertsError) { match a {
         api::host::certs::CertsError::BadName { of, given } => { let _: &&'static str = of; let _: &String = given; }
+        api::host::certs::CertsError::BadHost { given, .. } => { let _: &String = given; }
         api::host::certs::CertsError::BadAuthority { part, why } => { let _: &&'static str = part; let _: &String = why; }
         api::host::certs::CertsError::HalfAuthority { found, missing } => { let _: &std::path::PathBuf = found; let _: &std::path::PathBuf = missing; }
         api::host::certs::CertsError::Exists { path } => { let _: &std::path::PathBuf = path; }
@@ -1928,10 +2080,28 @@ const _: () = {
 };
 #[cfg(feature = "host")]
 const _: () = {
+    use api::host::command::Command as _;
+    fn _shape(a: &api::host::command::Command) { match a {
+        api::host::command::Command::Request { 0: _0 } => { let _: &api::host::command::request::Request = _0; }
+        api::host::command::Command::Slow {} => {}
+        api::host::command::Command::Largest {} => {}
+        api::host::command::Command::Health {} => {}
+        api::host::command::Command::Locks {} => {}
+        api::host::command::Command::ForceUnlock { name, token, .. } => { let _: &Vec<u8> = name; let _: &Option<u64> = token; }
+        api::host::command::Command::DeletePrefix { prefix, .. } => { let _: &Vec<u8> = prefix; }
+        _ => {}
+    } }
+    fn _2(a: &[u8]) { let _: Result<Option<api::host::command::Command>, String> = <api::host::command::Command>::parse(a); }
+    fn _3(a: api::host::command::Command, b: &impl api::host::command::Operate) { let _: String = <api::host::command::Command>::answer(a, b); }
+    fn _traits() where api::host::command::Command: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+};
+#[cfg(feature = "host")]
+const _: () = {
     use api::host::command::Held as _;
     fn _1<S: api::host::command::Held>(a: &S) { let _: u64 = <S as api::host::command::Held>::token(a); }
     fn _2<S: api::host::command::Held>(a: &S) { let _: bool = <S as api::host::command::Held>::is_ending(a); }
-    fn _3<S: api::host::command::Held>(a: Box<S>) { let _: Result<(), api::Error> = <S as api::host::command::Held>::unlock(a); }
+    fn _3<S: api::host::command::Held>(a: &S) { let _: Option<std::time::Duration> = <S as api::host::command::Held>::remaining(a); }
+    fn _4<S: api::host::command::Held>(a: Box<S>) { let _: Result<(), api::Error> = <S as api::host::command::Held>::unlock(a); }
     struct Own<S>(S); impl<S: api::host::command::Held> api::host::command::Held for Own<S> where Own<S>: Send {
         fn token(self: &Self) -> u64 { unreachable!() }
         fn is_ending(self: &Self) -> bool { unreachable!() }
@@ -2141,6 +2311,8 @@ const _: () = { use api::host::command::text::named as _; };
 #[cfg(feature = "host")]
 const _: () = { use api::host::command::text::one_line as _; };
 #[cfg(feature = "host")]
+const _: () = { use api::host::command::text::unescape as _; };
+#[cfg(feature = "host")]
 const _: () = {
     use api::host::command::update_line as _;
     fn _1(a: &api::Update) { let _: String = api::host::command::update_line(a); }
@@ -2238,6 +2410,11 @@ const _: () = {
 const _: () = {
     use api::host::restore as _;
     fn _1(a: api::Backup, b: impl AsRef<std::path::Path>, c: api::NodeId, d: u64) { let _: Result<api::Recovery, api::host::BackupError> = api::host::restore(a, b, c, d); }
+};
+#[cfg(feature = "host")]
+const _: () = {
+    use api::host::restore_named as _;
+    fn _1(a: api::Backup, b: impl AsRef<std::path::Path>, c: api::NodeId, d: u64, e: &str) { let _: Result<api::Recovery, api::host::BackupError> = api::host::restore_named(a, b, c, d, e); }
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2629,6 +2806,14 @@ const _: () = {
 };
 #[cfg(feature = "inspect")]
 const _: () = {
+    use api::inspect::operation::LevelThree as _;
+    fn _shape(a: &api::inspect::operation::LevelThree) { match a {
+        api::inspect::operation::LevelThree { patch, absent_since, .. } => { let _: &Option<Vec<(usize, usize, bytes::Bytes)>> = patch; let _: &Option<u64> = absent_since; }
+    } }
+    fn _traits() where api::inspect::operation::LevelThree: Clone + Default + Eq + PartialEq + std::fmt::Debug {}
+};
+#[cfg(feature = "inspect")]
+const _: () = {
     use api::inspect::operation::Needs as _;
     fn _shape(a: &api::inspect::operation::Needs) { match a {
         api::inspect::operation::Needs::Nothing {} => {}
@@ -2644,6 +2829,11 @@ const _: () = {
         api::inspect::operation::Operation { key, effect, needs } => { let _: &bytes::Bytes = key; let _: &api::inspect::operation::Effect = effect; let _: &api::inspect::operation::Needs = needs; }
     } }
     fn _traits() where api::inspect::operation::Operation: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+};
+#[cfg(feature = "inspect")]
+const _: () = {
+    use api::inspect::operation::level_three as _;
+    fn _1(a: &api::Batch) { let _ = api::inspect::operation::level_three(a); }
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2977,7 +3167,8 @@ const _: () = {
     fn _8(a: &mut api::testkit::World) { let _: () = <api::testkit::World>::deliver_all(a); }
     fn _9(a: &mut api::testkit::World, b: api::ConnId, c: &str) { let _: [std::collections::VecDeque<bytes::Bytes>; 2] = <api::testkit::World>::close(a, b, c); }
     fn _10(a: &mut api::testkit::World, b: api::ConnId, c: &str) { let _: [std::collections::VecDeque<bytes::Bytes>; 2] = <api::testkit::World>::cut(a, b, c); }
-    fn _11(a: &mut api::testkit::World, b: usize, c: api::Request, d: std::time::Duration) { let _: api::Ticket = <api::testkit::World>::ask(a, b, c, d); }
+    fn _11(a: &mut api::testkit::World, b: api::ConnId, c: &api::CloseReason) { let _: [std::collections::VecDeque<bytes::Bytes>; 2] = <api::testkit::World>::cut_as(a, b, c); }
+    fn _12(a: &mut api::testkit::World, b: usize, c: api::Request, d: std::time::Duration) { let _: api::Ticket = <api::testkit::World>::ask(a, b, c, d); }
     fn _traits() where api::testkit::World: Default + Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "inspect")]
@@ -3005,6 +3196,10 @@ const _: () = {
 const _: () = {
     use api::text::one_line as _;
     fn _1(a: &str) { let _: String = api::text::one_line(a); }
+};
+const _: () = {
+    use api::text::unescape as _;
+    fn _1(a: &str) { let _: Option<Vec<u8>> = api::text::unescape(a); }
 };
 #[cfg(feature = "tls")]
 const _: () = { use api::tls as _; };
@@ -3040,6 +3235,11 @@ const _: () = {
 const _: () = {
     use api::tls::peer_identity as _;
     fn _1(a: &rustls::CommonState) { let _: Result<api::identity::Identity, rustls::Error> = api::tls::peer_identity(a); }
+};
+#[cfg(feature = "ring")]
+const _: () = {
+    use api::tls::provider as _;
+    fn _1() { let _: rustls::crypto::CryptoProvider = api::tls::provider(); }
 };
 #[cfg(feature = "tls")]
 const _: () = {

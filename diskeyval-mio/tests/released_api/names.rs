@@ -3,6 +3,7 @@
 use diskeyval_mio as api;
 const _: () = { use api::Added as _; };
 const _: () = { use api::Address as _; };
+const _: () = { use api::AnyStore as _; };
 const _: () = { use api::Backup as _; };
 const _: () = { use api::BackupError as _; };
 const _: () = { use api::BackupStream as _; };
@@ -30,8 +31,9 @@ const _: () = {
     fn _2(a: usize, b: impl Fn(diskeyval_core::Config) -> diskeyval_core::Config) { let _: Result<api::Cluster, diskeyval_core::host::ClusterError> = <api::Cluster>::dev_with(a, b); }
     fn _3(a: &api::Cluster, b: usize) { let _: &api::Node = <api::Cluster>::node(a, b); }
     fn _4(a: &api::Cluster) { let _: &[api::Node] = <api::Cluster>::nodes(a); }
-    fn _5(a: &api::Cluster, b: std::time::Duration) { let _: Result<&api::Node, diskeyval_core::Error> = <api::Cluster>::leader(a, b); }
-    fn _6(a: &api::Cluster) { let _: () = <api::Cluster>::end(a); }
+    fn _5(a: &api::Cluster) { let _: Result<api::Client, diskeyval_core::host::ClusterError> = <api::Cluster>::client(a); }
+    fn _6(a: &api::Cluster, b: std::time::Duration) { let _: Result<&api::Node, diskeyval_core::Error> = <api::Cluster>::leader(a, b); }
+    fn _7(a: &api::Cluster) { let _: () = <api::Cluster>::end(a); }
     fn _traits() where api::Cluster: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "dev-certs")]
@@ -43,12 +45,15 @@ const _: () = { use api::ConfigError as _; };
 const _: () = { use api::Damage as _; };
 const _: () = { use api::Deleted as _; };
 const _: () = { use api::DialError as _; };
+const _: () = { use api::Discovery as _; };
+const _: () = { use api::DiscoveryStatus as _; };
 const _: () = { use api::Doubt as _; };
 const _: () = {
     use api::Driver as _;
     fn _1(a: &api::Driver) { let _: Option<std::time::Duration> = <api::Driver>::timeout(a); }
     fn _2(a: &mut api::Driver) { let _: std::ops::ControlFlow<()> = <api::Driver>::turn(a); }
     fn _3(a: &mut api::Driver, b: std::time::Duration) { let _: std::ops::ControlFlow<()> = <api::Driver>::turn_within(a, b); }
+    fn _4(a: api::Driver) { let _: () = <api::Driver>::run(a); }
 };
 #[cfg(unix)]
 const _: () = { fn _traits() where api::Driver: Send + Sync + mio::event::Source + std::fmt::Debug {} };
@@ -69,6 +74,14 @@ const _: () = { use api::FileName as _; };
 const _: () = { use api::Finding as _; };
 const _: () = { use api::FlightRecording as _; };
 const _: () = { use api::Hindrance as _; };
+const _: () = { use api::Holder as _; };
+const _: () = {
+    use api::HolderWatcher as _;
+    fn _1(a: &api::HolderWatcher) { let _: Option<diskeyval_core::host::Holder> = <api::HolderWatcher>::current(a); }
+    fn _2(a: &mut api::HolderWatcher) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <api::HolderWatcher>::changed(a); }
+    fn _3(a: &mut api::HolderWatcher, b: std::time::Duration) { let _: Option<Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error>> = <api::HolderWatcher>::changed_timeout(a, b); }
+    fn _traits() where api::HolderWatcher: Clone + Send + Sync + std::fmt::Debug {}
+};
 const _: () = { use api::IntoBytes as _; };
 const _: () = { use api::KeyRange as _; };
 const _: () = {
@@ -77,7 +90,9 @@ const _: () = {
     fn _2(a: &api::Lease) { let _: std::time::Duration = <api::Lease>::remaining(a); }
     fn _3(a: &api::Lease) { let _: bool = <api::Lease>::is_lost(a); }
     fn _4(a: &api::Lease, b: std::time::Duration) { let _: bool = <api::Lease>::wait_lost(a, b); }
-    fn _5(a: api::Lease) { let _: Result<(), diskeyval_core::Error> = <api::Lease>::revoke(a); }
+    fn _5(a: &api::Lease) { let _: () = <api::Lease>::lost(a); }
+    fn _6(a: api::Lease) { let _: Result<(), diskeyval_core::Error> = <api::Lease>::revoke(a); }
+    fn _7(a: &api::Lease) { let _: diskeyval_core::Expiry = a.into(); }
     fn _traits() where api::Lease: Send + Sync + std::fmt::Debug {}
 };
 const _: () = { use api::LeaseId as _; };
@@ -88,13 +103,23 @@ const _: () = {
     fn _2(a: &api::Lock) { let _: &api::Lease = <api::Lock>::lease(a); }
     fn _3(a: &api::Lock) { let _: bool = <api::Lock>::is_lost(a); }
     fn _4(a: &api::Lock, b: std::time::Duration) { let _: bool = <api::Lock>::wait_lost(a, b); }
-    fn _5(a: api::Lock) { let _: Result<(), diskeyval_core::Error> = <api::Lock>::unlock(a); }
+    fn _5(a: &api::Lock) { let _: () = <api::Lock>::lost(a); }
+    fn _6(a: api::Lock) { let _: Result<(), diskeyval_core::Error> = <api::Lock>::unlock(a); }
     fn _traits() where api::Lock: Send + Sync + std::fmt::Debug {}
 };
 const _: () = { use api::Member as _; };
 const _: () = { use api::MemberChange as _; };
 const _: () = { use api::MemberStatus as _; };
 const _: () = { use api::Metrics as _; };
+const _: () = {
+    use api::Mirror as _;
+    fn _1<T>(a: &api::Mirror<T>, b: impl AsRef<[u8]>) where T: Clone { let _: Result<Option<T>, diskeyval_core::Error> = <api::Mirror<T>>::get(a, b); }
+    fn _2<T>(a: &api::Mirror<T>) { let _: diskeyval_core::host::MirrorView<T> = <api::Mirror<T>>::view(a); }
+    fn _3<T>(a: &api::Mirror<T>) { let _: std::time::Duration = <api::Mirror<T>>::age(a); }
+    fn _4<T>(a: &mut api::Mirror<T>) { let _: Result<diskeyval_core::host::MirrorView<T>, diskeyval_core::Error> = <api::Mirror<T>>::changed(a); }
+    fn _5<T>(a: &mut api::Mirror<T>, b: std::time::Duration) { let _: Option<Result<diskeyval_core::host::MirrorView<T>, diskeyval_core::Error>> = <api::Mirror<T>>::changed_timeout(a, b); }
+};
+const _: () = { use api::MirrorView as _; };
 const _: () = { use api::Node as _; };
 const _: () = { use api::NodeId as _; };
 const _: () = { use api::Notice as _; };
@@ -111,6 +136,7 @@ const _: () = {
     fn _2<T>(a: &mut api::Pending<T>, b: std::time::Duration) { let _: Option<Result<T, diskeyval_core::Error>> = <api::Pending<T>>::wait_timeout(a, b); }
     fn _3<T>(a: &mut api::Pending<T>) { let _: Option<Result<T, diskeyval_core::Error>> = <api::Pending<T>>::try_take(a); }
     fn _4<T>(a: api::Pending<T>, b: impl FnOnce(Result<T, diskeyval_core::Error>) + Send + 'static) where T: Send + 'static { let _: () = <api::Pending<T>>::on_complete(a, b); }
+    fn _5<T>(a: api::Pending<T>, b: impl FnOnce(Result<T, diskeyval_core::Error>) + Send + 'static) where T: Send + 'static { let _: () = <api::Pending<T>>::on_complete_inline(a, b); }
 };
 const _: () = { use api::Persistence as _; };
 const _: () = { use api::Position as _; };
@@ -125,6 +151,7 @@ const _: () = { use api::Refusal as _; };
 const _: () = { use api::RenewalError as _; };
 const _: () = { use api::RoleName as _; };
 const _: () = { use api::Scan as _; };
+const _: () = { use api::Secret as _; };
 const _: () = { use api::Standing as _; };
 const _: () = { use api::StartError as _; };
 const _: () = { use api::Status as _; };
@@ -137,76 +164,86 @@ const _: () = {
     fn _4(a: &api::Store<api::kind::Node>, b: diskeyval_core::Member) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::add_learner(a, b); }
     fn _5(a: &api::Store<api::kind::Node>, b: &diskeyval_core::NodeId) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::promote(a, b); }
     fn _6(a: &api::Store<api::kind::Node>, b: &diskeyval_core::NodeId) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::remove(a, b); }
-    fn _7(a: &api::Store<api::kind::Node>, b: &diskeyval_core::NodeId, c: diskeyval_core::Address) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::update_address(a, b, c); }
-    fn _8(a: &api::Store<api::kind::Node>, b: diskeyval_core::MemberChange) { let _: api::Pending<u64> = <api::Store<api::kind::Node>>::submit_change(a, b); }
-    fn _9(a: &api::Store<api::kind::Node>) { let _: Result<Vec<diskeyval_core::MemberStatus>, diskeyval_core::Error> = <api::Store<api::kind::Node>>::members(a); }
-    fn _10(a: &api::Store<api::kind::Node>, b: std::time::Duration) { let _: Result<diskeyval_core::Recovery, diskeyval_core::Error> = <api::Store<api::kind::Node>>::recover_accepting_data_loss(a, b); }
-    fn _11(a: diskeyval_core::Config) { let _: Result<api::Node, diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::start(a); }
-    fn _12(a: std::net::TcpListener, b: diskeyval_core::Config) { let _: Result<api::Node, diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::start_on(a, b); }
-    fn _13(a: diskeyval_core::Config) { let _: Result<(api::Node, api::Driver), diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::with_driver(a); }
-    fn _14(a: std::net::TcpListener, b: diskeyval_core::Config) { let _: Result<(api::Node, api::Driver), diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::with_driver_on(a, b); }
-    fn _15(a: &api::Store<api::kind::Node>) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::snapshot(a); }
-    fn _16(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::record::FlightRecording> = <api::Store<api::kind::Node>>::record(a); }
-    fn _17(a: &api::Store<api::kind::Node>, b: diskeyval_core::Read) { let _: Result<diskeyval_core::BackupStream, diskeyval_core::Error> = <api::Store<api::kind::Node>>::backup(a, b); }
-    fn _18(a: &api::Store<api::kind::Node>, b: impl FnMut(&diskeyval_core::host::Notice) + Send + 'static) { let _: Result<api::SubscriptionId, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::on(a, b); }
-    fn _19(a: &api::Store<api::kind::Node>, b: api::SubscriptionId) { let _: () = <api::Store<api::kind::Node>>::off(a, b); }
-    fn _20(a: &api::Store<api::kind::Node>) { let _: Result<api::Events, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::events(a); }
-    fn _21(a: &api::Store<api::kind::Node>) { let _: Result<api::Events, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::events_without_changes(a); }
-    fn _22(a: &api::Store<api::kind::Node>) { let _: &diskeyval_core::NodeId = <api::Store<api::kind::Node>>::id(a); }
+    fn _7(a: &api::Store<api::kind::Node>) { let _: () = <api::Store<api::kind::Node>>::leave(a); }
+    fn _8(a: &api::Store<api::kind::Node>, b: &diskeyval_core::NodeId, c: diskeyval_core::Address) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::update_address(a, b, c); }
+    fn _9(a: &api::Store<api::kind::Node>, b: diskeyval_core::MemberChange) { let _: api::Pending<u64> = <api::Store<api::kind::Node>>::submit_change(a, b); }
+    fn _10(a: &api::Store<api::kind::Node>) { let _: Result<Vec<diskeyval_core::MemberStatus>, diskeyval_core::Error> = <api::Store<api::kind::Node>>::members(a); }
+    fn _11(a: &api::Store<api::kind::Node>, b: std::time::Duration) { let _: Result<diskeyval_core::Recovery, diskeyval_core::Error> = <api::Store<api::kind::Node>>::recover_accepting_data_loss(a, b); }
+    fn _12(a: diskeyval_core::Config) { let _: Result<api::Node, diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::start(a); }
+    fn _13(a: std::net::TcpListener, b: diskeyval_core::Config) { let _: Result<api::Node, diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::start_on(a, b); }
+    fn _14(a: diskeyval_core::Config) { let _: Result<(api::Node, api::Driver), diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::with_driver(a); }
+    fn _15(a: std::net::TcpListener, b: diskeyval_core::Config) { let _: Result<(api::Node, api::Driver), diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::with_driver_on(a, b); }
+    fn _16(a: &api::Store<api::kind::Node>) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::snapshot(a); }
+    fn _17(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::record::FlightRecording> = <api::Store<api::kind::Node>>::record(a); }
+    fn _18(a: &api::Store<api::kind::Node>, b: diskeyval_core::Read) { let _: Result<diskeyval_core::BackupStream, diskeyval_core::Error> = <api::Store<api::kind::Node>>::backup(a, b); }
+    fn _19(a: &api::Store<api::kind::Node>, b: impl FnMut(&diskeyval_core::host::Notice) + Send + 'static) { let _: Result<api::SubscriptionId, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::on(a, b); }
+    fn _20(a: &api::Store<api::kind::Node>, b: api::SubscriptionId) { let _: () = <api::Store<api::kind::Node>>::off(a, b); }
+    fn _21(a: &api::Store<api::kind::Node>) { let _: Result<api::Events, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::events(a); }
+    fn _22(a: &api::Store<api::kind::Node>) { let _: Result<api::Events, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::events_without_changes(a); }
     fn _23(a: &api::Store<api::kind::Node>) { let _: std::net::SocketAddr = <api::Store<api::kind::Node>>::local_addr(a); }
     fn _24(a: &api::Store<api::kind::Node>) { let _: Option<std::net::SocketAddr> = <api::Store<api::kind::Node>>::monitor_addr(a); }
     fn _25(a: &api::Store<api::kind::Node>) { let _: Option<std::net::SocketAddr> = <api::Store<api::kind::Node>>::redis_addr(a); }
-    fn _26(a: &api::Store<api::kind::Node>) { let _: Vec<diskeyval_core::Peer> = <api::Store<api::kind::Node>>::peers(a); }
-    fn _27(a: &api::Store<api::kind::Node>) { let _: bool = <api::Store<api::kind::Node>>::is_leader(a); }
-    fn _28(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::NodeId> = <api::Store<api::kind::Node>>::leader_id(a); }
-    fn _29(a: &api::Store<api::kind::Node>) { let _: diskeyval_core::Metrics = <api::Store<api::kind::Node>>::metrics(a); }
-    fn _30(a: &api::Store<api::kind::Node>) { let _: Result<diskeyval_core::Status, diskeyval_core::Error> = <api::Store<api::kind::Node>>::status(a); }
-    fn _31(a: &api::Store<api::kind::Node>) { let _: bool = <api::Store<api::kind::Node>>::ready(a); }
-    fn _32(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::Fault> = <api::Store<api::kind::Node>>::fault(a); }
-    fn _33(a: &api::Store<api::kind::Node>, b: std::time::Duration) { let _: Result<diskeyval_core::NodeId, diskeyval_core::Error> = <api::Store<api::kind::Node>>::wait_leader(a, b); }
-    fn _34(a: &api::Store<api::kind::Node>) { let _: Result<(), diskeyval_core::StorageFault> = <api::Store<api::kind::Node>>::wait_open(a); }
-    fn _35(a: &api::Store<api::kind::Node>, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<api::kind::Node>>::wait_ready(a, b); }
-    fn _36(a: &api::Store<api::kind::Node>, b: Option<&diskeyval_core::NodeId>, c: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<api::kind::Node>>::transfer_leadership(a, b, c); }
-    fn _37<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Batch>) { let _: Result<diskeyval_core::BatchResult, diskeyval_core::Error> = <api::Store<K>>::batch(a, b); }
-    fn _38<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Batch>) { let _: api::Pending<diskeyval_core::BatchResult> = <api::Store<K>>::submit_batch(a, b); }
-    fn _39<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: i64) { let _: Result<diskeyval_core::host::Added, diskeyval_core::Error> = <api::Store<K>>::add(a, b, c); }
-    fn _40<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<i64, diskeyval_core::Error> = <api::Store<K>>::counter(a, b); }
-    fn _41<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Store<K>>::compare_and_delete(a, b, c); }
-    fn _42<K, V: diskeyval_core::IntoBytes>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<&[u8]>) -> V) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::update::<V>(a, b, c); }
-    fn _43<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl diskeyval_core::IntoBytes, d: impl Into<diskeyval_core::Expiry>) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::set_with(a, b, c, d); }
-    fn _44<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::expire(a, b, c); }
-    fn _45<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <api::Store<K>>::get_and_expire(a, b, c); }
-    fn _46<K>(a: &api::Store<K>, b: std::time::Duration) { let _: Result<api::Lease, diskeyval_core::Error> = <api::Store<K>>::lease(a, b); }
-    fn _47<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: Result<api::Lock, diskeyval_core::Error> = <api::Store<K>>::lock(a, b, c); }
-    fn _48<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration, d: std::time::Duration) { let _: Result<Option<api::Lock>, diskeyval_core::Error> = <api::Store<K>>::lock_timeout(a, b, c, d); }
-    fn _49<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: Result<Option<api::Lock>, diskeyval_core::Error> = <api::Store<K>>::try_lock(a, b, c); }
-    fn _50<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: api::Campaign = <api::Store<K>>::campaign(a, b, c); }
-    fn _51<K>(a: &api::Store<K>, b: diskeyval_core::Read) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <api::Store<K>>::view_with(a, b); }
-    fn _52<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Scan>, c: diskeyval_core::Read) { let _: Result<diskeyval_core::Page, diskeyval_core::Error> = <api::Store<K>>::scan(a, b, c); }
-    fn _53<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::exists(a, b); }
-    fn _54<K>(a: &api::Store<K>, b: diskeyval_core::KeyRange) { let _: Result<u64, diskeyval_core::Error> = <api::Store<K>>::count(a, b); }
-    fn _55<K>(a: &api::Store<K>) { let _: Result<usize, diskeyval_core::Error> = <api::Store<K>>::len(a); }
-    fn _56<K>(a: &api::Store<K>) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::is_empty(a); }
-    fn _57<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::host::Watch>) { let _: Result<api::Watcher, diskeyval_core::Error> = <api::Store<K>>::watch(a, b); }
-    fn _58<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Watcher, diskeyval_core::Error> = <api::Store<K>>::watch_prefix(a, b); }
-    fn _59<K>(a: &api::Store<K>, b: &diskeyval_core::Backup) { let _: Result<usize, diskeyval_core::Error> = <api::Store<K>>::load(a, b); }
-    fn _60<K>(a: &api::Store<K>, b: &str, c: &str, d: &str) { let _: Result<(), diskeyval_core::host::RenewalError> = <api::Store<K>>::reload_tls(a, b, c, d); }
-    fn _61<K>(a: &api::Store<K>) { let _: Result<(), diskeyval_core::host::RenewalError> = <api::Store<K>>::reload(a); }
-    fn _62<K>(a: &api::Store<K>, b: std::time::Duration) { let _: api::Store<K> = <api::Store<K>>::with_timeout(a, b); }
-    fn _63<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::set(a, b, c); }
-    fn _64<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <api::Store<K>>::delete(a, b); }
-    fn _65<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect, d: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Store<K>>::compare_and_set(a, b, c, d); }
-    fn _66<K>(a: &api::Store<K>, b: diskeyval_core::Command) { let _: api::Pending<diskeyval_core::Outcome> = <api::Store<K>>::submit(a, b); }
-    fn _67<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<bytes::Bytes>, diskeyval_core::Error> = <api::Store<K>>::get(a, b); }
-    fn _68<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <api::Store<K>>::get_with(a, b, c); }
-    fn _69<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: api::Pending<Option<diskeyval_core::Versioned>> = <api::Store<K>>::submit_get(a, b, c); }
-    fn _70<K>(a: &api::Store<K>) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <api::Store<K>>::view(a); }
-    fn _71<K>(a: &api::Store<K>, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<K>>::wait_serving(a, b); }
-    fn _72<K, T>(a: &api::Store<K>) { let _: api::Typed<'static, T> = <api::Store<K>>::typed::<T>(a); }
-    fn _73<K, T>(a: &api::Store<K>) { let _: api::Typed<'static, T> = <api::Store<K>>::typed_json::<T>(a); }
-    fn _74<K>(a: &api::Store<K>) { let _: () = <api::Store<K>>::end(a); }
-    fn _75<K>(a: &api::Store<K>) { let _: () = <api::Store<K>>::stop(a); }
+    fn _26(a: &api::Store<api::kind::Node>) { let _: Option<std::net::SocketAddr> = <api::Store<api::kind::Node>>::redis_sentinel_addr(a); }
+    fn _27(a: &api::Store<api::kind::Node>) { let _: Vec<diskeyval_core::Peer> = <api::Store<api::kind::Node>>::peers(a); }
+    fn _28(a: &api::Store<api::kind::Node>) { let _: bool = <api::Store<api::kind::Node>>::is_leader(a); }
+    fn _29(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::NodeId> = <api::Store<api::kind::Node>>::leader_id(a); }
+    fn _30(a: &api::Store<api::kind::Node>) { let _: diskeyval_core::Metrics = <api::Store<api::kind::Node>>::metrics(a); }
+    fn _31(a: &api::Store<api::kind::Node>) { let _: Result<diskeyval_core::Status, diskeyval_core::Error> = <api::Store<api::kind::Node>>::status(a); }
+    fn _32(a: &api::Store<api::kind::Node>) { let _: bool = <api::Store<api::kind::Node>>::ready(a); }
+    fn _33(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::Fault> = <api::Store<api::kind::Node>>::fault(a); }
+    fn _34(a: &api::Store<api::kind::Node>, b: std::time::Duration) { let _: Result<diskeyval_core::NodeId, diskeyval_core::Error> = <api::Store<api::kind::Node>>::wait_leader(a, b); }
+    fn _35(a: &api::Store<api::kind::Node>) { let _: Result<(), diskeyval_core::StorageFault> = <api::Store<api::kind::Node>>::wait_open(a); }
+    fn _36(a: &api::Store<api::kind::Node>, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<api::kind::Node>>::wait_ready(a, b); }
+    fn _37(a: &api::Store<api::kind::Node>, b: Option<&diskeyval_core::NodeId>, c: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<api::kind::Node>>::transfer_leadership(a, b, c); }
+    fn _38(a: impl Into<diskeyval_core::host::StoreConfig>) { let _: Result<api::AnyStore, diskeyval_core::host::StartError> = <api::Store<api::kind::Any>>::open(a); }
+    fn _39(a: &api::Store<api::kind::Any>) { let _: Option<api::Node> = <api::Store<api::kind::Any>>::node(a); }
+    fn _40<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Batch>) { let _: Result<diskeyval_core::BatchResult, diskeyval_core::Error> = <api::Store<K>>::batch(a, b); }
+    fn _41<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Batch>) { let _: api::Pending<diskeyval_core::BatchResult> = <api::Store<K>>::submit_batch(a, b); }
+    fn _42<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: i64) { let _: Result<diskeyval_core::host::Added, diskeyval_core::Error> = <api::Store<K>>::add(a, b, c); }
+    fn _43<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<i64, diskeyval_core::Error> = <api::Store<K>>::counter(a, b); }
+    fn _44<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Store<K>>::compare_and_delete(a, b, c); }
+    fn _45<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl diskeyval_core::IntoBytes, d: impl Into<diskeyval_core::Expiry>) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::set_with(a, b, c, d); }
+    fn _46<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::expire(a, b, c); }
+    fn _47<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <api::Store<K>>::get_and_expire(a, b, c); }
+    fn _48<K>(a: &api::Store<K>, b: std::time::Duration) { let _: Result<api::Lease, diskeyval_core::Error> = <api::Store<K>>::lease(a, b); }
+    fn _49<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: Result<api::Lock, diskeyval_core::Error> = <api::Store<K>>::lock(a, b, c); }
+    fn _50<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration, d: std::time::Duration) { let _: Result<Option<api::Lock>, diskeyval_core::Error> = <api::Store<K>>::lock_timeout(a, b, c, d); }
+    fn _51<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: Result<Option<api::Lock>, diskeyval_core::Error> = <api::Store<K>>::try_lock(a, b, c); }
+    fn _52<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: api::Campaign = <api::Store<K>>::campaign(a, b, c); }
+    fn _53<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <api::Store<K>>::holder(a, b); }
+    fn _54<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::HolderWatcher, diskeyval_core::Error> = <api::Store<K>>::watch_holder(a, b); }
+    fn _55<K>(a: &api::Store<K>, b: diskeyval_core::Read) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <api::Store<K>>::view_with(a, b); }
+    fn _56<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Scan>, c: diskeyval_core::Read) { let _: Result<diskeyval_core::Page, diskeyval_core::Error> = <api::Store<K>>::scan(a, b, c); }
+    fn _57<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::exists(a, b); }
+    fn _58<K>(a: &api::Store<K>, b: diskeyval_core::KeyRange) { let _: Result<u64, diskeyval_core::Error> = <api::Store<K>>::count(a, b); }
+    fn _59<K>(a: &api::Store<K>) { let _: Result<usize, diskeyval_core::Error> = <api::Store<K>>::len(a); }
+    fn _60<K>(a: &api::Store<K>) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::is_empty(a); }
+    fn _61<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::host::Watch>) { let _: Result<api::Watcher, diskeyval_core::Error> = <api::Store<K>>::watch(a, b); }
+    fn _62<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Watcher, diskeyval_core::Error> = <api::Store<K>>::watch_prefix(a, b); }
+    fn _63<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Mirror, diskeyval_core::Error> = <api::Store<K>>::mirror(a, b); }
+    fn _64<K>(a: &api::Store<K>, b: &diskeyval_core::Backup) { let _: Result<usize, diskeyval_core::Error> = <api::Store<K>>::load(a, b); }
+    fn _65<K>(a: &api::Store<K>, b: &str, c: &str, d: &str) { let _: Result<(), diskeyval_core::host::RenewalError> = <api::Store<K>>::reload_tls(a, b, c, d); }
+    fn _66<K>(a: &api::Store<K>) { let _: Result<(), diskeyval_core::host::RenewalError> = <api::Store<K>>::reload(a); }
+    fn _67<K, T, E: From<diskeyval_core::Error>>(a: &api::Store<K>, b: impl FnMut(&mut diskeyval_core::host::Transaction) -> Result<T, E>) { let _: Result<T, E> = <api::Store<K>>::transaction::<T, E>(a, b); }
+    fn _68<K, V: diskeyval_core::IntoBytes, T, E: From<diskeyval_core::Error>>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<&[u8]>) -> Result<(V, T), E>) { let _: Result<T, E> = <api::Store<K>>::try_update::<V, T, E>(a, b, c); }
+    fn _69<K, V: diskeyval_core::IntoBytes>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<&[u8]>) -> V) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::update::<V>(a, b, c); }
+    fn _70<K>(a: &api::Store<K>, b: std::time::Duration) { let _: api::Store<K> = <api::Store<K>>::with_timeout(a, b); }
+    fn _71<K>(a: &api::Store<K>) { let _: &diskeyval_core::NodeId = <api::Store<K>>::id(a); }
+    fn _72<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::set(a, b, c); }
+    fn _73<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <api::Store<K>>::delete(a, b); }
+    fn _74<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect, d: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Store<K>>::compare_and_set(a, b, c, d); }
+    fn _75<K>(a: &api::Store<K>, b: diskeyval_core::Command) { let _: api::Pending<diskeyval_core::Outcome> = <api::Store<K>>::submit(a, b); }
+    fn _76<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<bytes::Bytes>, diskeyval_core::Error> = <api::Store<K>>::get(a, b); }
+    fn _77<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <api::Store<K>>::get_with(a, b, c); }
+    fn _78<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: api::Pending<Option<diskeyval_core::Versioned>> = <api::Store<K>>::submit_get(a, b, c); }
+    fn _79<K>(a: &api::Store<K>) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <api::Store<K>>::view(a); }
+    fn _80<K>(a: &api::Store<K>, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<K>>::wait_serving(a, b); }
+    fn _81<K, T>(a: &api::Store<K>) { let _: api::Typed<'static, T> = <api::Store<K>>::typed::<T>(a); }
+    fn _82<K, T>(a: &api::Store<K>) { let _: api::Typed<'static, T> = <api::Store<K>>::typed_json::<T>(a); }
+    fn _83<K>(a: &api::Store<K>) { let _: () = <api::Store<K>>::end(a); }
+    fn _84<K>(a: &api::Store<K>) { let _: () = <api::Store<K>>::stop(a); }
 };
+const _: () = { use api::StoreConfig as _; };
 const _: () = {
     use api::SubscriptionId as _;
     fn _traits() where api::SubscriptionId: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
@@ -216,24 +253,30 @@ const _: () = { use api::Term as _; };
 const _: () = { use api::Tls as _; };
 const _: () = { use api::TlsFiles as _; };
 const _: () = { use api::TooManyWatchers as _; };
+const _: () = { use api::Transaction as _; };
 const _: () = {
     use api::Typed as _;
     fn _1<T>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <api::Typed<'_, T>>::delete(a, b); }
     fn _2<T>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<bool, diskeyval_core::Error> = <api::Typed<'_, T>>::exists(a, b); }
     fn _3<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::Op, diskeyval_core::Error> = <api::Typed<'_, T>>::set_op(a, b, c); }
-    fn _4<T: serde::Serialize>(a: &api::Typed<'_, T>, b: &T) { let _: Result<diskeyval_core::Expect, diskeyval_core::Error> = <api::Typed<'_, T>>::expect_value(a, b); }
-    fn _5<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_delete(a, b, c); }
-    fn _6<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::set(a, b, c); }
-    fn _7<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T, d: impl Into<diskeyval_core::Expiry>) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::set_with(a, b, c, d); }
-    fn _8<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: Option<&T>, d: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_set(a, b, c, d); }
-    fn _9<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect, d: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_set_with(a, b, c, d); }
-    fn _10<T: serde::Serialize + serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<T>) -> T) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::update(a, b, c); }
-    fn _11<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get(a, b); }
-    fn _12<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_with(a, b, c); }
-    fn _13<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_versioned(a, b, c); }
-    fn _14<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl Into<diskeyval_core::Scan>, c: diskeyval_core::Read) { let _: Result<diskeyval_core::host::TypedPage<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::scan(a, b, c); }
-    fn _15<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl Into<diskeyval_core::host::Watch>) { let _: Result<api::Watcher<diskeyval_core::host::TypedUpdate<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::watch(a, b); }
-    fn _16<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Watcher<diskeyval_core::host::TypedUpdate<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::watch_prefix(a, b); }
+    fn _4<T: serde::Serialize>(a: &api::Typed<'_, T>, b: &mut diskeyval_core::host::Transaction, c: impl diskeyval_core::IntoBytes, d: &T) { let _: Result<(), diskeyval_core::Error> = <api::Typed<'_, T>>::set_in(a, b, c, d); }
+    fn _5<T: serde::Serialize>(a: &api::Typed<'_, T>, b: &T) { let _: Result<diskeyval_core::Expect, diskeyval_core::Error> = <api::Typed<'_, T>>::expect_value(a, b); }
+    fn _6<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_delete(a, b, c); }
+    fn _7<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::set(a, b, c); }
+    fn _8<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T, d: impl Into<diskeyval_core::Expiry>) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::set_with(a, b, c, d); }
+    fn _9<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: Option<&T>, d: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_set(a, b, c, d); }
+    fn _10<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect, d: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_set_with(a, b, c, d); }
+    fn _11<T: serde::Serialize + serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<T>) -> T) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::update(a, b, c); }
+    fn _12<T: serde::Serialize + serde::de::DeserializeOwned, R, E: From<diskeyval_core::Error>>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<T>) -> Result<(T, R), E>) { let _: Result<R, E> = <api::Typed<'_, T>>::try_update::<R, E>(a, b, c); }
+    fn _13<T: serde::de::DeserializeOwned + Send + Sync + 'static>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Mirror<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::mirror(a, b); }
+    fn _14<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: &mut diskeyval_core::host::Transaction, c: impl diskeyval_core::IntoBytes) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_in(a, b, c); }
+    fn _15<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_and_expire(a, b, c); }
+    fn _16<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get(a, b); }
+    fn _17<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_with(a, b, c); }
+    fn _18<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_versioned(a, b, c); }
+    fn _19<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl Into<diskeyval_core::Scan>, c: diskeyval_core::Read) { let _: Result<diskeyval_core::host::TypedPage<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::scan(a, b, c); }
+    fn _20<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl Into<diskeyval_core::host::Watch>) { let _: Result<api::Watcher<diskeyval_core::host::TypedUpdate<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::watch(a, b); }
+    fn _21<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Watcher<diskeyval_core::host::TypedUpdate<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::watch_prefix(a, b); }
 };
 const _: () = { use api::TypedPage as _; };
 const _: () = { use api::TypedUpdate as _; };
@@ -258,16 +301,24 @@ const _: () = { use api::command as _; };
 const _: () = { use api::explain as _; };
 const _: () = { use api::kind as _; };
 const _: () = {
+    use api::kind::Any as _;
+    fn _shape(a: &api::kind::Any) { match a {
+        _ => {}
+    } }
+    fn _traits() where api::kind::Any: Clone + Send + Sync + std::fmt::Debug {}
+};
+const _: () = {
     use api::kind::Client as _;
-    fn _traits() where api::kind::Client: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Client: Clone + Send + Sync + std::fmt::Debug {}
 };
 const _: () = {
     use api::kind::Node as _;
-    fn _traits() where api::kind::Node: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Node: Clone + Send + Sync + std::fmt::Debug {}
 };
 const _: () = { use api::openmetrics as _; };
 const _: () = { use api::raise_file_limit as _; };
 const _: () = { use api::read_backup as _; };
 const _: () = { use api::restore as _; };
+const _: () = { use api::restore_named as _; };
 const _: () = { use api::save_backup as _; };
 const _: () = { use api::storage as _; };

@@ -19,40 +19,44 @@ const _: () = {
     fn _3(a: &api::Report) { let _ = <api::Report>::violations(a); }
     fn _traits() where api::Report: Clone + Default + Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "proptest")]
+const _: () = { fn _0(a: &api::Sim) { let _: api::strategies::Plans = <api::Sim>::plans(a); } };
+#[cfg(feature = "testing")]
 const _: () = {
     use api::Sim as _;
     fn _1() { let _: api::builder::Builder = <api::Sim>::builder(); }
     fn _2(a: &api::Sim, b: &mut dyn api::program::Program) { let _: api::builder::Outcome = <api::Sim>::run(a, b); }
     fn _3(a: &api::Sim, b: u64, c: &mut dyn api::program::Program) { let _: api::builder::Outcome = <api::Sim>::run_seed(a, b, c); }
     fn _4(a: &api::Sim, b: u64) { let _: api::plan::Plan = <api::Sim>::plan(a, b); }
-    fn _5(a: &api::Sim, b: &api::plan::Plan, c: &mut dyn api::program::Program) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::Sim>::run_plan(a, b, c); }
-    fn _6(a: &api::Sim, b: &api::plan::Plan, c: &mut dyn api::program::Program, d: Vec<&mut dyn api::observe::Checker>) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::Sim>::run_watched(a, b, c, d); }
-    fn _7<P: api::program::Program>(a: &api::Sim, b: std::ops::Range<u64>, c: impl FnMut() -> P) { let _: Result<api::builder::Hunted, api::builder::Impossible> = <api::Sim>::hunt::<P>(a, b, c); }
-    fn _8<P: api::program::Program>(a: &api::Sim, b: &api::plan::Plan, c: impl FnMut() -> P) { let _: Option<api::shrink::Shrunk> = <api::Sim>::shrink::<P>(a, b, c); }
-    fn _9<P: api::program::Program>(a: &api::Sim, b: std::ops::Range<u64>, c: impl FnMut() -> P) { let _: () = <api::Sim>::assert_clean::<P>(a, b, c); }
+    fn _5(a: &api::Sim, b: &[u8]) { let _: api::plan::Plan = <api::Sim>::plan_of_bytes(a, b); }
+    fn _6(a: &api::Sim, b: &api::plan::Plan, c: &mut dyn api::program::Program) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::Sim>::run_plan(a, b, c); }
+    fn _7(a: &api::Sim, b: &api::plan::Plan, c: &mut dyn api::program::Program, d: Vec<&mut dyn api::observe::Checker>) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::Sim>::run_watched(a, b, c, d); }
+    fn _8<P: api::program::Program>(a: &api::Sim, b: std::ops::Range<u64>, c: impl FnMut() -> P) { let _: Result<api::builder::Hunted, api::builder::Impossible> = <api::Sim>::hunt::<P>(a, b, c); }
+    fn _9<P: api::program::Program>(a: &api::Sim, b: &api::plan::Plan, c: impl FnMut() -> P) { let _: Option<api::shrink::Shrunk> = <api::Sim>::shrink::<P>(a, b, c); }
+    fn _10<P: api::program::Program>(a: &api::Sim, b: std::ops::Range<u64>, c: impl FnMut() -> P) { let _: () = <api::Sim>::assert_clean::<P>(a, b, c); }
     fn _traits() where api::Sim: Clone + Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "conformance")]
 const _: () = { use api::api_methods as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::builder as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::builder::Builder as _;
     fn _1(a: api::builder::Builder, b: usize) { let _: api::builder::Builder = <api::builder::Builder>::nodes(a, b); }
     fn _2(a: api::builder::Builder, b: impl IntoIterator<Item = api::faults::Fault>) { let _: api::builder::Builder = <api::builder::Builder>::faults(a, b); }
     fn _3(a: api::builder::Builder, b: std::time::Duration) { let _: api::builder::Builder = <api::builder::Builder>::time(a, b); }
-    fn _4(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::seed(a, b); }
-    fn _5(a: api::builder::Builder, b: impl IntoIterator<Item = &'static str>) { let _: api::builder::Builder = <api::builder::Builder>::without(a, b); }
-    fn _6(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::planned_asks(a, b); }
-    fn _7(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::trace(a, b); }
-    fn _8(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::shrink_tries(a, b); }
-    fn _9(a: api::builder::Builder) { let _: Result<api::Sim, api::builder::Impossible> = <api::builder::Builder>::build(a); }
-    fn _10(a: api::builder::Builder, b: &mut dyn api::program::Program) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::builder::Builder>::run(a, b); }
+    fn _4(a: api::builder::Builder, b: std::time::Duration) { let _: api::builder::Builder = <api::builder::Builder>::longest_fault(a, b); }
+    fn _5(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::seed(a, b); }
+    fn _6(a: api::builder::Builder, b: impl IntoIterator<Item = &'static str>) { let _: api::builder::Builder = <api::builder::Builder>::without(a, b); }
+    fn _7(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::planned_asks(a, b); }
+    fn _8(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::trace(a, b); }
+    fn _9(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::shrink_tries(a, b); }
+    fn _10(a: api::builder::Builder) { let _: Result<api::Sim, api::builder::Impossible> = <api::builder::Builder>::build(a); }
+    fn _11(a: api::builder::Builder, b: &mut dyn api::program::Program) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::builder::Builder>::run(a, b); }
     fn _traits() where api::builder::Builder: Clone + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::builder::Hunted as _;
     fn _shape(a: &api::builder::Hunted) { match a {
@@ -60,7 +64,7 @@ const _: () = {
     } }
     fn _traits() where api::builder::Hunted: Clone + Default + Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::builder::Impossible as _;
     fn _shape(a: &api::builder::Impossible) { match a {
@@ -72,7 +76,7 @@ const _: () = {
     } }
     fn _traits() where api::builder::Impossible: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::builder::Outcome as _;
     fn _shape(a: &api::builder::Outcome) { match a {
@@ -83,7 +87,7 @@ const _: () = {
     fn _4(a: &api::builder::Outcome, b: &str) { let _: Option<String> = <api::builder::Outcome>::html(a, b); }
     fn _traits() where api::builder::Outcome: Clone + Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::builder::Sim as _; };
 const _: () = {
     use api::check as _;
@@ -155,6 +159,8 @@ const _: () = {
     }
 };
 #[cfg(feature = "conformance")]
+const _: () = { use api::conformance::api::Body as _; };
+#[cfg(feature = "conformance")]
 const _: () = {
     use api::conformance::api::Calls as _;
     fn _1<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Read) { let _: Result<diskeyval_core::BackupStream, diskeyval_core::Error> = <S as api::conformance::api::Calls>::backup(a, b); }
@@ -162,83 +168,95 @@ const _: () = {
     fn _3<S: api::conformance::api::Calls>(a: &S) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::snapshot(a); }
     fn _4<S: api::conformance::api::Calls>(a: &S) { let _: Result<api::conformance::api::Events, diskeyval_core::host::TooManyWatchers> = <S as api::conformance::api::Calls>::events(a); }
     fn _5<S: api::conformance::api::Calls>(a: &S) { let _: Result<api::conformance::api::Events, diskeyval_core::host::TooManyWatchers> = <S as api::conformance::api::Calls>::events_without_changes(a); }
-    fn _6<S: api::conformance::api::Calls>(a: &S) { let _: diskeyval_core::NodeId = <S as api::conformance::api::Calls>::id(a); }
-    fn _7<S: api::conformance::api::Calls>(a: &S) { let _: std::net::SocketAddr = <S as api::conformance::api::Calls>::local_addr(a); }
-    fn _8<S: api::conformance::api::Calls>(a: &S) { let _: Option<std::net::SocketAddr> = <S as api::conformance::api::Calls>::monitor_addr(a); }
-    fn _9<S: api::conformance::api::Calls>(a: &S) { let _: Option<std::net::SocketAddr> = <S as api::conformance::api::Calls>::redis_addr(a); }
-    fn _10<S: api::conformance::api::Calls>(a: &S) { let _: Vec<diskeyval_core::Peer> = <S as api::conformance::api::Calls>::peers(a); }
-    fn _11<S: api::conformance::api::Calls>(a: &S) { let _: bool = <S as api::conformance::api::Calls>::is_leader(a); }
-    fn _12<S: api::conformance::api::Calls>(a: &S) { let _: Option<diskeyval_core::NodeId> = <S as api::conformance::api::Calls>::leader_id(a); }
-    fn _13<S: api::conformance::api::Calls>(a: &S) { let _: diskeyval_core::Metrics = <S as api::conformance::api::Calls>::metrics(a); }
-    fn _14<S: api::conformance::api::Calls>(a: &S) { let _: Result<diskeyval_core::Status, diskeyval_core::Error> = <S as api::conformance::api::Calls>::status(a); }
-    fn _15<S: api::conformance::api::Calls>(a: &S) { let _: bool = <S as api::conformance::api::Calls>::ready(a); }
-    fn _16<S: api::conformance::api::Calls>(a: &S) { let _: Option<diskeyval_core::Fault> = <S as api::conformance::api::Calls>::fault(a); }
-    fn _17<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<diskeyval_core::NodeId, diskeyval_core::Error> = <S as api::conformance::api::Calls>::wait_leader(a, b); }
-    fn _18<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Calls>::wait_ready(a, b); }
-    fn _19<S: api::conformance::api::Calls>(a: &S) { let _: Result<(), diskeyval_core::StorageFault> = <S as api::conformance::api::Calls>::wait_open(a); }
-    fn _20<S: api::conformance::api::Calls>(a: &S, b: Option<diskeyval_core::NodeId>, c: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Calls>::transfer_leadership(a, b, c); }
-    fn _21<S: api::conformance::api::Calls>(a: &S, b: Vec<diskeyval_core::Member>) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::reconfigure(a, b); }
-    fn _22<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Member) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::add_learner(a, b); }
-    fn _23<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::NodeId) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::promote(a, b); }
-    fn _24<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::NodeId) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::remove(a, b); }
-    fn _25<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::NodeId, c: diskeyval_core::Address) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::update_address(a, b, c); }
-    fn _26<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::MemberChange) { let _: api::conformance::api::Pending<u64> = <S as api::conformance::api::Calls>::submit_change(a, b); }
-    fn _27<S: api::conformance::api::Calls>(a: &S) { let _: Result<Vec<diskeyval_core::MemberStatus>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::members(a); }
-    fn _28<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<diskeyval_core::Recovery, diskeyval_core::Error> = <S as api::conformance::api::Calls>::recover(a, b); }
-    fn _29<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_set(a, b, c); }
-    fn _30<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel, d: diskeyval_core::Expiry) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_set_with(a, b, c, d); }
-    fn _31<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<Option<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_get(a, b); }
-    fn _32<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: Result<Option<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_get_with(a, b, c); }
-    fn _33<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned<api::conformance::api::Parcel>>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_get_versioned(a, b, c); }
-    fn _34<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: Option<api::conformance::api::Parcel>, d: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_swap(a, b, c, d); }
-    fn _35<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect, d: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_swap_with(a, b, c, d); }
-    fn _36<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_compare_and_delete(a, b, c); }
-    fn _37<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::ParcelChange) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_update(a, b, c); }
-    fn _38<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_delete(a, b); }
-    fn _39<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_exists(a, b); }
-    fn _40<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Scan, c: diskeyval_core::Read) { let _: Result<diskeyval_core::host::TypedPage<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_scan(a, b, c); }
-    fn _41<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::host::Watch) { let _: Result<api::conformance::api::Watcher<diskeyval_core::host::TypedUpdate<api::conformance::api::Parcel>>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_watch(a, b); }
-    fn _42<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Watcher<diskeyval_core::host::TypedUpdate<api::conformance::api::Parcel>>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_watch_prefix(a, b); }
-    fn _43<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel) { let _: Result<diskeyval_core::Op, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_set_op(a, b, c); }
-    fn _44<S: api::conformance::api::Calls>(a: &S, b: api::conformance::api::Parcel) { let _: Result<diskeyval_core::Expect, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_expect_value(a, b); }
-    fn _45<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: api::conformance::api::Node = <S as api::conformance::api::Calls>::with_timeout(a, b); }
-    fn _46<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: bytes::Bytes) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::set(a, b, c); }
-    fn _47<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <S as api::conformance::api::Calls>::delete(a, b); }
-    fn _48<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect, d: bytes::Bytes) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::compare_and_set(a, b, c, d); }
-    fn _49<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Command) { let _: api::conformance::api::Pending<diskeyval_core::Outcome> = <S as api::conformance::api::Calls>::submit(a, b); }
-    fn _50<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Batch) { let _: Result<diskeyval_core::BatchResult, diskeyval_core::Error> = <S as api::conformance::api::Calls>::batch(a, b); }
-    fn _51<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Batch) { let _: api::conformance::api::Pending<diskeyval_core::BatchResult> = <S as api::conformance::api::Calls>::submit_batch(a, b); }
-    fn _52<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: i64) { let _: Result<diskeyval_core::host::Added, diskeyval_core::Error> = <S as api::conformance::api::Calls>::add(a, b, c); }
-    fn _53<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<i64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::counter(a, b); }
-    fn _54<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: i64) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_json(a, b, c); }
-    fn _55<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::compare_and_delete(a, b, c); }
-    fn _56<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Change) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::update(a, b, c); }
-    fn _57<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: bytes::Bytes, d: diskeyval_core::Expiry) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::set_with(a, b, c, d); }
-    fn _58<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::Calls>::expire(a, b, c); }
-    fn _59<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::get_and_expire(a, b, c); }
-    fn _60<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<api::conformance::api::Lease, diskeyval_core::Error> = <S as api::conformance::api::Calls>::lease(a, b); }
-    fn _61<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: Result<api::conformance::api::Lock, diskeyval_core::Error> = <S as api::conformance::api::Calls>::lock(a, b, c); }
-    fn _62<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: std::time::Duration, d: std::time::Duration) { let _: Result<Option<api::conformance::api::Lock>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::lock_timeout(a, b, c, d); }
-    fn _63<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: Result<Option<api::conformance::api::Lock>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::try_lock(a, b, c); }
-    fn _64<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: api::conformance::api::Campaign = <S as api::conformance::api::Calls>::campaign(a, b, c); }
-    fn _65<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<Option<bytes::Bytes>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::get(a, b); }
-    fn _66<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::get_with(a, b, c); }
-    fn _67<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: api::conformance::api::Pending<Option<diskeyval_core::Versioned>> = <S as api::conformance::api::Calls>::submit_get(a, b, c); }
-    fn _68<S: api::conformance::api::Calls>(a: &S) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <S as api::conformance::api::Calls>::view(a); }
-    fn _69<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Read) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <S as api::conformance::api::Calls>::view_with(a, b); }
-    fn _70<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Scan, c: diskeyval_core::Read) { let _: Result<diskeyval_core::Page, diskeyval_core::Error> = <S as api::conformance::api::Calls>::scan(a, b, c); }
-    fn _71<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::Calls>::exists(a, b); }
-    fn _72<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::KeyRange) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::count(a, b); }
-    fn _73<S: api::conformance::api::Calls>(a: &S) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::Calls>::len(a); }
-    fn _74<S: api::conformance::api::Calls>(a: &S) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::Calls>::is_empty(a); }
-    fn _75<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::host::Watch) { let _: Result<api::conformance::api::Watcher, diskeyval_core::Error> = <S as api::conformance::api::Calls>::watch(a, b); }
-    fn _76<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Watcher, diskeyval_core::Error> = <S as api::conformance::api::Calls>::watch_prefix(a, b); }
-    fn _77<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Backup) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::Calls>::load(a, b); }
-    fn _78<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Calls>::wait_serving(a, b); }
-    fn _79<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Tls) { let _: Result<(), diskeyval_core::host::RenewalError> = <S as api::conformance::api::Calls>::reload_tls(a, b); }
-    fn _80<S: api::conformance::api::Calls>(a: &S) { let _: Result<(), diskeyval_core::host::RenewalError> = <S as api::conformance::api::Calls>::reload(a); }
-    fn _81<S: api::conformance::api::Calls>(a: &S) { let _: () = <S as api::conformance::api::Calls>::end(a); }
-    fn _82<S: api::conformance::api::Calls>(a: &S) { let _: () = <S as api::conformance::api::Calls>::stop(a); }
+    fn _6<S: api::conformance::api::Calls>(a: &S) { let _: std::net::SocketAddr = <S as api::conformance::api::Calls>::local_addr(a); }
+    fn _7<S: api::conformance::api::Calls>(a: &S) { let _: Option<std::net::SocketAddr> = <S as api::conformance::api::Calls>::monitor_addr(a); }
+    fn _8<S: api::conformance::api::Calls>(a: &S) { let _: Option<std::net::SocketAddr> = <S as api::conformance::api::Calls>::redis_addr(a); }
+    fn _9<S: api::conformance::api::Calls>(a: &S) { let _: Option<std::net::SocketAddr> = <S as api::conformance::api::Calls>::redis_sentinel_addr(a); }
+    fn _10<S: api::conformance::api::Calls>(a: &S) { let _: () = <S as api::conformance::api::Calls>::leave(a); }
+    fn _11<S: api::conformance::api::Calls>(a: &S) { let _: Vec<diskeyval_core::Peer> = <S as api::conformance::api::Calls>::peers(a); }
+    fn _12<S: api::conformance::api::Calls>(a: &S) { let _: bool = <S as api::conformance::api::Calls>::is_leader(a); }
+    fn _13<S: api::conformance::api::Calls>(a: &S) { let _: Option<diskeyval_core::NodeId> = <S as api::conformance::api::Calls>::leader_id(a); }
+    fn _14<S: api::conformance::api::Calls>(a: &S) { let _: diskeyval_core::Metrics = <S as api::conformance::api::Calls>::metrics(a); }
+    fn _15<S: api::conformance::api::Calls>(a: &S) { let _: Result<diskeyval_core::Status, diskeyval_core::Error> = <S as api::conformance::api::Calls>::status(a); }
+    fn _16<S: api::conformance::api::Calls>(a: &S) { let _: bool = <S as api::conformance::api::Calls>::ready(a); }
+    fn _17<S: api::conformance::api::Calls>(a: &S) { let _: Option<diskeyval_core::Fault> = <S as api::conformance::api::Calls>::fault(a); }
+    fn _18<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<diskeyval_core::NodeId, diskeyval_core::Error> = <S as api::conformance::api::Calls>::wait_leader(a, b); }
+    fn _19<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Calls>::wait_ready(a, b); }
+    fn _20<S: api::conformance::api::Calls>(a: &S) { let _: Result<(), diskeyval_core::StorageFault> = <S as api::conformance::api::Calls>::wait_open(a); }
+    fn _21<S: api::conformance::api::Calls>(a: &S, b: Option<diskeyval_core::NodeId>, c: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Calls>::transfer_leadership(a, b, c); }
+    fn _22<S: api::conformance::api::Calls>(a: &S, b: Vec<diskeyval_core::Member>) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::reconfigure(a, b); }
+    fn _23<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Member) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::add_learner(a, b); }
+    fn _24<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::NodeId) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::promote(a, b); }
+    fn _25<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::NodeId) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::remove(a, b); }
+    fn _26<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::NodeId, c: diskeyval_core::Address) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::update_address(a, b, c); }
+    fn _27<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::MemberChange) { let _: api::conformance::api::Pending<u64> = <S as api::conformance::api::Calls>::submit_change(a, b); }
+    fn _28<S: api::conformance::api::Calls>(a: &S) { let _: Result<Vec<diskeyval_core::MemberStatus>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::members(a); }
+    fn _29<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<diskeyval_core::Recovery, diskeyval_core::Error> = <S as api::conformance::api::Calls>::recover(a, b); }
+    fn _30<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_set(a, b, c); }
+    fn _31<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel, d: diskeyval_core::Expiry) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_set_with(a, b, c, d); }
+    fn _32<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<Option<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_get(a, b); }
+    fn _33<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: Result<Option<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_get_with(a, b, c); }
+    fn _34<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned<api::conformance::api::Parcel>>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_get_versioned(a, b, c); }
+    fn _35<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: Option<api::conformance::api::Parcel>, d: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_swap(a, b, c, d); }
+    fn _36<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect, d: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_swap_with(a, b, c, d); }
+    fn _37<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_compare_and_delete(a, b, c); }
+    fn _38<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::ParcelChange) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_update(a, b, c); }
+    fn _39<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_delete(a, b); }
+    fn _40<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_exists(a, b); }
+    fn _41<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Scan, c: diskeyval_core::Read) { let _: Result<diskeyval_core::host::TypedPage<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_scan(a, b, c); }
+    fn _42<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::host::Watch) { let _: Result<api::conformance::api::Watcher<diskeyval_core::host::TypedUpdate<api::conformance::api::Parcel>>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_watch(a, b); }
+    fn _43<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Watcher<diskeyval_core::host::TypedUpdate<api::conformance::api::Parcel>>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_watch_prefix(a, b); }
+    fn _44<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::TryParcelChange) { let _: Result<u32, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_try_update(a, b, c); }
+    fn _45<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<Option<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_get_and_expire(a, b, c); }
+    fn _46<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<Option<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_get_in(a, b); }
+    fn _47<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_set_in(a, b, c); }
+    fn _48<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Mirror<api::conformance::api::Parcel>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_mirror(a, b); }
+    fn _49<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel) { let _: Result<diskeyval_core::Op, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_set_op(a, b, c); }
+    fn _50<S: api::conformance::api::Calls>(a: &S, b: api::conformance::api::Parcel) { let _: Result<diskeyval_core::Expect, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_expect_value(a, b); }
+    fn _51<S: api::conformance::api::Calls>(a: &S) { let _: diskeyval_core::NodeId = <S as api::conformance::api::Calls>::id(a); }
+    fn _52<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: api::conformance::api::Node = <S as api::conformance::api::Calls>::with_timeout(a, b); }
+    fn _53<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: bytes::Bytes) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::set(a, b, c); }
+    fn _54<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <S as api::conformance::api::Calls>::delete(a, b); }
+    fn _55<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect, d: bytes::Bytes) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::compare_and_set(a, b, c, d); }
+    fn _56<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Command) { let _: api::conformance::api::Pending<diskeyval_core::Outcome> = <S as api::conformance::api::Calls>::submit(a, b); }
+    fn _57<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Batch) { let _: Result<diskeyval_core::BatchResult, diskeyval_core::Error> = <S as api::conformance::api::Calls>::batch(a, b); }
+    fn _58<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Batch) { let _: api::conformance::api::Pending<diskeyval_core::BatchResult> = <S as api::conformance::api::Calls>::submit_batch(a, b); }
+    fn _59<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: i64) { let _: Result<diskeyval_core::host::Added, diskeyval_core::Error> = <S as api::conformance::api::Calls>::add(a, b, c); }
+    fn _60<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<i64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::counter(a, b); }
+    fn _61<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: i64) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::typed_json(a, b, c); }
+    fn _62<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::Calls>::compare_and_delete(a, b, c); }
+    fn _63<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Change) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::update(a, b, c); }
+    fn _64<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: api::conformance::api::TryChange) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::Calls>::try_update(a, b, c); }
+    fn _65<S: api::conformance::api::Calls>(a: &S, b: api::conformance::api::Body) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::Calls>::transaction(a, b); }
+    fn _66<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Mirror<bytes::Bytes>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::mirror(a, b); }
+    fn _67<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::holder(a, b); }
+    fn _68<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::HolderWatcher, diskeyval_core::Error> = <S as api::conformance::api::Calls>::watch_holder(a, b); }
+    fn _69<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: bytes::Bytes, d: diskeyval_core::Expiry) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::Calls>::set_with(a, b, c, d); }
+    fn _70<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::Calls>::expire(a, b, c); }
+    fn _71<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::get_and_expire(a, b, c); }
+    fn _72<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<api::conformance::api::Lease, diskeyval_core::Error> = <S as api::conformance::api::Calls>::lease(a, b); }
+    fn _73<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: Result<api::conformance::api::Lock, diskeyval_core::Error> = <S as api::conformance::api::Calls>::lock(a, b, c); }
+    fn _74<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: std::time::Duration, d: std::time::Duration) { let _: Result<Option<api::conformance::api::Lock>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::lock_timeout(a, b, c, d); }
+    fn _75<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: Result<Option<api::conformance::api::Lock>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::try_lock(a, b, c); }
+    fn _76<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: api::conformance::api::Campaign = <S as api::conformance::api::Calls>::campaign(a, b, c); }
+    fn _77<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<Option<bytes::Bytes>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::get(a, b); }
+    fn _78<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <S as api::conformance::api::Calls>::get_with(a, b, c); }
+    fn _79<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: api::conformance::api::Pending<Option<diskeyval_core::Versioned>> = <S as api::conformance::api::Calls>::submit_get(a, b, c); }
+    fn _80<S: api::conformance::api::Calls>(a: &S) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <S as api::conformance::api::Calls>::view(a); }
+    fn _81<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Read) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <S as api::conformance::api::Calls>::view_with(a, b); }
+    fn _82<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Scan, c: diskeyval_core::Read) { let _: Result<diskeyval_core::Page, diskeyval_core::Error> = <S as api::conformance::api::Calls>::scan(a, b, c); }
+    fn _83<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::Calls>::exists(a, b); }
+    fn _84<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::KeyRange) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::Calls>::count(a, b); }
+    fn _85<S: api::conformance::api::Calls>(a: &S) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::Calls>::len(a); }
+    fn _86<S: api::conformance::api::Calls>(a: &S) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::Calls>::is_empty(a); }
+    fn _87<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::host::Watch) { let _: Result<api::conformance::api::Watcher, diskeyval_core::Error> = <S as api::conformance::api::Calls>::watch(a, b); }
+    fn _88<S: api::conformance::api::Calls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Watcher, diskeyval_core::Error> = <S as api::conformance::api::Calls>::watch_prefix(a, b); }
+    fn _89<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Backup) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::Calls>::load(a, b); }
+    fn _90<S: api::conformance::api::Calls>(a: &S, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Calls>::wait_serving(a, b); }
+    fn _91<S: api::conformance::api::Calls>(a: &S, b: diskeyval_core::Tls) { let _: Result<(), diskeyval_core::host::RenewalError> = <S as api::conformance::api::Calls>::reload_tls(a, b); }
+    fn _92<S: api::conformance::api::Calls>(a: &S) { let _: Result<(), diskeyval_core::host::RenewalError> = <S as api::conformance::api::Calls>::reload(a); }
+    fn _93<S: api::conformance::api::Calls>(a: &S) { let _: () = <S as api::conformance::api::Calls>::end(a); }
+    fn _94<S: api::conformance::api::Calls>(a: &S) { let _: () = <S as api::conformance::api::Calls>::stop(a); }
     struct Own<S>(S); impl<S: api::conformance::api::Calls> api::conformance::api::Calls for Own<S> where Own<S>: Send + Sync + api::conformance::api::Another + 'static {
     }
 };
@@ -257,44 +275,50 @@ const _: () = {
     use api::conformance::api::ClientCalls as _;
     fn _1<S: api::conformance::api::ClientCalls>(a: &S) { let _: bool = <S as api::conformance::api::ClientCalls>::is_connected(a); }
     fn _2<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Parcel) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::typed_set(a, b, c); }
-    fn _3<S: api::conformance::api::ClientCalls>(a: &S, b: std::time::Duration) { let _: api::conformance::api::Client = <S as api::conformance::api::ClientCalls>::with_timeout(a, b); }
-    fn _4<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: bytes::Bytes) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::set(a, b, c); }
-    fn _5<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::delete(a, b); }
-    fn _6<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect, d: bytes::Bytes) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::compare_and_set(a, b, c, d); }
-    fn _7<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Command) { let _: api::conformance::api::Pending<diskeyval_core::Outcome> = <S as api::conformance::api::ClientCalls>::submit(a, b); }
-    fn _8<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Batch) { let _: Result<diskeyval_core::BatchResult, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::batch(a, b); }
-    fn _9<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Batch) { let _: api::conformance::api::Pending<diskeyval_core::BatchResult> = <S as api::conformance::api::ClientCalls>::submit_batch(a, b); }
-    fn _10<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: i64) { let _: Result<diskeyval_core::host::Added, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::add(a, b, c); }
-    fn _11<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<i64, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::counter(a, b); }
-    fn _12<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: i64) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::typed_json(a, b, c); }
-    fn _13<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::compare_and_delete(a, b, c); }
-    fn _14<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Change) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::update(a, b, c); }
-    fn _15<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: bytes::Bytes, d: diskeyval_core::Expiry) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::set_with(a, b, c, d); }
-    fn _16<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::expire(a, b, c); }
-    fn _17<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::get_and_expire(a, b, c); }
-    fn _18<S: api::conformance::api::ClientCalls>(a: &S, b: std::time::Duration) { let _: Result<api::conformance::api::Lease, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::lease(a, b); }
-    fn _19<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: Result<api::conformance::api::Lock, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::lock(a, b, c); }
-    fn _20<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: std::time::Duration, d: std::time::Duration) { let _: Result<Option<api::conformance::api::Lock>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::lock_timeout(a, b, c, d); }
-    fn _21<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: Result<Option<api::conformance::api::Lock>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::try_lock(a, b, c); }
-    fn _22<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: api::conformance::api::Campaign = <S as api::conformance::api::ClientCalls>::campaign(a, b, c); }
-    fn _23<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<Option<bytes::Bytes>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::get(a, b); }
-    fn _24<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::get_with(a, b, c); }
-    fn _25<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: api::conformance::api::Pending<Option<diskeyval_core::Versioned>> = <S as api::conformance::api::ClientCalls>::submit_get(a, b, c); }
-    fn _26<S: api::conformance::api::ClientCalls>(a: &S) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::view(a); }
-    fn _27<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Read) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::view_with(a, b); }
-    fn _28<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Scan, c: diskeyval_core::Read) { let _: Result<diskeyval_core::Page, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::scan(a, b, c); }
-    fn _29<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::exists(a, b); }
-    fn _30<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::KeyRange) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::count(a, b); }
-    fn _31<S: api::conformance::api::ClientCalls>(a: &S) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::len(a); }
-    fn _32<S: api::conformance::api::ClientCalls>(a: &S) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::is_empty(a); }
-    fn _33<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::host::Watch) { let _: Result<api::conformance::api::Watcher, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::watch(a, b); }
-    fn _34<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Watcher, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::watch_prefix(a, b); }
-    fn _35<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Backup) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::load(a, b); }
-    fn _36<S: api::conformance::api::ClientCalls>(a: &S, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::wait_serving(a, b); }
-    fn _37<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Tls) { let _: Result<(), diskeyval_core::host::RenewalError> = <S as api::conformance::api::ClientCalls>::reload_tls(a, b); }
-    fn _38<S: api::conformance::api::ClientCalls>(a: &S) { let _: Result<(), diskeyval_core::host::RenewalError> = <S as api::conformance::api::ClientCalls>::reload(a); }
-    fn _39<S: api::conformance::api::ClientCalls>(a: &S) { let _: () = <S as api::conformance::api::ClientCalls>::end(a); }
-    fn _40<S: api::conformance::api::ClientCalls>(a: &S) { let _: () = <S as api::conformance::api::ClientCalls>::stop(a); }
+    fn _3<S: api::conformance::api::ClientCalls>(a: &S) { let _: diskeyval_core::NodeId = <S as api::conformance::api::ClientCalls>::id(a); }
+    fn _4<S: api::conformance::api::ClientCalls>(a: &S, b: std::time::Duration) { let _: api::conformance::api::Client = <S as api::conformance::api::ClientCalls>::with_timeout(a, b); }
+    fn _5<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: bytes::Bytes) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::set(a, b, c); }
+    fn _6<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::delete(a, b); }
+    fn _7<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect, d: bytes::Bytes) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::compare_and_set(a, b, c, d); }
+    fn _8<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Command) { let _: api::conformance::api::Pending<diskeyval_core::Outcome> = <S as api::conformance::api::ClientCalls>::submit(a, b); }
+    fn _9<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Batch) { let _: Result<diskeyval_core::BatchResult, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::batch(a, b); }
+    fn _10<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Batch) { let _: api::conformance::api::Pending<diskeyval_core::BatchResult> = <S as api::conformance::api::ClientCalls>::submit_batch(a, b); }
+    fn _11<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: i64) { let _: Result<diskeyval_core::host::Added, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::add(a, b, c); }
+    fn _12<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<i64, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::counter(a, b); }
+    fn _13<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: i64) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::typed_json(a, b, c); }
+    fn _14<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expect) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::compare_and_delete(a, b, c); }
+    fn _15<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: api::conformance::api::Change) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::update(a, b, c); }
+    fn _16<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: api::conformance::api::TryChange) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::try_update(a, b, c); }
+    fn _17<S: api::conformance::api::ClientCalls>(a: &S, b: api::conformance::api::Body) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::transaction(a, b); }
+    fn _18<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Mirror<bytes::Bytes>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::mirror(a, b); }
+    fn _19<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::holder(a, b); }
+    fn _20<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::HolderWatcher, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::watch_holder(a, b); }
+    fn _21<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: bytes::Bytes, d: diskeyval_core::Expiry) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::set_with(a, b, c, d); }
+    fn _22<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::expire(a, b, c); }
+    fn _23<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Expiry) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::get_and_expire(a, b, c); }
+    fn _24<S: api::conformance::api::ClientCalls>(a: &S, b: std::time::Duration) { let _: Result<api::conformance::api::Lease, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::lease(a, b); }
+    fn _25<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: Result<api::conformance::api::Lock, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::lock(a, b, c); }
+    fn _26<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: std::time::Duration, d: std::time::Duration) { let _: Result<Option<api::conformance::api::Lock>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::lock_timeout(a, b, c, d); }
+    fn _27<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: Result<Option<api::conformance::api::Lock>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::try_lock(a, b, c); }
+    fn _28<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: std::time::Duration) { let _: api::conformance::api::Campaign = <S as api::conformance::api::ClientCalls>::campaign(a, b, c); }
+    fn _29<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<Option<bytes::Bytes>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::get(a, b); }
+    fn _30<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::get_with(a, b, c); }
+    fn _31<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes, c: diskeyval_core::Read) { let _: api::conformance::api::Pending<Option<diskeyval_core::Versioned>> = <S as api::conformance::api::ClientCalls>::submit_get(a, b, c); }
+    fn _32<S: api::conformance::api::ClientCalls>(a: &S) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::view(a); }
+    fn _33<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Read) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::view_with(a, b); }
+    fn _34<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Scan, c: diskeyval_core::Read) { let _: Result<diskeyval_core::Page, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::scan(a, b, c); }
+    fn _35<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::exists(a, b); }
+    fn _36<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::KeyRange) { let _: Result<u64, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::count(a, b); }
+    fn _37<S: api::conformance::api::ClientCalls>(a: &S) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::len(a); }
+    fn _38<S: api::conformance::api::ClientCalls>(a: &S) { let _: Result<bool, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::is_empty(a); }
+    fn _39<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::host::Watch) { let _: Result<api::conformance::api::Watcher, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::watch(a, b); }
+    fn _40<S: api::conformance::api::ClientCalls>(a: &S, b: bytes::Bytes) { let _: Result<api::conformance::api::Watcher, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::watch_prefix(a, b); }
+    fn _41<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Backup) { let _: Result<usize, diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::load(a, b); }
+    fn _42<S: api::conformance::api::ClientCalls>(a: &S, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::ClientCalls>::wait_serving(a, b); }
+    fn _43<S: api::conformance::api::ClientCalls>(a: &S, b: diskeyval_core::Tls) { let _: Result<(), diskeyval_core::host::RenewalError> = <S as api::conformance::api::ClientCalls>::reload_tls(a, b); }
+    fn _44<S: api::conformance::api::ClientCalls>(a: &S) { let _: Result<(), diskeyval_core::host::RenewalError> = <S as api::conformance::api::ClientCalls>::reload(a); }
+    fn _45<S: api::conformance::api::ClientCalls>(a: &S) { let _: () = <S as api::conformance::api::ClientCalls>::end(a); }
+    fn _46<S: api::conformance::api::ClientCalls>(a: &S) { let _: () = <S as api::conformance::api::ClientCalls>::stop(a); }
     struct Own<S>(S); impl<S: api::conformance::api::ClientCalls> api::conformance::api::ClientCalls for Own<S> where Own<S>: Send + Sync + 'static {
     }
 };
@@ -317,9 +341,24 @@ const _: () = {
     use api::conformance::api::Group as _;
     fn _1<S: api::conformance::api::Group>(a: &S, b: usize) { let _: api::conformance::api::Node = <S as api::conformance::api::Group>::node(a, b); }
     fn _2<S: api::conformance::api::Group>(a: &S) { let _: Vec<api::conformance::api::Node> = <S as api::conformance::api::Group>::nodes(a); }
-    fn _3<S: api::conformance::api::Group>(a: &S, b: std::time::Duration) { let _: Result<api::conformance::api::Node, diskeyval_core::Error> = <S as api::conformance::api::Group>::leader(a, b); }
-    fn _4<S: api::conformance::api::Group>(a: &S) { let _: () = <S as api::conformance::api::Group>::end(a); }
+    fn _3<S: api::conformance::api::Group>(a: &S) { let _: Result<api::conformance::api::Client, diskeyval_core::host::ClusterError> = <S as api::conformance::api::Group>::client(a); }
+    fn _4<S: api::conformance::api::Group>(a: &S, b: std::time::Duration) { let _: Result<api::conformance::api::Node, diskeyval_core::Error> = <S as api::conformance::api::Group>::leader(a, b); }
+    fn _5<S: api::conformance::api::Group>(a: &S) { let _: () = <S as api::conformance::api::Group>::end(a); }
     struct Own<S>(S); impl<S: api::conformance::api::Group> api::conformance::api::Group for Own<S> where Own<S>: Send + Sync + 'static {
+    }
+};
+#[cfg(feature = "conformance")]
+const _: () = {
+    use api::conformance::api::HolderWatcher as _;
+    fn _1(a: impl api::conformance::api::HolderWatcherCalls + 'static) { let _: api::conformance::api::HolderWatcher = <api::conformance::api::HolderWatcher>::new(a); }
+    fn _traits() where api::conformance::api::HolderWatcher: Send {}
+};
+#[cfg(feature = "conformance")]
+const _: () = {
+    use api::conformance::api::HolderWatcherCalls as _;
+    fn _1<S: api::conformance::api::HolderWatcherCalls>(a: &S) { let _: Option<diskeyval_core::host::Holder> = <S as api::conformance::api::HolderWatcherCalls>::current(a); }
+    fn _2<S: api::conformance::api::HolderWatcherCalls>(a: &mut S) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <S as api::conformance::api::HolderWatcherCalls>::changed(a); }
+    struct Own<S>(S); impl<S: api::conformance::api::HolderWatcherCalls> api::conformance::api::HolderWatcherCalls for Own<S> where Own<S>: Send {
     }
 };
 #[cfg(feature = "conformance")]
@@ -335,7 +374,8 @@ const _: () = {
     fn _2<S: api::conformance::api::Leased>(a: &S) { let _: std::time::Duration = <S as api::conformance::api::Leased>::remaining(a); }
     fn _3<S: api::conformance::api::Leased>(a: &S) { let _: bool = <S as api::conformance::api::Leased>::is_lost(a); }
     fn _4<S: api::conformance::api::Leased>(a: &S, b: std::time::Duration) { let _: bool = <S as api::conformance::api::Leased>::wait_lost(a, b); }
-    fn _5<S: api::conformance::api::Leased>(a: Box<S>) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Leased>::revoke(a); }
+    fn _5<S: api::conformance::api::Leased>(a: &S) { let _: () = <S as api::conformance::api::Leased>::lost(a); }
+    fn _6<S: api::conformance::api::Leased>(a: Box<S>) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Leased>::revoke(a); }
     struct Own<S>(S); impl<S: api::conformance::api::Leased> api::conformance::api::Leased for Own<S> where Own<S>: Send {
     }
 };
@@ -352,7 +392,8 @@ const _: () = {
     fn _2<S: api::conformance::api::Locked>(a: &S) { let _: diskeyval_core::LeaseId = <S as api::conformance::api::Locked>::lease(a); }
     fn _3<S: api::conformance::api::Locked>(a: &S) { let _: bool = <S as api::conformance::api::Locked>::is_lost(a); }
     fn _4<S: api::conformance::api::Locked>(a: &S, b: std::time::Duration) { let _: bool = <S as api::conformance::api::Locked>::wait_lost(a, b); }
-    fn _5<S: api::conformance::api::Locked>(a: Box<S>) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Locked>::unlock(a); }
+    fn _5<S: api::conformance::api::Locked>(a: &S) { let _: () = <S as api::conformance::api::Locked>::lost(a); }
+    fn _6<S: api::conformance::api::Locked>(a: Box<S>) { let _: Result<(), diskeyval_core::Error> = <S as api::conformance::api::Locked>::unlock(a); }
     struct Own<S>(S); impl<S: api::conformance::api::Locked> api::conformance::api::Locked for Own<S> where Own<S>: Send {
     }
 };
@@ -366,6 +407,21 @@ const _: () = {
 };
 #[cfg(feature = "conformance")]
 const _: () = { use api::conformance::api::METHODS as _; };
+#[cfg(feature = "conformance")]
+const _: () = {
+    use api::conformance::api::Mirror as _;
+    fn _1<T>(a: impl api::conformance::api::MirrorCalls<T> + 'static) { let _: api::conformance::api::Mirror<T> = <api::conformance::api::Mirror<T>>::new(a); }
+};
+#[cfg(feature = "conformance")]
+const _: () = {
+    use api::conformance::api::MirrorCalls as _;
+    fn _1<T, S: api::conformance::api::MirrorCalls<T>>(a: &S, b: bytes::Bytes) { let _: Result<Option<T>, diskeyval_core::Error> = <S as api::conformance::api::MirrorCalls<T>>::get(a, b); }
+    fn _2<T, S: api::conformance::api::MirrorCalls<T>>(a: &S) { let _: diskeyval_core::host::MirrorView<T> = <S as api::conformance::api::MirrorCalls<T>>::view(a); }
+    fn _3<T, S: api::conformance::api::MirrorCalls<T>>(a: &S) { let _: std::time::Duration = <S as api::conformance::api::MirrorCalls<T>>::age(a); }
+    fn _4<T, S: api::conformance::api::MirrorCalls<T>>(a: &mut S) { let _: Result<diskeyval_core::host::MirrorView<T>, diskeyval_core::Error> = <S as api::conformance::api::MirrorCalls<T>>::changed(a); }
+    struct Own<S>(S); impl<T, S: api::conformance::api::MirrorCalls<T>> api::conformance::api::MirrorCalls<T> for Own<S> where Own<S>: Send {
+    }
+};
 #[cfg(feature = "conformance")]
 const _: () = {
     use api::conformance::api::Node as _;
@@ -399,9 +455,10 @@ const _: () = {
     fn _7<S: api::conformance::api::Product>(a: &S, b: diskeyval_core::Config) { let _: Result<(api::conformance::api::Node, api::conformance::api::Drive), diskeyval_core::host::StartError> = <S as api::conformance::api::Product>::with_driver(a, b); }
     fn _8<S: api::conformance::api::Product>(a: &S, b: std::net::TcpListener, c: diskeyval_core::Config) { let _: Result<(api::conformance::api::Node, api::conformance::api::Drive), diskeyval_core::host::StartError> = <S as api::conformance::api::Product>::with_driver_on(a, b, c); }
     fn _9<S: api::conformance::api::Product>(a: &S, b: diskeyval_core::ClientConfig) { let _: Result<api::conformance::api::Client, diskeyval_core::host::StartError> = <S as api::conformance::api::Product>::connect(a, b); }
-    fn _10<S: api::conformance::api::Product>(a: &S, b: usize) { let _: Result<api::conformance::api::Cluster, String> = <S as api::conformance::api::Product>::dev(a, b); }
-    fn _11<S: api::conformance::api::Product>(a: &S, b: usize, c: &dyn Fn(diskeyval_core::Config) -> diskeyval_core::Config) { let _: Result<api::conformance::api::Cluster, String> = <S as api::conformance::api::Product>::dev_with(a, b, c); }
-    fn _12<S: api::conformance::api::Product>(a: &S, b: &std::path::Path) { let _: Result<api::conformance::api::Recoverable, diskeyval_core::host::RecoverError> = <S as api::conformance::api::Product>::recoverable(a, b); }
+    fn _10<S: api::conformance::api::Product>(a: &S, b: diskeyval_core::host::StoreConfig) { let _: Result<Option<api::conformance::api::Node>, diskeyval_core::host::StartError> = <S as api::conformance::api::Product>::open(a, b); }
+    fn _11<S: api::conformance::api::Product>(a: &S, b: usize) { let _: Result<api::conformance::api::Cluster, String> = <S as api::conformance::api::Product>::dev(a, b); }
+    fn _12<S: api::conformance::api::Product>(a: &S, b: usize, c: &dyn Fn(diskeyval_core::Config) -> diskeyval_core::Config) { let _: Result<api::conformance::api::Cluster, String> = <S as api::conformance::api::Product>::dev_with(a, b, c); }
+    fn _13<S: api::conformance::api::Product>(a: &S, b: &std::path::Path) { let _: Result<api::conformance::api::Recoverable, diskeyval_core::host::RecoverError> = <S as api::conformance::api::Product>::recoverable(a, b); }
     struct Own<S>(S); impl<S: api::conformance::api::Product> api::conformance::api::Product for Own<S> where Own<S>: Sync {
         fn name(self: &Self) -> &'static str { unreachable!() }
         fn sources(self: &Self) -> Vec<std::path::PathBuf> { unreachable!() }
@@ -430,6 +487,10 @@ const _: () = {
     struct Own<S>(S); impl<S: api::conformance::api::Told> api::conformance::api::Told for Own<S> where Own<S>: Send {
     }
 };
+#[cfg(feature = "conformance")]
+const _: () = { use api::conformance::api::TryChange as _; };
+#[cfg(feature = "conformance")]
+const _: () = { use api::conformance::api::TryParcelChange as _; };
 #[cfg(feature = "conformance")]
 const _: () = {
     use api::conformance::api::Watcher as _;
@@ -644,9 +705,9 @@ const _: () = {
     use api::conformance::sockets::cases::the_oldest_unauthenticated_connection_is_closed_if_there_are_too_many as _;
     fn _1<C: api::conformance::sockets::Connections>() { let _: () = api::conformance::sockets::cases::the_oldest_unauthenticated_connection_is_closed_if_there_are_too_many::<C>(); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::coverage as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::coverage::Coverage as _;
     fn _1(a: &mut api::coverage::Coverage, b: &api::coverage::Coverage) { let _: () = <api::coverage::Coverage>::add(a, b); }
@@ -656,9 +717,14 @@ const _: () = {
 };
 #[cfg(feature = "conformance")]
 const _: () = { use api::disk_tests as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::draw as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
+const _: () = {
+    use api::draw::FIRST_UNDER_LOAD as _;
+    const _: u64 = api::draw::FIRST_UNDER_LOAD;
+};
+#[cfg(feature = "testing")]
 const _: () = {
     use api::draw::Wishes as _;
     fn _shape(a: &api::draw::Wishes) { match a {
@@ -666,19 +732,19 @@ const _: () = {
     } }
     fn _traits() where api::draw::Wishes: Clone + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::draw::draw as _;
     fn _1(a: &mut api::choice::Choices<'_>, b: &api::draw::Wishes) { let _: api::plan::Plan = api::draw::draw(a, b); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::draw::plan_of as _;
     fn _1(a: u64, b: &api::draw::Wishes) { let _: api::plan::Plan = api::draw::plan_of(a, b); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::explore as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::explore::Bounds as _;
     fn _shape(a: &api::explore::Bounds) { match a {
@@ -686,7 +752,7 @@ const _: () = {
     } }
     fn _traits() where api::explore::Bounds: Clone + Default + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::explore::Counts as _;
     fn _shape(a: &api::explore::Counts) { match a {
@@ -694,7 +760,7 @@ const _: () = {
     } }
     fn _traits() where api::explore::Counts: Clone + Copy + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::explore::End as _;
     fn _shape(a: &api::explore::End) { match a {
@@ -706,7 +772,7 @@ const _: () = {
     } }
     fn _traits() where api::explore::End: Clone + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::explore::Explored as _;
     fn _shape(a: &api::explore::Explored) { match a {
@@ -714,7 +780,7 @@ const _: () = {
     } }
     fn _traits() where api::explore::Explored: Clone + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::explore::Move as _;
     fn _shape(a: &api::explore::Move) { match a {
@@ -733,7 +799,7 @@ const _: () = {
     fn _2() { let _: &'static [api::explore::Move] = <api::explore::Move>::ALL; }
     fn _traits() where api::explore::Move: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::explore::Scope as _;
     fn _1(a: api::plan::Plan, b: std::ops::Range<std::time::Duration>) { let _: Result<api::explore::Scope, String> = <api::explore::Scope>::new(a, b); }
@@ -743,14 +809,14 @@ const _: () = {
     fn _5(a: api::explore::Scope, b: impl IntoIterator<Item = api::explore::Move>) { let _: api::explore::Scope = <api::explore::Scope>::with_moves(a, b); }
     fn _traits() where api::explore::Scope: Clone + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::explore::explore as _;
     fn _1(a: &api::explore::Scope, b: &api::explore::Bounds, c: &(dyn Fn(&api::explore::Counts) -> bool + Sync)) { let _: api::explore::Explored = api::explore::explore(a, b, c); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::faults as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::faults::Fault as _;
     fn _shape(a: &api::faults::Fault) { match a {
@@ -798,7 +864,7 @@ const _: () = {
     fn _4(a: api::faults::Fault) { let _: &'static str = <api::faults::Fault>::what(a); }
     fn _traits() where api::faults::Fault: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + std::fmt::Debug + std::fmt::Display + std::str::FromStr {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::faults::NoSuchFault as _;
     fn _shape(a: &api::faults::NoSuchFault) { match a {
@@ -806,7 +872,7 @@ const _: () = {
     } }
     fn _traits() where api::faults::NoSuchFault: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::faults::parse_list as _;
     fn _1(a: &str) { let _: Result<Vec<api::faults::Fault>, api::faults::NoSuchFault> = api::faults::parse_list(a); }
@@ -860,9 +926,9 @@ const _: () = {
     } }
     fn _traits() where api::history::Record: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::hunt as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::hunt::Bag as _;
     fn _shape(a: &api::hunt::Bag) { match a {
@@ -870,7 +936,7 @@ const _: () = {
     } }
     fn _traits() where api::hunt::Bag: Clone + Default + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::hunt::Quarry as _;
     fn _shape(a: &api::hunt::Quarry) { match a {
@@ -878,19 +944,19 @@ const _: () = {
     } }
     fn _traits() where api::hunt::Quarry: Clone + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::hunt::hunt as _;
     fn _1(a: &api::hunt::Quarry, b: &(dyn Fn(&api::hunt::Bag) -> bool + Sync)) { let _: api::hunt::Bag = api::hunt::hunt(a, b); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::hunt::run_seed as _;
     fn _1(a: u64, b: &api::draw::Wishes, c: api::run::Wanted<'_>, d: &[&str]) { let _: api::run::Ran = api::hunt::run_seed(a, b, c, d); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::images as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::Failed as _;
     fn _shape(a: &api::images::Failed) { match a {
@@ -898,7 +964,7 @@ const _: () = {
     } }
     fn _traits() where api::images::Failed: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::Recording as _;
     fn _shape(a: &api::images::Recording) { match a {
@@ -906,7 +972,7 @@ const _: () = {
     } }
     fn _traits() where api::images::Recording: Clone + Default + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::Tally as _;
     fn _shape(a: &api::images::Tally) { match a {
@@ -915,7 +981,7 @@ const _: () = {
     fn _2(a: &mut api::images::Tally, b: api::images::Tally) { let _: () = <api::images::Tally>::add(a, b); }
     fn _traits() where api::images::Tally: Clone + Default + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::Wanted as _;
     fn _shape(a: &api::images::Wanted) { match a {
@@ -923,19 +989,19 @@ const _: () = {
     } }
     fn _traits() where api::images::Wanted: Clone + Copy + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::enumerate as _;
     fn _1(a: &api::images::Recording, b: api::images::Wanted) { let _: api::images::Tally = api::images::enumerate(a, b); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::record as _;
     fn _1() { let _: Result<api::images::Recording, String> = api::images::record(); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::images::rot as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::rot::Bed as _;
     fn _shape(a: &api::images::rot::Bed) { match a {
@@ -944,7 +1010,7 @@ const _: () = {
     fn _2(a: &api::images::rot::Bed) { let _: (usize, usize) = <api::images::rot::Bed>::bytes(a); }
     fn _traits() where api::images::rot::Bed: Clone + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::rot::Failed as _;
     fn _shape(a: &api::images::rot::Failed) { match a {
@@ -952,7 +1018,7 @@ const _: () = {
     } }
     fn _traits() where api::images::rot::Failed: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::rot::Tally as _;
     fn _shape(a: &api::images::rot::Tally) { match a {
@@ -961,7 +1027,7 @@ const _: () = {
     fn _2(a: &mut api::images::rot::Tally, b: api::images::rot::Tally) { let _: () = <api::images::rot::Tally>::add(a, b); }
     fn _traits() where api::images::rot::Tally: Clone + Default + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::rot::Wanted as _;
     fn _shape(a: &api::images::rot::Wanted) { match a {
@@ -969,19 +1035,19 @@ const _: () = {
     } }
     fn _traits() where api::images::rot::Wanted: Clone + Copy + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::rot::beds as _;
     fn _1() { let _: Result<Vec<api::images::rot::Bed>, String> = api::images::rot::beds(); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::images::rot::rot as _;
     fn _1(a: &[api::images::rot::Bed], b: &api::images::rot::Wanted) { let _: api::images::rot::Tally = api::images::rot::rot(a, b); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::invariants as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::invariants::Comparisons as _;
     fn _shape(a: &api::invariants::Comparisons) { match a {
@@ -989,7 +1055,7 @@ const _: () = {
     } }
     fn _traits() where api::invariants::Comparisons: Clone + Copy + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::invariants::Invariants as _;
     fn _1(a: &[diskeyval_core::NodeId], b: usize, c: diskeyval_core::Limits) { let _: api::invariants::Invariants = <api::invariants::Invariants>::new(a, b, c); }
@@ -1000,7 +1066,7 @@ const _: () = {
     fn _6(a: &api::invariants::Invariants) { let _: api::invariants::Comparisons = <api::invariants::Invariants>::comparisons(a); }
     fn _traits() where api::invariants::Invariants: Clone + Send + Sync + api::observe::Checker + std::fmt::Debug + std::hash::Hash {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::invariants::RULES as _;
     const _: &[(&str, &str)] = api::invariants::RULES;
@@ -1061,7 +1127,7 @@ const _: () = {
 };
 #[cfg(feature = "timeline")]
 const _: () = { use api::notes as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { fn _shape(a: &api::notes::Note) { match a {
         api::notes::Note { at, what } => { let _: &api::observe::Time = at; let _: &api::notes::What = what; }
     } } };
@@ -1108,9 +1174,9 @@ const _: () = {
     use api::notes::name as _;
     fn _1(a: usize) { let _: String = api::notes::name(a); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::observe as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::observe::Checker as _;
     fn _1<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: usize, d: &[diskeyval_core::Record]) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::started(a, b, c, d); }
@@ -1121,23 +1187,24 @@ const _: () = {
     fn _6<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: usize) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::recovered(a, b, c); }
     fn _7<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: usize, d: diskeyval_core::EntryId) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::recovers_from(a, b, c, d); }
     fn _8<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: usize, d: diskeyval_core::Ticket, e: &diskeyval_core::Request) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::asked(a, b, c, d, e); }
-    fn _9<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: u64, d: diskeyval_core::Ticket, e: &diskeyval_core::Request) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_asked(a, b, c, d, e); }
-    fn _10<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: u64, d: diskeyval_core::Ticket, e: &diskeyval_core::Answer) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_answered(a, b, c, d, e); }
-    fn _11<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: usize, d: u64) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_welcomed(a, b, c, d); }
-    fn _12<S: api::observe::Checker>(a: &mut S, b: &api::observe::ClientTurn<'_>) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_turn(a, b); }
-    fn _13<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: u64) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_ended(a, b, c); }
-    fn _14<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: &[(usize, &diskeyval_core::Engine)]) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::finished(a, b, c); }
+    fn _9<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: usize, d: &bytes::Bytes, e: diskeyval_core::Read, f: Option<&diskeyval_core::Versioned>) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::read_between_turns(a, b, c, d, e, f); }
+    fn _10<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: u64, d: diskeyval_core::Ticket, e: &diskeyval_core::Request) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_asked(a, b, c, d, e); }
+    fn _11<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: u64, d: diskeyval_core::Ticket, e: &diskeyval_core::Answer) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_answered(a, b, c, d, e); }
+    fn _12<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: usize, d: u64) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_welcomed(a, b, c, d); }
+    fn _13<S: api::observe::Checker>(a: &mut S, b: &api::observe::ClientTurn<'_>) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_turn(a, b); }
+    fn _14<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: u64) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::client_ended(a, b, c); }
+    fn _15<S: api::observe::Checker>(a: &mut S, b: api::observe::Time, c: &[(usize, &diskeyval_core::Engine)]) { let _: Result<(), api::observe::Violation> = <S as api::observe::Checker>::finished(a, b, c); }
     struct Own<S>(S); impl<S: api::observe::Checker> api::observe::Checker for Own<S> {
     }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::observe::ClientTurn as _;
     fn _shape<'w>(a: &api::observe::ClientTurn<'w>) { match a {
         api::observe::ClientTurn { at, client, clock, connected, lost_session, leases } => { let _: &api::observe::Time = at; let _: &u64 = client; let _: &diskeyval_core::Instant = clock; let _: &Option<usize> = connected; let _: &Option<diskeyval_core::LeaseId> = lost_session; let _: &&'w [(u64, Option<diskeyval_core::Instant>)] = leases; }
     } }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::observe::Time as _;
     fn _shape(a: &api::observe::Time) { match a {
@@ -1146,14 +1213,14 @@ const _: () = {
     fn _2(a: api::observe::Time, b: api::observe::Time) { let _: std::time::Duration = <api::observe::Time>::since(a, b); }
     fn _traits() where api::observe::Time: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::ops::Add<std::time::Duration> {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::observe::Turn as _;
     fn _shape<'w>(a: &api::observe::Turn<'w>) { match a {
         api::observe::Turn { at, node, clock, engine, vitals, records, recorded, words, answers, events, leases, halted } => { let _: &api::observe::Time = at; let _: &usize = node; let _: &diskeyval_core::Instant = clock; let _: &&'w diskeyval_core::Engine = engine; let _: &diskeyval_core::inspect::Vitals = vitals; let _: &&'w [diskeyval_core::Record] = records; let _: &u64 = recorded; let _: &&'w [(usize, diskeyval_core::inspect::Word)] = words; let _: &&'w [(diskeyval_core::Ticket, diskeyval_core::Answer)] = answers; let _: &&'w [diskeyval_core::Event] = events; let _: &&'w [(u64, Option<diskeyval_core::Instant>)] = leases; let _: &Option<&'w diskeyval_core::Fault> = halted; }
     } }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::observe::Violation as _;
     fn _shape(a: &api::observe::Violation) { match a {
@@ -1162,7 +1229,7 @@ const _: () = {
     fn _2(a: &'static str, b: impl Into<String>) { let _: api::observe::Violation = <api::observe::Violation>::new(a, b); }
     fn _traits() where api::observe::Violation: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::observe::Wrong as _;
     fn _shape(a: &api::observe::Wrong) { match a {
@@ -1196,9 +1263,9 @@ const _: () = {
     use api::picture::draw as _;
     fn _1(a: &api::picture::Title, b: usize, c: &[api::notes::Note]) { let _: String = api::picture::draw(a, b, c); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::plan as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Ask as _;
     fn _shape(a: &api::plan::Ask) { match a {
@@ -1206,7 +1273,7 @@ const _: () = {
     } }
     fn _traits() where api::plan::Ask: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Deed as _;
     fn _shape(a: &api::plan::Deed) { match a {
@@ -1214,7 +1281,7 @@ const _: () = {
     } }
     fn _traits() where api::plan::Deed: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Disturbance as _;
     fn _shape(a: &api::plan::Disturbance) { match a {
@@ -1222,34 +1289,34 @@ const _: () = {
     } }
     fn _traits() where api::plan::Disturbance: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::ENDS_PROCESS as _;
     const _: u64 = api::plan::ENDS_PROCESS;
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::EXACT as _;
     const _: u64 = api::plan::EXACT;
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::HOLDS as _;
     const _: u64 = api::plan::HOLDS;
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::OUTSIDE as _;
     const _: u64 = api::plan::OUTSIDE;
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::PAGES as _;
     const _: u64 = api::plan::PAGES;
 };
 #[cfg(feature = "proptest")]
 const _: () = { fn _traits() where api::plan::Plan: Clone + Eq + PartialEq + Send + Sync + proptest::arbitrary::Arbitrary + std::fmt::Debug + std::fmt::Display {} };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Plan as _;
     fn _shape(a: &api::plan::Plan) { match a {
@@ -1261,7 +1328,7 @@ const _: () = {
     fn _5(a: &api::plan::Plan) { let _: bool = <api::plan::Plan>::parts(a); }
     fn _traits() where api::plan::Plan: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Request as _;
     fn _shape(a: &api::plan::Request) { match a {
@@ -1286,7 +1353,7 @@ const _: () = {
     } }
     fn _traits() where api::plan::Request: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Reshape as _;
     fn _shape(a: &api::plan::Reshape) { match a {
@@ -1294,7 +1361,7 @@ const _: () = {
     } }
     fn _traits() where api::plan::Reshape: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Rest as _;
     fn _shape(a: &api::plan::Rest) { match a {
@@ -1308,7 +1375,7 @@ const _: () = {
     fn _2() { let _: &'static [api::plan::Rest] = <api::plan::Rest>::ALL; }
     fn _traits() where api::plan::Rest: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Setting as _;
     fn _shape(a: &api::plan::Setting) { match a {
@@ -1321,12 +1388,12 @@ const _: () = {
     fn _6(a: &api::plan::Setting, b: usize) { let _: usize = <api::plan::Setting>::namesake(a, b); }
     fn _traits() where api::plan::Setting: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::TIMES_OUT as _;
     const _: u64 = api::plan::TIMES_OUT;
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Target as _;
     fn _shape(a: &api::plan::Target) { match a {
@@ -1336,7 +1403,7 @@ const _: () = {
     } }
     fn _traits() where api::plan::Target: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Targets as _;
     fn _shape(a: &api::plan::Targets) { match a {
@@ -1344,7 +1411,7 @@ const _: () = {
     } }
     fn _traits() where api::plan::Targets: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::What as _;
     fn _shape(a: &api::plan::What) { match a {
@@ -1353,9 +1420,9 @@ const _: () = {
     } }
     fn _traits() where api::plan::What: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::plan::text as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::text::Misread as _;
     fn _shape(a: &api::plan::text::Misread) { match a {
@@ -1363,24 +1430,24 @@ const _: () = {
     } }
     fn _traits() where api::plan::text::Misread: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::text::parse_span as _;
     fn _1(a: &str) { let _: Result<std::time::Duration, String> = api::plan::text::parse_span(a); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::text::write as _;
     fn _1(a: &api::plan::Plan) { let _: String = api::plan::text::write(a); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::plan::text::write_span as _;
     fn _1(a: std::time::Duration) { let _: String = api::plan::text::write_span(a); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::procedures as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::procedures::FIRST as _;
     const _: u64 = api::procedures::FIRST;
@@ -1462,28 +1529,28 @@ const _: () = {
     use api::processes::requests as _;
     fn _1<S, R>() where S: serde::de::DeserializeOwned, R: serde::de::DeserializeOwned + Send + 'static { let _: Result<(S, std::sync::mpsc::Receiver<api::processes::Request<R>>), String> = api::processes::requests::<S, R>(); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Answer as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::program::BUDGET as _;
     const _: std::time::Duration = api::program::BUDGET;
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Change as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Command as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Doubt as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Error as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Event as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Expect as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::program::Hands as _;
     fn _shape<'h, 'c>(a: &api::program::Hands<'h, 'c>) { match a {
@@ -1504,9 +1571,9 @@ const _: () = {
     fn _14<'c>(a: &mut api::program::Hands<'_, 'c>, b: usize, c: impl FnOnce() -> String) { let _: () = <api::program::Hands<'_, 'c>>::say(a, b, c); }
     fn _15<'c>(a: &mut api::program::Hands<'_, 'c>) { let _: &mut api::choice::Choices<'c> = <api::program::Hands<'_, 'c>>::choices(a); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Outcome as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::program::Program as _;
     fn _1<S: api::program::Program>(a: &mut S, b: &mut api::program::Hands<'_, '_>) { let _: () = <S as api::program::Program>::begin(a, b); }
@@ -1526,23 +1593,24 @@ const _: () = {
     fn _15<S: api::program::Program>(a: &S) { let _: bool = <S as api::program::Program>::listens(a); }
     fn _16<S: api::program::Program>(a: &S) { let _: Result<(), api::observe::Violation> = <S as api::program::Program>::check(a); }
     fn _17<S: api::program::Program>(a: &S) { let _: bool = <S as api::program::Program>::done(a); }
-    fn _18<S: api::program::Program>(a: &mut S) { let _: Result<(), api::observe::Violation> = <S as api::program::Program>::finish(a); }
+    fn _18<S: api::program::Program>(a: &S) { let _: Option<String> = <S as api::program::Program>::waits_for(a); }
+    fn _19<S: api::program::Program>(a: &mut S) { let _: Result<(), api::observe::Violation> = <S as api::program::Program>::finish(a); }
     struct Own<S>(S); impl<S: api::program::Program> api::program::Program for Own<S> {
     }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Read as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Refusal as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Request as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Ticket as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::program::Versioned as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::recordings as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::recordings::Recorded as _;
     fn _shape(a: &api::recordings::Recorded) { match a {
@@ -1550,10 +1618,39 @@ const _: () = {
     } }
     fn _traits() where api::recordings::Recorded: Clone + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::recordings::record as _;
     fn _1(a: &api::plan::Plan) { let _: (api::run::Ran, Vec<api::recordings::Recorded>) = api::recordings::record(a); }
+};
+#[cfg(feature = "testing")]
+const _: () = { use api::replicas as _; };
+#[cfg(feature = "testing")]
+const _: () = {
+    use api::replicas::FIRST as _;
+    const _: u64 = api::replicas::FIRST;
+};
+#[cfg(feature = "testing")]
+const _: () = {
+    use api::replicas::SCOPES as _;
+    const _: [&str; 2] = api::replicas::SCOPES;
+};
+#[cfg(feature = "testing")]
+const _: () = {
+    use api::replicas::SEEDS as _;
+    const _: std::ops::Range<u64> = api::replicas::SEEDS;
+};
+#[cfg(feature = "testing")]
+const _: () = { use api::replicas::Trace as _; };
+#[cfg(feature = "testing")]
+const _: () = {
+    use api::replicas::explore as _;
+    fn _1(a: &str, b: u32, c: usize) { let _: Result<u64, api::observe::Violation> = api::replicas::explore(a, b, c); }
+};
+#[cfg(feature = "testing")]
+const _: () = {
+    use api::replicas::run as _;
+    fn _1(a: u64, b: api::replicas::Trace<'_>) { let _: api::run::Ran = api::replicas::run(a, b); }
 };
 const _: () = { use api::report as _; };
 const _: () = {
@@ -1596,9 +1693,9 @@ const _: () = {
     use api::report::check_within as _;
     fn _1(a: &api::History, b: api::linear::Budget) { let _: api::Report = api::report::check_within(a, b); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::run as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::run::Ran as _;
     fn _shape(a: &api::run::Ran) { match a {
@@ -1606,33 +1703,33 @@ const _: () = {
     } }
     fn _traits() where api::run::Ran: Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::run::Tell as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::run::Wanted as _;
     fn _shape<'w>(a: &api::run::Wanted<'w>) { match a {
         api::run::Wanted { notes, history } => { let _: &Option<api::run::Tell<'w>> = notes; let _: &bool = history; }
     } }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::run::run as _;
     fn _1(a: &api::plan::Plan, b: api::run::Wanted<'_>) { let _: api::run::Ran = api::run::run(a, b); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::run::run_watched as _;
     fn _1<'w>(a: &api::plan::Plan, b: Vec<&'w mut dyn api::observe::Checker>, c: api::run::Wanted<'w>) { let _: api::run::Ran = api::run::run_watched(a, b, c); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::run::run_without as _;
     fn _1(a: &api::plan::Plan, b: api::run::Wanted<'_>, c: &[&str]) { let _: api::run::Ran = api::run::run_without(a, b, c); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::shrink as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::shrink::Shrunk as _;
     fn _shape(a: &api::shrink::Shrunk) { match a {
@@ -1640,12 +1737,12 @@ const _: () = {
     } }
     fn _traits() where api::shrink::Shrunk: Clone + Send + Sync + std::fmt::Debug {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::shrink::shrink as _;
     fn _1(a: &api::plan::Plan, b: &[&str], c: &mut dyn FnMut(u64) -> bool) { let _: Option<api::shrink::Shrunk> = api::shrink::shrink(a, b, c); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::shrink::shrink_by as _;
     fn _1(a: &api::plan::Plan, b: &mut dyn FnMut(&api::plan::Plan) -> api::run::Ran, c: &mut dyn FnMut(u64) -> bool) { let _: Option<api::shrink::Shrunk> = api::shrink::shrink_by(a, b, c); }
@@ -1689,29 +1786,38 @@ const _: () = {
     use api::strategies::plans_with as _;
     fn _1(a: api::draw::Wishes) { let _: api::strategies::Plans = api::strategies::plans_with(a); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::test as _;
     fn _1<F: Future<Output = ()> + 'static>(a: u64, b: impl Fn(api::testing::Cluster) -> F) { let _: () = api::test::<F>(a, b); }
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::testing as _; };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = {
     use api::testing::Cluster as _;
     fn _1<N: From<diskeyval_core::host::Handle>, F: Future<Output = ()> + 'static>(a: &api::testing::Cluster, b: impl Fn(N) -> F + 'static) { let _: () = <api::testing::Cluster>::on_each_node::<N, F>(a, b); }
-    async fn _2<N: From<diskeyval_core::host::Handle>, F: Future<Output: 'static> + 'static>(a: &api::testing::Cluster, b: impl FnOnce(N) -> F + 'static) { let _: Option<F::Output> = <api::testing::Cluster>::on_leader::<N, F>(a, b).await; }
-    async fn _3(a: &api::testing::Cluster) { let _: () = <api::testing::Cluster>::recovered(a).await; }
-    async fn _4(a: &api::testing::Cluster, b: std::time::Duration) { let _: () = <api::testing::Cluster>::sleep(a, b).await; }
+    fn _2<C: From<diskeyval_core::host::Handle>, F: Future<Output = ()> + 'static>(a: &api::testing::Cluster, b: impl Fn(C) -> F + 'static) { let _: () = <api::testing::Cluster>::on_new_client::<C, F>(a, b); }
+    async fn _3<N: From<diskeyval_core::host::Handle>, F: Future<Output: 'static> + 'static>(a: &api::testing::Cluster, b: impl FnOnce(N) -> F + 'static) { let _: Option<F::Output> = <api::testing::Cluster>::on_leader::<N, F>(a, b).await; }
+    fn _4<T: 'static>(a: &api::testing::Cluster, b: impl Future<Output = T> + 'static) { let _: api::testing::JoinHandle<T> = <api::testing::Cluster>::spawn::<T>(a, b); }
+    async fn _5(a: &api::testing::Cluster) { let _: () = <api::testing::Cluster>::recovered(a).await; }
+    fn _6(a: &api::testing::Cluster) { let _: std::time::Duration = <api::testing::Cluster>::now(a); }
+    async fn _7(a: &api::testing::Cluster, b: std::time::Duration) { let _: () = <api::testing::Cluster>::sleep(a, b).await; }
+    fn _8(a: &api::testing::Cluster) { let _: api::History = <api::testing::Cluster>::history(a); }
     fn _traits() where api::testing::Cluster: Clone {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
+const _: () = {
+    use api::testing::JoinHandle as _;
+    fn _1<T>(a: &api::testing::JoinHandle<T>) { let _: bool = <api::testing::JoinHandle<T>>::is_finished(a); }
+};
+#[cfg(feature = "testing")]
 const _: () = {
     use api::testing::Test as _;
     fn _1<F: Future<Output = ()> + 'static>(a: impl FnOnce(api::testing::Cluster) -> F) { let _: api::testing::Test = <api::testing::Test>::new::<F>(a); }
     fn _traits() where api::testing::Test: api::program::Program {}
 };
-#[cfg(feature = "simulator")]
+#[cfg(feature = "testing")]
 const _: () = { use api::testing::test as _; };
 #[cfg(feature = "conformance")]
 const _: () = { use api::tests_of as _; };
@@ -1772,6 +1878,7 @@ const _: () = {
     fn _5(a: &api::timeline::Timeline) { let _: &[api::timeline::Slow] = <api::timeline::Timeline>::slowest(a); }
     fn _6(a: &api::timeline::Timeline) { let _: std::time::Duration = <api::timeline::Timeline>::length(a); }
     fn _7(a: &api::timeline::Timeline) { let _: std::time::Duration = <api::timeline::Timeline>::start(a); }
-    fn _8(a: &api::timeline::Timeline, b: std::time::Duration) { let _: diskeyval_core::Explanation = <api::timeline::Timeline>::explain(a, b); }
+    fn _8(a: &api::timeline::Timeline, b: std::time::Duration) { let _: String = <api::timeline::Timeline>::describe(a, b); }
+    fn _9(a: &api::timeline::Timeline, b: std::time::Duration) { let _: diskeyval_core::Explanation = <api::timeline::Timeline>::explain(a, b); }
     fn _traits() where api::timeline::Timeline: Send + Sync + std::fmt::Debug + std::fmt::Display {}
 };

@@ -3,6 +3,7 @@
 use diskeyval_smol as api;
 const _: () = { use api::Added as _; };
 const _: () = { use api::Address as _; };
+const _: () = { use api::AnyStore as _; };
 const _: () = { use api::Backup as _; };
 const _: () = { use api::BackupError as _; };
 const _: () = { use api::BackupStream as _; };
@@ -14,7 +15,7 @@ const _: () = { use api::Bytes as _; };
 const _: () = {
     use api::Campaign as _;
     async fn _1(a: &mut api::Campaign) { let _: Option<Result<api::Lock, diskeyval_core::Error>> = <api::Campaign>::next(a).await; }
-    fn _traits() where api::Campaign: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Campaign: Send + Sync + futures_lite::Stream + std::fmt::Debug {}
 };
 const _: () = { use api::Cause as _; };
 const _: () = { use api::CertificateStatus as _; };
@@ -31,8 +32,9 @@ const _: () = {
     async fn _2(a: usize, b: impl Fn(diskeyval_core::Config) -> diskeyval_core::Config) { let _: Result<api::Cluster, diskeyval_core::host::ClusterError> = <api::Cluster>::dev_with(a, b).await; }
     fn _3(a: &api::Cluster, b: usize) { let _: &api::Node = <api::Cluster>::node(a, b); }
     fn _4(a: &api::Cluster) { let _: &[api::Node] = <api::Cluster>::nodes(a); }
-    async fn _5(a: &api::Cluster, b: std::time::Duration) { let _: Result<&api::Node, diskeyval_core::Error> = <api::Cluster>::leader(a, b).await; }
-    async fn _6(a: &api::Cluster) { let _: () = <api::Cluster>::end(a).await; }
+    async fn _5(a: &api::Cluster) { let _: Result<api::Client, diskeyval_core::host::ClusterError> = <api::Cluster>::client(a).await; }
+    async fn _6(a: &api::Cluster, b: std::time::Duration) { let _: Result<&api::Node, diskeyval_core::Error> = <api::Cluster>::leader(a, b).await; }
+    async fn _7(a: &api::Cluster) { let _: () = <api::Cluster>::end(a).await; }
     fn _traits() where api::Cluster: Send + Sync + std::fmt::Debug {}
 };
 #[cfg(feature = "dev-certs")]
@@ -44,6 +46,8 @@ const _: () = { use api::ConfigError as _; };
 const _: () = { use api::Damage as _; };
 const _: () = { use api::Deleted as _; };
 const _: () = { use api::DialError as _; };
+const _: () = { use api::Discovery as _; };
+const _: () = { use api::DiscoveryStatus as _; };
 const _: () = { use api::Doubt as _; };
 const _: () = {
     use api::Driver as _;
@@ -67,6 +71,13 @@ const _: () = { use api::FileName as _; };
 const _: () = { use api::Finding as _; };
 const _: () = { use api::FlightRecording as _; };
 const _: () = { use api::Hindrance as _; };
+const _: () = { use api::Holder as _; };
+const _: () = {
+    use api::HolderWatcher as _;
+    fn _1(a: &api::HolderWatcher) { let _: Option<diskeyval_core::host::Holder> = <api::HolderWatcher>::current(a); }
+    async fn _2(a: &mut api::HolderWatcher) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <api::HolderWatcher>::changed(a).await; }
+    fn _traits() where api::HolderWatcher: Clone + Send + Sync + std::fmt::Debug {}
+};
 const _: () = { use api::IntoBytes as _; };
 const _: () = { use api::KeyRange as _; };
 const _: () = {
@@ -75,7 +86,9 @@ const _: () = {
     fn _2(a: &api::Lease) { let _: std::time::Duration = <api::Lease>::remaining(a); }
     fn _3(a: &api::Lease) { let _: bool = <api::Lease>::is_lost(a); }
     async fn _4(a: &api::Lease, b: std::time::Duration) { let _: bool = <api::Lease>::wait_lost(a, b).await; }
-    async fn _5(a: api::Lease) { let _: Result<(), diskeyval_core::Error> = <api::Lease>::revoke(a).await; }
+    async fn _5(a: &api::Lease) { let _: () = <api::Lease>::lost(a).await; }
+    async fn _6(a: api::Lease) { let _: Result<(), diskeyval_core::Error> = <api::Lease>::revoke(a).await; }
+    fn _7(a: &api::Lease) { let _: diskeyval_core::Expiry = a.into(); }
     fn _traits() where api::Lease: Send + Sync + std::fmt::Debug {}
 };
 const _: () = { use api::LeaseId as _; };
@@ -86,13 +99,22 @@ const _: () = {
     fn _2(a: &api::Lock) { let _: &api::Lease = <api::Lock>::lease(a); }
     fn _3(a: &api::Lock) { let _: bool = <api::Lock>::is_lost(a); }
     async fn _4(a: &api::Lock, b: std::time::Duration) { let _: bool = <api::Lock>::wait_lost(a, b).await; }
-    async fn _5(a: api::Lock) { let _: Result<(), diskeyval_core::Error> = <api::Lock>::unlock(a).await; }
+    async fn _5(a: &api::Lock) { let _: () = <api::Lock>::lost(a).await; }
+    async fn _6(a: api::Lock) { let _: Result<(), diskeyval_core::Error> = <api::Lock>::unlock(a).await; }
     fn _traits() where api::Lock: Send + Sync + std::fmt::Debug {}
 };
 const _: () = { use api::Member as _; };
 const _: () = { use api::MemberChange as _; };
 const _: () = { use api::MemberStatus as _; };
 const _: () = { use api::Metrics as _; };
+const _: () = {
+    use api::Mirror as _;
+    fn _1<T>(a: &api::Mirror<T>, b: impl AsRef<[u8]>) where T: Clone { let _: Result<Option<T>, diskeyval_core::Error> = <api::Mirror<T>>::get(a, b); }
+    fn _2<T>(a: &api::Mirror<T>) { let _: diskeyval_core::host::MirrorView<T> = <api::Mirror<T>>::view(a); }
+    fn _3<T>(a: &api::Mirror<T>) { let _: std::time::Duration = <api::Mirror<T>>::age(a); }
+    async fn _4<T>(a: &mut api::Mirror<T>) { let _: Result<diskeyval_core::host::MirrorView<T>, diskeyval_core::Error> = <api::Mirror<T>>::changed(a).await; }
+};
+const _: () = { use api::MirrorView as _; };
 const _: () = { use api::Node as _; };
 const _: () = { use api::NodeId as _; };
 const _: () = { use api::Notice as _; };
@@ -127,6 +149,7 @@ const _: () = { use api::Refusal as _; };
 const _: () = { use api::RenewalError as _; };
 const _: () = { use api::RoleName as _; };
 const _: () = { use api::Scan as _; };
+const _: () = { use api::Secret as _; };
 const _: () = { use api::Standing as _; };
 const _: () = { use api::StartError as _; };
 const _: () = { use api::Status as _; };
@@ -135,10 +158,10 @@ const _: () = {
     use api::Store as _;
     async fn _1(a: diskeyval_core::ClientConfig) { let _: Result<api::Client, diskeyval_core::host::StartError> = <api::Store<api::kind::Client>>::connect(a).await; }
     fn _2(a: &api::Store<api::kind::Client>) { let _: bool = <api::Store<api::kind::Client>>::is_connected(a); }
-    fn _3(a: &api::Store<api::kind::Node>) { let _: &diskeyval_core::NodeId = <api::Store<api::kind::Node>>::id(a); }
-    fn _4(a: &api::Store<api::kind::Node>) { let _: std::net::SocketAddr = <api::Store<api::kind::Node>>::local_addr(a); }
-    fn _5(a: &api::Store<api::kind::Node>) { let _: Option<std::net::SocketAddr> = <api::Store<api::kind::Node>>::monitor_addr(a); }
-    fn _6(a: &api::Store<api::kind::Node>) { let _: Option<std::net::SocketAddr> = <api::Store<api::kind::Node>>::redis_addr(a); }
+    fn _3(a: &api::Store<api::kind::Node>) { let _: std::net::SocketAddr = <api::Store<api::kind::Node>>::local_addr(a); }
+    fn _4(a: &api::Store<api::kind::Node>) { let _: Option<std::net::SocketAddr> = <api::Store<api::kind::Node>>::monitor_addr(a); }
+    fn _5(a: &api::Store<api::kind::Node>) { let _: Option<std::net::SocketAddr> = <api::Store<api::kind::Node>>::redis_addr(a); }
+    fn _6(a: &api::Store<api::kind::Node>) { let _: Option<std::net::SocketAddr> = <api::Store<api::kind::Node>>::redis_sentinel_addr(a); }
     fn _7(a: &api::Store<api::kind::Node>) { let _: Vec<diskeyval_core::Peer> = <api::Store<api::kind::Node>>::peers(a); }
     fn _8(a: &api::Store<api::kind::Node>) { let _: bool = <api::Store<api::kind::Node>>::is_leader(a); }
     fn _9(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::NodeId> = <api::Store<api::kind::Node>>::leader_id(a); }
@@ -153,85 +176,102 @@ const _: () = {
     async fn _18(a: &api::Store<api::kind::Node>, b: diskeyval_core::Member) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::add_learner(a, b).await; }
     async fn _19(a: &api::Store<api::kind::Node>, b: &diskeyval_core::NodeId) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::promote(a, b).await; }
     async fn _20(a: &api::Store<api::kind::Node>, b: &diskeyval_core::NodeId) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::remove(a, b).await; }
-    async fn _21(a: &api::Store<api::kind::Node>, b: &diskeyval_core::NodeId, c: diskeyval_core::Address) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::update_address(a, b, c).await; }
-    fn _22(a: &api::Store<api::kind::Node>, b: diskeyval_core::MemberChange) { let _: api::Pending<u64> = <api::Store<api::kind::Node>>::submit_change(a, b); }
-    async fn _23(a: &api::Store<api::kind::Node>) { let _: Result<Vec<diskeyval_core::MemberStatus>, diskeyval_core::Error> = <api::Store<api::kind::Node>>::members(a).await; }
-    async fn _24(a: &api::Store<api::kind::Node>, b: std::time::Duration) { let _: Result<diskeyval_core::Recovery, diskeyval_core::Error> = <api::Store<api::kind::Node>>::recover_accepting_data_loss(a, b).await; }
-    async fn _25(a: diskeyval_core::Config) { let _: Result<api::Node, diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::start(a).await; }
-    async fn _26(a: std::net::TcpListener, b: diskeyval_core::Config) { let _: Result<api::Node, diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::start_on(a, b).await; }
-    async fn _27(a: diskeyval_core::Config) { let _: Result<(api::Node, api::Driver), diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::with_driver(a).await; }
-    async fn _28(a: std::net::TcpListener, b: diskeyval_core::Config) { let _: Result<(api::Node, api::Driver), diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::with_driver_on(a, b).await; }
-    async fn _29(a: &api::Store<api::kind::Node>) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::snapshot(a).await; }
-    fn _30(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::record::FlightRecording> = <api::Store<api::kind::Node>>::record(a); }
-    async fn _31(a: &api::Store<api::kind::Node>, b: diskeyval_core::Read) { let _: Result<diskeyval_core::BackupStream, diskeyval_core::Error> = <api::Store<api::kind::Node>>::backup(a, b).await; }
-    fn _32(a: &api::Store<api::kind::Node>) { let _: Result<api::Events, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::events(a); }
-    fn _33(a: &api::Store<api::kind::Node>) { let _: Result<api::Events, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::events_without_changes(a); }
-    async fn _34(a: &api::Store<api::kind::Node>, b: Option<&diskeyval_core::NodeId>, c: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<api::kind::Node>>::transfer_leadership(a, b, c).await; }
-    async fn _35<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Batch>) { let _: Result<diskeyval_core::BatchResult, diskeyval_core::Error> = <api::Store<K>>::batch(a, b).await; }
-    fn _36<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Batch>) { let _: api::Pending<diskeyval_core::BatchResult> = <api::Store<K>>::submit_batch(a, b); }
-    async fn _37<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: i64) { let _: Result<diskeyval_core::host::Added, diskeyval_core::Error> = <api::Store<K>>::add(a, b, c).await; }
-    async fn _38<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<i64, diskeyval_core::Error> = <api::Store<K>>::counter(a, b).await; }
-    async fn _39<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Store<K>>::compare_and_delete(a, b, c).await; }
-    async fn _40<K, V: diskeyval_core::IntoBytes>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<&[u8]>) -> V) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::update::<V>(a, b, c).await; }
-    async fn _41<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl diskeyval_core::IntoBytes, d: impl Into<diskeyval_core::Expiry>) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::set_with(a, b, c, d).await; }
-    async fn _42<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::expire(a, b, c).await; }
-    async fn _43<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <api::Store<K>>::get_and_expire(a, b, c).await; }
-    async fn _44<K>(a: &api::Store<K>, b: std::time::Duration) { let _: Result<api::Lease, diskeyval_core::Error> = <api::Store<K>>::lease(a, b).await; }
-    async fn _45<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: Result<api::Lock, diskeyval_core::Error> = <api::Store<K>>::lock(a, b, c).await; }
-    async fn _46<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration, d: std::time::Duration) { let _: Result<Option<api::Lock>, diskeyval_core::Error> = <api::Store<K>>::lock_timeout(a, b, c, d).await; }
-    async fn _47<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: Result<Option<api::Lock>, diskeyval_core::Error> = <api::Store<K>>::try_lock(a, b, c).await; }
-    fn _48<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: api::Campaign = <api::Store<K>>::campaign(a, b, c); }
-    async fn _49<K>(a: &api::Store<K>, b: diskeyval_core::Read) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <api::Store<K>>::view_with(a, b).await; }
-    async fn _50<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Scan>, c: diskeyval_core::Read) { let _: Result<diskeyval_core::Page, diskeyval_core::Error> = <api::Store<K>>::scan(a, b, c).await; }
-    async fn _51<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::exists(a, b).await; }
-    async fn _52<K>(a: &api::Store<K>, b: diskeyval_core::KeyRange) { let _: Result<u64, diskeyval_core::Error> = <api::Store<K>>::count(a, b).await; }
-    async fn _53<K>(a: &api::Store<K>) { let _: Result<usize, diskeyval_core::Error> = <api::Store<K>>::len(a).await; }
-    async fn _54<K>(a: &api::Store<K>) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::is_empty(a).await; }
-    async fn _55<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::host::Watch>) { let _: Result<api::Watcher, diskeyval_core::Error> = <api::Store<K>>::watch(a, b).await; }
-    async fn _56<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Watcher, diskeyval_core::Error> = <api::Store<K>>::watch_prefix(a, b).await; }
-    async fn _57<K>(a: &api::Store<K>, b: &diskeyval_core::Backup) { let _: Result<usize, diskeyval_core::Error> = <api::Store<K>>::load(a, b).await; }
-    async fn _58<K>(a: &api::Store<K>, b: &str, c: &str, d: &str) { let _: Result<(), diskeyval_core::host::RenewalError> = <api::Store<K>>::reload_tls(a, b, c, d).await; }
-    async fn _59<K>(a: &api::Store<K>) { let _: Result<(), diskeyval_core::host::RenewalError> = <api::Store<K>>::reload(a).await; }
-    fn _60<K>(a: &api::Store<K>, b: std::time::Duration) { let _: api::Store<K> = <api::Store<K>>::with_timeout(a, b); }
-    async fn _61<K>(a: &api::Store<K>, b: std::time::Duration) { let _: () = <api::Store<K>>::sleep(a, b).await; }
-    async fn _62<K, T>(a: &api::Store<K>, b: std::time::Duration, c: impl Future<Output = T>) { let _: Option<T> = <api::Store<K>>::within::<T>(a, b, c).await; }
-    async fn _63<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::set(a, b, c).await; }
-    async fn _64<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <api::Store<K>>::delete(a, b).await; }
-    async fn _65<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect, d: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Store<K>>::compare_and_set(a, b, c, d).await; }
-    fn _66<K>(a: &api::Store<K>, b: diskeyval_core::Command) { let _: api::Pending<diskeyval_core::Outcome> = <api::Store<K>>::submit(a, b); }
-    async fn _67<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<bytes::Bytes>, diskeyval_core::Error> = <api::Store<K>>::get(a, b).await; }
-    async fn _68<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <api::Store<K>>::get_with(a, b, c).await; }
-    fn _69<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: api::Pending<Option<diskeyval_core::Versioned>> = <api::Store<K>>::submit_get(a, b, c); }
-    async fn _70<K>(a: &api::Store<K>) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <api::Store<K>>::view(a).await; }
-    async fn _71<K>(a: &api::Store<K>, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<K>>::wait_serving(a, b).await; }
-    fn _72<K, T>(a: &api::Store<K>) { let _: api::Typed<'static, T> = <api::Store<K>>::typed::<T>(a); }
-    fn _73<K, T>(a: &api::Store<K>) { let _: api::Typed<'static, T> = <api::Store<K>>::typed_json::<T>(a); }
-    async fn _74<K>(a: &api::Store<K>) { let _: () = <api::Store<K>>::end(a).await; }
-    fn _75<K>(a: &api::Store<K>) { let _: () = <api::Store<K>>::stop(a); }
+    async fn _21(a: &api::Store<api::kind::Node>) { let _: () = <api::Store<api::kind::Node>>::leave(a).await; }
+    async fn _22(a: &api::Store<api::kind::Node>, b: &diskeyval_core::NodeId, c: diskeyval_core::Address) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::update_address(a, b, c).await; }
+    fn _23(a: &api::Store<api::kind::Node>, b: diskeyval_core::MemberChange) { let _: api::Pending<u64> = <api::Store<api::kind::Node>>::submit_change(a, b); }
+    async fn _24(a: &api::Store<api::kind::Node>) { let _: Result<Vec<diskeyval_core::MemberStatus>, diskeyval_core::Error> = <api::Store<api::kind::Node>>::members(a).await; }
+    async fn _25(a: &api::Store<api::kind::Node>, b: std::time::Duration) { let _: Result<diskeyval_core::Recovery, diskeyval_core::Error> = <api::Store<api::kind::Node>>::recover_accepting_data_loss(a, b).await; }
+    async fn _26(a: diskeyval_core::Config) { let _: Result<api::Node, diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::start(a).await; }
+    async fn _27(a: std::net::TcpListener, b: diskeyval_core::Config) { let _: Result<api::Node, diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::start_on(a, b).await; }
+    async fn _28(a: diskeyval_core::Config) { let _: Result<(api::Node, api::Driver), diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::with_driver(a).await; }
+    async fn _29(a: std::net::TcpListener, b: diskeyval_core::Config) { let _: Result<(api::Node, api::Driver), diskeyval_core::host::StartError> = <api::Store<api::kind::Node>>::with_driver_on(a, b).await; }
+    async fn _30(a: &api::Store<api::kind::Node>) { let _: Result<u64, diskeyval_core::Error> = <api::Store<api::kind::Node>>::snapshot(a).await; }
+    fn _31(a: &api::Store<api::kind::Node>) { let _: Option<diskeyval_core::record::FlightRecording> = <api::Store<api::kind::Node>>::record(a); }
+    async fn _32(a: &api::Store<api::kind::Node>, b: diskeyval_core::Read) { let _: Result<diskeyval_core::BackupStream, diskeyval_core::Error> = <api::Store<api::kind::Node>>::backup(a, b).await; }
+    fn _33(a: &api::Store<api::kind::Node>) { let _: Result<api::Events, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::events(a); }
+    fn _34(a: &api::Store<api::kind::Node>) { let _: Result<api::Events, diskeyval_core::host::TooManyWatchers> = <api::Store<api::kind::Node>>::events_without_changes(a); }
+    async fn _35(a: &api::Store<api::kind::Node>, b: Option<&diskeyval_core::NodeId>, c: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<api::kind::Node>>::transfer_leadership(a, b, c).await; }
+    async fn _36(a: impl Into<diskeyval_core::host::StoreConfig>) { let _: Result<api::AnyStore, diskeyval_core::host::StartError> = <api::Store<api::kind::Any>>::open(a).await; }
+    fn _37(a: &api::Store<api::kind::Any>) { let _: Option<api::Node> = <api::Store<api::kind::Any>>::node(a); }
+    async fn _38<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Batch>) { let _: Result<diskeyval_core::BatchResult, diskeyval_core::Error> = <api::Store<K>>::batch(a, b).await; }
+    fn _39<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Batch>) { let _: api::Pending<diskeyval_core::BatchResult> = <api::Store<K>>::submit_batch(a, b); }
+    async fn _40<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: i64) { let _: Result<diskeyval_core::host::Added, diskeyval_core::Error> = <api::Store<K>>::add(a, b, c).await; }
+    async fn _41<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<i64, diskeyval_core::Error> = <api::Store<K>>::counter(a, b).await; }
+    async fn _42<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Store<K>>::compare_and_delete(a, b, c).await; }
+    async fn _43<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl diskeyval_core::IntoBytes, d: impl Into<diskeyval_core::Expiry>) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::set_with(a, b, c, d).await; }
+    async fn _44<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::expire(a, b, c).await; }
+    async fn _45<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <api::Store<K>>::get_and_expire(a, b, c).await; }
+    async fn _46<K>(a: &api::Store<K>, b: std::time::Duration) { let _: Result<api::Lease, diskeyval_core::Error> = <api::Store<K>>::lease(a, b).await; }
+    async fn _47<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: Result<api::Lock, diskeyval_core::Error> = <api::Store<K>>::lock(a, b, c).await; }
+    async fn _48<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration, d: std::time::Duration) { let _: Result<Option<api::Lock>, diskeyval_core::Error> = <api::Store<K>>::lock_timeout(a, b, c, d).await; }
+    async fn _49<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: Result<Option<api::Lock>, diskeyval_core::Error> = <api::Store<K>>::try_lock(a, b, c).await; }
+    fn _50<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: std::time::Duration) { let _: api::Campaign = <api::Store<K>>::campaign(a, b, c); }
+    async fn _51<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <api::Store<K>>::holder(a, b).await; }
+    async fn _52<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::HolderWatcher, diskeyval_core::Error> = <api::Store<K>>::watch_holder(a, b).await; }
+    async fn _53<K>(a: &api::Store<K>, b: diskeyval_core::Read) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <api::Store<K>>::view_with(a, b).await; }
+    async fn _54<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::Scan>, c: diskeyval_core::Read) { let _: Result<diskeyval_core::Page, diskeyval_core::Error> = <api::Store<K>>::scan(a, b, c).await; }
+    async fn _55<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::exists(a, b).await; }
+    async fn _56<K>(a: &api::Store<K>, b: diskeyval_core::KeyRange) { let _: Result<u64, diskeyval_core::Error> = <api::Store<K>>::count(a, b).await; }
+    async fn _57<K>(a: &api::Store<K>) { let _: Result<usize, diskeyval_core::Error> = <api::Store<K>>::len(a).await; }
+    async fn _58<K>(a: &api::Store<K>) { let _: Result<bool, diskeyval_core::Error> = <api::Store<K>>::is_empty(a).await; }
+    async fn _59<K>(a: &api::Store<K>, b: impl Into<diskeyval_core::host::Watch>) { let _: Result<api::Watcher, diskeyval_core::Error> = <api::Store<K>>::watch(a, b).await; }
+    async fn _60<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Watcher, diskeyval_core::Error> = <api::Store<K>>::watch_prefix(a, b).await; }
+    async fn _61<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Mirror, diskeyval_core::Error> = <api::Store<K>>::mirror(a, b).await; }
+    async fn _62<K>(a: &api::Store<K>, b: &diskeyval_core::Backup) { let _: Result<usize, diskeyval_core::Error> = <api::Store<K>>::load(a, b).await; }
+    async fn _63<K>(a: &api::Store<K>, b: &str, c: &str, d: &str) { let _: Result<(), diskeyval_core::host::RenewalError> = <api::Store<K>>::reload_tls(a, b, c, d).await; }
+    async fn _64<K>(a: &api::Store<K>) { let _: Result<(), diskeyval_core::host::RenewalError> = <api::Store<K>>::reload(a).await; }
+    async fn _65<K, T, E: From<diskeyval_core::Error>>(a: &api::Store<K>, b: impl FnMut(&mut diskeyval_core::host::Transaction) -> Result<T, E>) { let _: Result<T, E> = <api::Store<K>>::transaction::<T, E>(a, b).await; }
+    async fn _66<K, V: diskeyval_core::IntoBytes, T, E: From<diskeyval_core::Error>>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<&[u8]>) -> Result<(V, T), E>) { let _: Result<T, E> = <api::Store<K>>::try_update::<V, T, E>(a, b, c).await; }
+    async fn _67<K, V: diskeyval_core::IntoBytes>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<&[u8]>) -> V) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::update::<V>(a, b, c).await; }
+    fn _68<K>(a: &api::Store<K>, b: std::time::Duration) { let _: api::Store<K> = <api::Store<K>>::with_timeout(a, b); }
+    fn _69<K>(a: &api::Store<K>) { let _: std::time::Duration = <api::Store<K>>::now(a); }
+    async fn _70<K>(a: &api::Store<K>, b: std::time::Duration) { let _: () = <api::Store<K>>::sleep(a, b).await; }
+    async fn _71<K, T>(a: &api::Store<K>, b: std::time::Duration, c: impl Future<Output = T>) { let _: Option<T> = <api::Store<K>>::within::<T>(a, b, c).await; }
+    fn _72<K>(a: &api::Store<K>) { let _: &diskeyval_core::NodeId = <api::Store<K>>::id(a); }
+    async fn _73<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Store<K>>::set(a, b, c).await; }
+    async fn _74<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <api::Store<K>>::delete(a, b).await; }
+    async fn _75<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect, d: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Store<K>>::compare_and_set(a, b, c, d).await; }
+    fn _76<K>(a: &api::Store<K>, b: diskeyval_core::Command) { let _: api::Pending<diskeyval_core::Outcome> = <api::Store<K>>::submit(a, b); }
+    async fn _77<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<bytes::Bytes>, diskeyval_core::Error> = <api::Store<K>>::get(a, b).await; }
+    async fn _78<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned>, diskeyval_core::Error> = <api::Store<K>>::get_with(a, b, c).await; }
+    fn _79<K>(a: &api::Store<K>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: api::Pending<Option<diskeyval_core::Versioned>> = <api::Store<K>>::submit_get(a, b, c); }
+    async fn _80<K>(a: &api::Store<K>) { let _: Result<diskeyval_core::View, diskeyval_core::Error> = <api::Store<K>>::view(a).await; }
+    async fn _81<K>(a: &api::Store<K>, b: std::time::Duration) { let _: Result<(), diskeyval_core::Error> = <api::Store<K>>::wait_serving(a, b).await; }
+    fn _82<K, T>(a: &api::Store<K>) { let _: api::Typed<'static, T> = <api::Store<K>>::typed::<T>(a); }
+    fn _83<K, T>(a: &api::Store<K>) { let _: api::Typed<'static, T> = <api::Store<K>>::typed_json::<T>(a); }
+    async fn _84<K>(a: &api::Store<K>) { let _: () = <api::Store<K>>::end(a).await; }
+    fn _85<K>(a: &api::Store<K>) { let _: () = <api::Store<K>>::stop(a); }
 };
+const _: () = { use api::StoreConfig as _; };
 const _: () = { use api::Swap as _; };
 const _: () = { use api::Term as _; };
 const _: () = { use api::Tls as _; };
 const _: () = { use api::TlsFiles as _; };
 const _: () = { use api::TooManyWatchers as _; };
+const _: () = { use api::Transaction as _; };
 const _: () = {
     use api::Typed as _;
     async fn _1<T>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<diskeyval_core::host::Deleted, diskeyval_core::Error> = <api::Typed<'_, T>>::delete(a, b).await; }
     async fn _2<T>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<bool, diskeyval_core::Error> = <api::Typed<'_, T>>::exists(a, b).await; }
     fn _3<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::Op, diskeyval_core::Error> = <api::Typed<'_, T>>::set_op(a, b, c); }
-    fn _4<T: serde::Serialize>(a: &api::Typed<'_, T>, b: &T) { let _: Result<diskeyval_core::Expect, diskeyval_core::Error> = <api::Typed<'_, T>>::expect_value(a, b); }
-    async fn _5<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_delete(a, b, c).await; }
-    async fn _6<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::set(a, b, c).await; }
-    async fn _7<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T, d: impl Into<diskeyval_core::Expiry>) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::set_with(a, b, c, d).await; }
-    async fn _8<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: Option<&T>, d: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_set(a, b, c, d).await; }
-    async fn _9<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect, d: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_set_with(a, b, c, d).await; }
-    async fn _10<T: serde::Serialize + serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<T>) -> T) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::update(a, b, c).await; }
-    async fn _11<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get(a, b).await; }
-    async fn _12<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_with(a, b, c).await; }
-    async fn _13<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_versioned(a, b, c).await; }
-    async fn _14<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl Into<diskeyval_core::Scan>, c: diskeyval_core::Read) { let _: Result<diskeyval_core::host::TypedPage<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::scan(a, b, c).await; }
-    async fn _15<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl Into<diskeyval_core::host::Watch>) { let _: Result<api::Watcher<diskeyval_core::host::TypedUpdate<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::watch(a, b).await; }
-    async fn _16<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Watcher<diskeyval_core::host::TypedUpdate<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::watch_prefix(a, b).await; }
+    fn _4<T: serde::Serialize>(a: &api::Typed<'_, T>, b: &mut diskeyval_core::host::Transaction, c: impl diskeyval_core::IntoBytes, d: &T) { let _: Result<(), diskeyval_core::Error> = <api::Typed<'_, T>>::set_in(a, b, c, d); }
+    fn _5<T: serde::Serialize>(a: &api::Typed<'_, T>, b: &T) { let _: Result<diskeyval_core::Expect, diskeyval_core::Error> = <api::Typed<'_, T>>::expect_value(a, b); }
+    async fn _6<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_delete(a, b, c).await; }
+    async fn _7<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::set(a, b, c).await; }
+    async fn _8<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: &T, d: impl Into<diskeyval_core::Expiry>) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::set_with(a, b, c, d).await; }
+    async fn _9<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: Option<&T>, d: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_set(a, b, c, d).await; }
+    async fn _10<T: serde::Serialize>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Expect, d: &T) { let _: Result<diskeyval_core::host::Swap, diskeyval_core::Error> = <api::Typed<'_, T>>::compare_and_set_with(a, b, c, d).await; }
+    async fn _11<T: serde::Serialize + serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<T>) -> T) { let _: Result<diskeyval_core::host::Commit, diskeyval_core::Error> = <api::Typed<'_, T>>::update(a, b, c).await; }
+    async fn _12<T: serde::Serialize + serde::de::DeserializeOwned, R, E: From<diskeyval_core::Error>>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: impl FnMut(Option<T>) -> Result<(T, R), E>) { let _: Result<R, E> = <api::Typed<'_, T>>::try_update::<R, E>(a, b, c).await; }
+    async fn _13<T: serde::de::DeserializeOwned + Send + Sync + 'static>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Mirror<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::mirror(a, b).await; }
+    fn _14<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: &mut diskeyval_core::host::Transaction, c: impl diskeyval_core::IntoBytes) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_in(a, b, c); }
+    async fn _15<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: impl Into<diskeyval_core::Expiry>) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_and_expire(a, b, c).await; }
+    async fn _16<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get(a, b).await; }
+    async fn _17<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_with(a, b, c).await; }
+    async fn _18<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes, c: diskeyval_core::Read) { let _: Result<Option<diskeyval_core::Versioned<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::get_versioned(a, b, c).await; }
+    async fn _19<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl Into<diskeyval_core::Scan>, c: diskeyval_core::Read) { let _: Result<diskeyval_core::host::TypedPage<T>, diskeyval_core::Error> = <api::Typed<'_, T>>::scan(a, b, c).await; }
+    async fn _20<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl Into<diskeyval_core::host::Watch>) { let _: Result<api::Watcher<diskeyval_core::host::TypedUpdate<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::watch(a, b).await; }
+    async fn _21<T: serde::de::DeserializeOwned>(a: &api::Typed<'_, T>, b: impl diskeyval_core::IntoBytes) { let _: Result<api::Watcher<diskeyval_core::host::TypedUpdate<T>>, diskeyval_core::Error> = <api::Typed<'_, T>>::watch_prefix(a, b).await; }
 };
 const _: () = { use api::TypedPage as _; };
 const _: () = { use api::TypedUpdate as _; };
@@ -255,16 +295,24 @@ const _: () = { use api::certs as _; };
 const _: () = { use api::explain as _; };
 const _: () = { use api::kind as _; };
 const _: () = {
+    use api::kind::Any as _;
+    fn _shape(a: &api::kind::Any) { match a {
+        _ => {}
+    } }
+    fn _traits() where api::kind::Any: Clone + Send + Sync + std::fmt::Debug {}
+};
+const _: () = {
     use api::kind::Client as _;
-    fn _traits() where api::kind::Client: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Client: Clone + Send + Sync + std::fmt::Debug {}
 };
 const _: () = {
     use api::kind::Node as _;
-    fn _traits() where api::kind::Node: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Node: Clone + Send + Sync + std::fmt::Debug {}
 };
 const _: () = { use api::openmetrics as _; };
 const _: () = { use api::raise_file_limit as _; };
 const _: () = { use api::read_backup as _; };
 const _: () = { use api::restore as _; };
+const _: () = { use api::restore_named as _; };
 const _: () = { use api::save_backup as _; };
 const _: () = { use api::storage as _; };
