@@ -78,7 +78,8 @@ class Scene(ExitStack):
     def open(self) -> Redis:
         """Returns a connection to n3."""
         self.directory, self.program = self.enter_context(tempfile.TemporaryDirectory()), os.path.abspath(sys.argv[1])
-        welcome = self.start([self.program, "dev", "--data", "dev"], subprocess.PIPE).stdout or []
+        welcome = self.start([self.program, "dev", "--data", "dev"], subprocess.PIPE).stdout
+        assert welcome
         return Redis(next(int(line.split()[2].split(b":")[1]) for line in welcome if line.startswith(b"n3 ")))
 
     def imports(self, source: str, left_out: bytes, piped: bytes = b"") -> None:
