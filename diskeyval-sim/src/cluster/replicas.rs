@@ -294,6 +294,11 @@ impl World<'_> {
         self.fleet.replicas[replica].node
     }
 
+    /// Returns a value that changes when the process of a replica is another one.
+    pub(crate) fn process_of(&self, replica: usize) -> (usize, u32) {
+        (self.node_of(replica), self.nodes[self.node_of(replica)].life)
+    }
+
     /// Returns the node that has the machine of this one now.
     pub(super) fn current(&self, node: usize) -> usize {
         self.nodes[node].replica.map_or(node, |replica| self.node_of(replica))

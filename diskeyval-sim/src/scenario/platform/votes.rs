@@ -184,11 +184,17 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
         are_replaced,
     )?;
     if goes_on(platform) && unfit == bad {
-        platform.run_for(SECOND)?;
         let mut fit = platform.world.running(0);
         fit.retain(|replica| !bad.contains(replica) && *replica != voters[2]);
+        let processes: Vec<_> = fit.iter().map(|replica| platform.world.process_of(*replica)).collect();
+        platform.run_for(SECOND)?;
         platform.world.kill_replica(voters[2]);
-        platform.await_ready(&fit, SECOND * 5, "the cluster survives a crash beside the bad disks")?;
+        let (began, limit) = (platform.world.now, SECOND * 5);
+        platform.wait(limit, MS * 50, "the cluster survives a crash beside the bad disks", |platform| {
+            // A replica that the plan has restarted is ready only when the dead voter is replaced, or is back.
+            fit.retain(|replica| processes.contains(&platform.world.process_of(*replica)));
+            Ok(platform.count_ready(&fit)? == fit.len() && !platform.is_late(began, limit))
+        })?;
         platform.world.start_replica(voters[2]);
     }
     bad.iter().for_each(|replica| platform.world.heal_machine(platform.world.node_of(*replica)));
