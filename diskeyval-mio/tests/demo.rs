@@ -121,6 +121,46 @@ fn a_demo_loses_its_leader_and_nothing_else() {
 }
 
 #[test]
+fn a_recorded_demo_lists_each_fault_with_its_pause_and_ends_with_its_verdict() {
+    let _alone = alone();
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().to_str().expect("text");
+    let mut process = start(&["demo", "--seconds", "600", "--clients", "3", "--record", path]);
+    let mut stderr = BufReader::new(process.stderr.take().expect("piped"));
+    line_with("all nodes are back", &mut stderr);
+    process.stderr = Some(stderr.into_inner());
+    kill_process(Pid::from_child(&process), Signal::INT).expect("signalled");
+    let done = finish(process);
+    done.has_succeeded();
+    let lines: Vec<&str> = done.stdout.lines().collect();
+    let faults: Vec<_> =
+        lines.iter().filter_map(|line| line.strip_prefix("at ")?.split_once(" ms   ")).collect();
+    let [(_, leader), (_, all), ..] = faults[..] else { panic!("{}", done.stdout) };
+    assert!(
+        leader.starts_with("the leader node-") && all.starts_with("all nodes are killed"),
+        "{}",
+        done.stdout
+    );
+    // Three nodes have had seven processes.
+    assert!(!done.stdout.contains("7 nodes"), "{}", done.stdout);
+    assert!(lines.last().is_some_and(|line| line.starts_with("PASSED: ")), "{}", done.stdout);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_demo_whose_node_ends_unexpectedly_ends_with_that_verdict() {
+    let _alone = alone();
+    let mut process = start(&["demo", "--memory", "--seconds", "600", "--disturb-every", "0"]);
+    let mut stderr = BufReader::new(process.stderr.take().expect("piped"));
+    line_with(" leads", &mut stderr);
+    process.stderr = Some(stderr.into_inner());
+    kill_process(children_of(process.id())[0], Signal::KILL).expect("killed");
+    let done = finish(process);
+    assert_eq!(done.code, Some(1), "{}", done.stderr);
+    assert!(done.stdout.lines().last().is_some_and(|line| line.starts_with("FAILED: ")), "{}", done.stdout);
+}
+
+#[test]
 fn an_interrupt_ends_a_demo_early_with_a_report() {
     let _alone = alone();
     let mut process = start(&["demo", "--seconds", "600", "--json"]);

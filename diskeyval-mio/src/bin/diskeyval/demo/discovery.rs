@@ -14,6 +14,7 @@ use diskeyval_mio::Part;
 use diskeyval_sim::{History, check};
 
 use super::interrupt::Interrupt;
+use super::report::verdict;
 use super::{DemoArgs, write_history};
 use crate::exit::Failure;
 pub(super) use fleet::Scenario;
@@ -60,13 +61,20 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     let Some(hosts) = platform::hosts_file(has_own_network).map_err(Failure::failed)? else {
         return platform::run_in_namespace(has_own_network);
     };
+    let result = play(args, hosts.as_file());
+    say(format_args!("{}", verdict(result.is_ok())));
+    result
+}
+
+/// Runs the scenarios, or else the steps. `hosts` is the file in which the replicas look up their name.
+fn play(args: &DemoArgs, hosts: &File) -> Result<(), Failure> {
     let interrupt = Interrupt::watch().map_err(Failure::failed)?;
     if !args.scenario.is_empty() {
-        return fleet::run(&args.scenario, hosts.as_file(), &interrupt).map_err(Failure::failed);
+        return fleet::run(&args.scenario, hosts, &interrupt).map_err(Failure::failed);
     }
     let cannot_write = |error| Failure::failed(format!("cannot write the history: {error}"));
     let file = args.history.as_ref().map(File::create).transpose().map_err(cannot_write)?;
-    let mut platform = Platform::new(Program::Node, hosts.as_file(), interrupt).map_err(Failure::failed)?;
+    let mut platform = Platform::new(Program::Node, hosts, interrupt).map_err(Failure::failed)?;
     say(format_args!(
         "Each replica runs: diskeyval node --discover {} --secret-file secret --data DIR",
         platform.name()

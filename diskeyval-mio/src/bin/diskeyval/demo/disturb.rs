@@ -100,6 +100,10 @@ pub(super) struct Disturber {
 pub(super) struct Hit {
     pub(super) what: Disturbance,
     pub(super) nodes: Vec<usize>,
+    /// What happened, in words.
+    pub(super) text: String,
+    /// When it began, by the clock of the history and as a time of day.
+    pub(super) began: u64,
     pub(super) at: SystemTime,
     /// Zero until it has ended.
     pub(super) lasting: Duration,
@@ -180,7 +184,8 @@ impl Disturber {
         self.next = self.every.map(|every| now + every.max(self.span + PEACE));
         #[expect(clippy::disallowed_methods, reason = "a timeline has the time of day")]
         let at = SystemTime::now();
-        self.done.push(Hit { what, nodes: nodes.clone(), at, lasting: Duration::ZERO });
+        let (text, began) = (happens.clone(), clock::now());
+        self.done.push(Hit { what, nodes: nodes.clone(), text, began, at, lasting: Duration::ZERO });
         for node in nodes {
             match what {
                 Disturbance::Frozen => cluster

@@ -136,15 +136,16 @@ pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
         end: stopped,
         leaders,
         adapters,
-        disturbances: disturber.done.iter().map(|hit| hit.what).collect(),
+        disturbances: disturber.done,
         reshaped: reshaper.map(|reshaper| reshaper.done),
         trouble: finished.err().map(Halt::why),
     };
     let report = Report::new(run, &records.into_iter().collect::<History>());
+    let result = report.result().map_err(Failure::failed).and(recorded);
     report
-        .print(args.json, &mut io::stdout().lock())
+        .print(result.is_ok(), args.json, &mut io::stdout().lock())
         .map_err(|error| Failure::failed(format!("cannot write the report to stdout: {error}")))?;
-    report.result().map_err(Failure::failed).and(recorded)
+    result
 }
 
 /// Returns the first line of output: what runs, for how long, and what is checked.

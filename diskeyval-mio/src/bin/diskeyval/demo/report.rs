@@ -8,8 +8,8 @@ use diskeyval_sim::report::Report as Checked;
 use diskeyval_sim::{History, check};
 use serde::Serialize;
 
-use super::clock::millis;
-use super::disturb::{Disturbance, Victim};
+use super::clock::{millis, nanos};
+use super::disturb::{Disturbance, Hit, Victim};
 use super::node::Adapter;
 use super::reshape::Reshaped;
 
@@ -24,7 +24,7 @@ pub(super) struct Run {
     pub(super) leaders: Vec<usize>,
     /// The adapter of each node, if they differ.
     pub(super) adapters: Option<Vec<Adapter>>,
-    pub(super) disturbances: Vec<Disturbance>,
+    pub(super) disturbances: Vec<Hit>,
     /// The membership changes, if there were any.
     pub(super) reshaped: Option<Reshaped>,
     /// An error that the history does not show.
@@ -37,6 +37,8 @@ pub(super) struct Report {
     kinds: Vec<Tally>,
     reads: Latencies,
     writes: Latencies,
+    /// The pause of the writes at each fault.
+    pauses: Vec<u64>,
     longest_pause: u64,
     checked: Checked,
 }
@@ -111,12 +113,18 @@ impl Report {
         }
         reads.0.sort_unstable();
         writes.0.sort_unstable();
+        moments.retain(|moment| (run.begin..=run.end).contains(moment));
+        moments.extend([run.begin, run.end]);
+        moments.sort_unstable();
+        let pause = |hit: &Hit| pause_around(&moments, hit.began, hit.began + nanos(hit.lasting));
+        let pauses = run.disturbances.iter().map(pause).collect();
         let longest_pause = longest_pause(moments, run.begin, run.end);
         Report {
             run,
             kinds: vec![set, get, delete, swap],
             reads,
             writes,
+            pauses,
             longest_pause,
             checked: check(history),
         }
@@ -143,8 +151,8 @@ impl Report {
         millis(self.run.end.saturating_sub(self.run.begin)) / 1e3
     }
 
-    /// Prints the results as text and, if requested, as JSON in the last line.
-    pub(super) fn print(&self, json: bool, out: &mut impl Write) -> io::Result<()> {
+    /// Prints the results and then the verdict. If requested, a last line has the results as JSON.
+    pub(super) fn print(&self, has_passed: bool, json: bool, out: &mut impl Write) -> io::Result<()> {
         self.print_table(out)?;
         if !self.checked.is_clean() || !self.checked.undecided.is_empty() {
             writeln!(out, "\n{}", self.checked)?;
@@ -152,6 +160,7 @@ impl Report {
         if let Some(trouble) = &self.run.trouble {
             writeln!(out, "\nthe run failed, so its history is incomplete: {trouble}")?;
         }
+        writeln!(out, "{}", verdict(has_passed))?;
         if json {
             writeln!(out, "{}", serde_json::to_string(&self.figures())?)?;
         }
@@ -171,7 +180,8 @@ impl Report {
             let (p50, p99) = (latencies.percentile(50), latencies.percentile(99));
             writeln!(out, "{name:18}{:>6.2} ms{:>6.0} ms", millis(p50), millis(p99))?;
         }
-        let of = |what| disturbances.iter().filter(|done| **done == what).count();
+        self.print_faults(out)?;
+        let of = |what| disturbances.iter().filter(|done| done.what == what).count();
         writeln!(
             out,
             "\n{:18}{:>9}   leader: killed {}, frozen {}, cut off {}, silenced {}; \
@@ -219,8 +229,23 @@ impl Report {
         for (name, count) in judged {
             writeln!(out, "{name:18}{count:>9}")?;
         }
-        let (events, streams) = (self.checked.events, self.checked.nodes);
-        writeln!(out, "\nchecked: the answers to all clients, and {events} events of {streams} nodes")
+        let events = self.checked.events;
+        writeln!(out, "\nchecked: the answers to all clients, and {events} events that the nodes reported")
+    }
+
+    /// Prints a line for each fault, with the longest time in which no client could write.
+    fn print_faults(&self, out: &mut impl Write) -> io::Result<()> {
+        if !self.pauses.is_empty() {
+            writeln!(out, "\n{:12}{:>15}", "time", "pause of writes")?;
+        }
+        for (hit, pause) in self.run.disturbances.iter().zip(&self.pauses) {
+            let at = format!("at {:.1} s", millis(hit.began.saturating_sub(self.run.begin)) / 1e3);
+            let lasting = hit.lasting.as_secs_f64();
+            let end =
+                if matches!(hit.what, Disturbance::Killed(_)) { ", and restarted after" } else { " for" };
+            writeln!(out, "{at:18}{:>6.0} ms   {}{end} {lasting:.1} s", millis(*pause), hit.text)?;
+        }
+        Ok(())
     }
 
     fn figures(&self) -> Figures {
@@ -321,6 +346,23 @@ pub(super) fn longest_pause(mut moments: Vec<u64>, begin: u64, end: u64) -> u64 
     moments.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0)
 }
 
+/// Returns the longest time between two of these sorted moments that lies at least partly between `from` and `to`.
+/// The part before `from` does not count, since an earlier fault has caused it.
+fn pause_around(moments: &[u64], from: u64, to: u64) -> u64 {
+    let first = moments.partition_point(|moment| *moment <= from).saturating_sub(1);
+    let pauses = moments[first..].windows(2).take_while(|pair| pair[0] <= to);
+    pauses.map(|pair| pair[1] - pair[0].max(from)).max().unwrap_or(0)
+}
+
+/// Returns the line with which a demo ends.
+pub(super) fn verdict(has_passed: bool) -> &'static str {
+    if has_passed {
+        "PASSED: no write was lost or applied twice, and no read was stale"
+    } else {
+        "FAILED: the error message has the reason"
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -331,6 +373,15 @@ mod tests {
         assert_eq!((latencies.percentile(50), latencies.percentile(99)), (100, 198));
         assert_eq!(Latencies(vec![7]).percentile(50), 7);
         assert_eq!(Latencies::default().percentile(99), 0);
+    }
+
+    #[test]
+    fn each_fault_has_its_own_pause_even_if_that_outlasts_it() {
+        let moments = [0, 9, 14, 15, 20, 21, 90, 92, 93];
+        assert_eq!(pause_around(&moments, 10, 14), 4);
+        assert_eq!(pause_around(&moments, 80, 85), 10);
+        assert_eq!(pause_around(&moments, 20, 30), 69);
+        assert_eq!(pause_around(&moments, 90, 99), 2);
     }
 
     #[test]
