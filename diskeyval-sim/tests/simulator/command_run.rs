@@ -28,6 +28,8 @@ fn file(name: &str, text: &str) -> PathBuf {
 #[test]
 fn a_run_that_passes_prints_its_settings_and_its_digest() {
     let printed = prints(0, &SHORT);
+    assert!(printed.starts_with("faults: "), "{printed}");
+    assert_eq!(printed.lines().nth(1), Some("verdict: passed"), "{printed}");
     for word in ["noise ", "nodes ", "hostile 2s", "core n", "rest ", "delay ", "disk "] {
         assert!(printed.lines().any(|line| line.starts_with(word)), "no {word:?}: {printed}");
     }
@@ -159,6 +161,7 @@ fn a_failing_run_exits_with_1_and_prints_how_to_repeat_it() {
         printed.contains("violated: V1: the surviving majority has no leader that all of it follows"),
         "{printed}"
     );
+    assert!(printed.starts_with("faults: 1 crash\nverdict: failed, V1 is violated\n"), "{printed}");
     assert!(printed.contains(". The nodes report: no leader: "), "{printed}");
     assert!(printed.ends_with(&format!("replay: cargo sim replay {}\n", path(&schedule))), "{printed}");
 }

@@ -20,9 +20,13 @@ use crate::exit::{Failure, VIOLATED, say};
 /// Runs a plan. `command` is the command that runs it again.
 pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Result<ExitCode, Failure> {
     say(faults(plan));
-    say(settings(plan).join("\n"));
     let started = Instant::now();
     let ran = observe(plan, seed, command, args)?;
+    match &ran.violation {
+        None => say("verdict: passed\n"),
+        Some(violation) => say(format_args!("verdict: failed, {} is violated\n", violation.rule)),
+    }
+    say(settings(plan).join("\n"));
     // The speed goes to stderr, since the rest of the output is the same each time.
     let speed = ran.simulated.as_secs_f64() / started.elapsed().as_secs_f64();
     let _ = writeln!(
