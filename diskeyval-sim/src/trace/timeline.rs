@@ -6,6 +6,7 @@
 mod cuts;
 mod incidents;
 mod join;
+mod leaderless;
 mod overview;
 mod page;
 mod tables;

@@ -144,6 +144,51 @@ fn the_page_has_tables_and_picture_and_loads_nothing() {
     assert!(Timeline::of(Vec::new()).page(None).contains("Faults: none"));
 }
 
+fn headline(timeline: &Timeline) -> String {
+    let page = timeline.page(None);
+    page.split_once("<h1>").and_then(|(_, rest)| rest.split_once("</h1>")).expect("a headline").0.to_owned()
+}
+
+#[test]
+fn the_page_leads_with_the_time_without_a_leader() {
+    let crash = |node| format!("at 3s crash {node} {node} group 0 for 2s strength 0\n");
+    let all = headline(&timeline(&["n1", "n2", "n3"].map(crash).concat()));
+    assert!(
+        all.starts_with("No leader for 2.") && all.contains(": all nodes were killed or crashed. Then n"),
+        "{all}"
+    );
+    // The fault lasts for seconds, and the election does not.
+    let one = headline(&timeline("at 3s freeze n1 n1 group 0 for 3s strength 0"));
+    assert!(
+        one.starts_with("No leader for ") && one.contains(" ms from ") && one.contains("n1 was paused"),
+        "{one}"
+    );
+    let follower = headline(&timeline(&crash("n3")));
+    // The loss of a follower is no time without a leader, and has a sentence of its own.
+    let last = follower.rsplit("<br>").next().expect("a line");
+    assert!(!last.contains("No leader") && last.contains("n3 was killed"), "{follower}");
+}
+
+#[test]
+fn a_pause_has_the_colour_of_the_legend() {
+    let page = timeline("at 3s freeze n2 n2 group 0 for 2s strength 0").page(None);
+    for part in
+        [r#"<i class="fault paused""#, ".paused { background: var(--frozen)", r#"["frozen", "paused"]"#]
+    {
+        assert!(page.contains(part), "{part}");
+    }
+}
+
+#[test]
+fn a_request_that_waits_at_a_kill_is_drawn_as_waiting() {
+    let timeline = timeline(
+        "at 3s isolate n1 n1 group 0 for 1s strength 0
+        at 3010ms client 1 asks n1 set k0 within 2s
+        at 3200ms crash n1 n1 group 0 for 1s strength 0",
+    );
+    assert!(timeline.page(None).contains(r#""kind":"waiting""#), "{timeline}");
+}
+
 /// Under all kinds of faults and requests, a full recording has everything, and the rules of a replay accuse no correct node.
 #[test]
 fn the_replays_of_drawn_runs_match() {

@@ -31,7 +31,8 @@ pub(crate) struct TimelineArgs {
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
-    /// Explain this moment, and draw the messages around it: a second as in the tables, or HH:MM:SS in UTC [default: the longest fault]
+    /// Explain this moment, and draw the messages around it: a second as in the tables, or HH:MM:SS in UTC
+    /// [default: the longest time without a leader, or else the longest fault]
     #[arg(long, value_name = "TIME")]
     at: Option<Moment>,
 

@@ -98,6 +98,7 @@ fn row(note: &Note, line: String) -> Row {
 /// Returns the outcome of a request according to its answer.
 fn fate(answer: &str) -> &'static str {
     match answer.split(|char: char| !char.is_ascii_alphabetic()).next() {
+        Some("waiting") => "waiting",
         Some("refused") => "refused",
         Some("unknown") => "unknown",
         _ => "ok",

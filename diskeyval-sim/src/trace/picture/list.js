@@ -67,8 +67,9 @@ function describe(at) {
   } else if (part) {
     if (at !== part.from) said.splice(1, 0, notes[part.from].line);
     else if (part.fate !== "waiting" && !part.died) said.push(notes[part.to].line);
-    said.push(part.fate === "waiting" ? "not answered when the run ended" : part.died ? "the node died before it answered"
-      : part.fate + " after " + span(notes[part.to].at - notes[part.from].at));
+    const after = () => " after " + span(notes[part.to].at - notes[part.from].at);
+    said.push(part.died ? "the node died before it answered" : part.fate !== "waiting" ? part.fate + after()
+      : part.to === end ? "not answered when the run ended" : "still waiting" + after() + ", when the recording was taken");
   }
   return said.join("\n");
 }

@@ -105,7 +105,7 @@ pub(super) fn of_run(notes: &[Note]) -> String {
             let label = label.as_deref()?;
             let class = match label {
                 "down" => "fault down",
-                "paused" => "fault",
+                "paused" => "fault paused",
                 "cut" => "cut",
                 role => role,
             };

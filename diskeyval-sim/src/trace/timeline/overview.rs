@@ -1,15 +1,20 @@
 //! The top of a timeline's page: the answer in a sentence, and a strip with the roles and faults of each node, in UTC.
 
+use core::cmp::Reverse;
 use core::time::Duration;
 
-use diskeyval_core::RoleName;
 use diskeyval_core::record::Note;
+use diskeyval_core::{NodeId, RoleName};
 
-use super::incidents::Incident;
+use super::incidents::{Cause, Incident};
+use super::leaderless::Leaderless;
 use super::tables::Short;
 use super::{Timeline, micros, span};
 use crate::trace::picture::escape::html;
 use crate::trace::picture::strip::Strip;
+
+/// The most faults that the answer names for a time without a leader.
+const MOST_NAMED: usize = 3;
 
 impl Timeline {
     /// Returns the fault that has lasted longest.
@@ -26,7 +31,8 @@ impl Timeline {
             .iter()
             .enumerate()
             .map(|(node, name)| (name.to_string(), self.lane(&strip, node)));
-        let strip = strip.html(lanes, at.or(self.longest_fault().map(|fault| fault.from)));
+        let loss = self.longest_leaderless().map(|period| period.from);
+        let strip = strip.html(lanes, at.or(loss).or(self.longest_fault().map(|fault| fault.from)));
         format!("<h1>{}</h1>\n{strip}", html(&self.answer(at)).replace('\n', "<br>"))
     }
 
@@ -34,7 +40,49 @@ impl Timeline {
         if let Some(at) = at {
             return format!("At {} UTC: {}", self.time_of_day(at), self.describe(at));
         }
-        let Some(fault) = self.longest_fault() else { return "These recordings show no fault.".to_owned() };
+        match (self.longest_leaderless(), self.longest_fault()) {
+            (Some(period), Some(fault)) if !is_during(fault, &period) => {
+                format!("{}\n{}", self.describe_leaderless(&period), self.describe_longest(fault))
+            }
+            (Some(period), _) => self.describe_leaderless(&period),
+            (None, Some(fault)) => self.describe_longest(fault),
+            (None, None) => "These recordings show no fault.".to_owned(),
+        }
+    }
+
+    fn describe_leaderless(&self, period: &Leaderless<'_>) -> String {
+        let mut faults: Vec<&Incident> =
+            self.incidents.iter().filter(|fault| is_during(fault, period)).collect();
+        faults.sort_by_key(|fault| Reverse(fault.lasted()));
+        let is_killed = |name: &NodeId| {
+            faults.iter().any(|fault| fault.cause == Cause::Killed && fault.nodes[0] == *name)
+        };
+        let mut reasons = Vec::new();
+        if self.joined.names.len() > 1 && self.joined.names.iter().all(is_killed) {
+            reasons.push("all nodes were killed or crashed".to_owned());
+            faults.retain(|fault| fault.cause != Cause::Killed);
+        }
+        reasons.extend(faults.iter().take(MOST_NAMED).map(|fault| fault.headline()));
+        if faults.len() > MOST_NAMED {
+            reasons.push(format!("and {} more", faults.len() - MOST_NAMED));
+        }
+        // Nodes without a recording may have had a leader.
+        let has_all =
+            (0..self.joined.names.len()).all(|node| self.joined.runs.iter().any(|run| run.node == node));
+        format!(
+            "No {}leader for {} from {} UTC{}{}. Then {}.",
+            if has_all { "" } else { "known " },
+            Short(period.to - period.from),
+            self.time_of_day(period.from),
+            if reasons.is_empty() { "" } else { ": " },
+            reasons.join("; "),
+            period
+                .election
+                .map_or("the recordings end".to_owned(), |next| format!("{} was elected", next.leader)),
+        )
+    }
+
+    fn describe_longest(&self, fault: &Incident) -> String {
         let result = self
             .elections
             .iter()
@@ -88,10 +136,18 @@ impl Timeline {
         }
         bars += &bar(recorded_until, self.joined.end, "unrecorded", "no recording");
         for fault in self.incidents.iter().filter(|fault| fault.nodes[0] == *name) {
-            let class = if fault.cause.is_down() { "fault down" } else { "fault" };
+            let class = match &fault.cause {
+                cause if cause.is_down() => "fault down",
+                cause if cause.is_stall() => "fault paused",
+                _ => "fault",
+            };
             let label = format!("{}, {}", fault.cause.label(), Short(fault.lasted()));
             bars += &bar(micros(fault.from), micros(fault.to), class, &label);
         }
         bars
     }
+}
+
+fn is_during(fault: &Incident, period: &Leaderless<'_>) -> bool {
+    fault.from < period.to && period.from <= fault.to
 }

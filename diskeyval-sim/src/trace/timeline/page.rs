@@ -21,7 +21,8 @@ type Item = Vec<(i64, What)>;
 
 impl Timeline {
     /// Returns the tables and the picture as an HTML page that needs no network. If there are too many messages, it has those next
-    /// to faults and elections, or to the moment `at`. It opens at that moment, or at the longest fault.
+    /// to faults and elections, or to the moment `at`. It opens at that moment, or else at the longest time without a leader, or else
+    /// at the longest fault.
     pub fn page(&self, at: Option<Duration>) -> String {
         let names: Vec<String> = self.joined.names.iter().map(ToString::to_string).collect();
         let line = |note: &Note| {
