@@ -6,6 +6,7 @@
 
 mod bits;
 mod budget;
+mod integers;
 mod json;
 mod numbers;
 mod pattern;

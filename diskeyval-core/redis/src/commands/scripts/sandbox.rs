@@ -14,7 +14,7 @@ use mlua::{
 
 use super::budget::{Budget, Exceeded, charge};
 use super::numbers::{self, Random};
-use super::{bits, json, pattern, sha1, values};
+use super::{bits, integers, json, pattern, sha1, values};
 use crate::REDIS_VERSION;
 use crate::protocol::{Failure, Outcome, Reply, Version};
 
@@ -103,6 +103,9 @@ fn natives(lua: &Lua) -> mlua::Result<Table> {
 impl Sandbox {
     pub(super) fn new() -> mlua::Result<Sandbox> {
         let lua = Lua::new_with(StdLib::TABLE | StdLib::STRING | StdLib::MATH, LuaOptions::default())?;
+        if size_of::<core::ffi::c_long>() < size_of::<i64>() {
+            integers::widen(&lua)?;
+        }
         let (globals, run) =
             lua.load(include_str!("sandbox.lua")).set_name("=library").call(natives(&lua)?)?;
         let often = HookTriggers::new().every_nth_instruction(CHECK_EVERY.into());
