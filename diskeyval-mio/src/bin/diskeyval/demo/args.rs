@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::value_parser;
 
+#[cfg(unix)]
 use super::discovery::Scenario;
 
 /// Run a cluster under load while its nodes fail, and check that no write is lost
@@ -13,6 +14,7 @@ use super::discovery::Scenario;
 /// compare-and-set keys. Meanwhile the leader fails again and again: its process is suspended (frozen), its
 /// connections are closed (cut off), or they carry no data (silenced). Nodes with a directory are also killed with
 /// SIGKILL, one or all at once, and restarted. With `--reshape`, two nodes are added and two removed, the leader included.
+/// On Windows, no process is suspended.
 ///
 /// At the end, all answers and events are checked: no write may be lost or applied twice, and no read may be stale.
 /// Certificates and keys are never written to a disk.
@@ -77,6 +79,7 @@ pub(crate) struct DemoArgs {
     /// With `--discover`: run a service that embeds a node, with temporary directories in three zones, under writes and a contended
     /// lock. NAME is `scale` (from 3 to SIZE and back), `rollout` (by 25 %), `kill` (a rollout by SIGKILL), `zones` (each is lost
     /// in turn) or `idle` (processor time and connections). Also needs the program `ip`
+    #[cfg(unix)]
     #[arg(long, value_name = "NAME:SIZE", requires = "discover", conflicts_with_all = ["clients", "history"], value_delimiter = ',')]
     pub(super) scenario: Vec<Scenario>,
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::env;
 use std::io;
 use std::net::SocketAddr;
-use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,6 +14,9 @@ use diskeyval_sim::processes::Child;
 
 use super::messages::{Message, Setup};
 use super::report::{answered, write_answered};
+
+#[cfg(windows)]
+const CREATE_NEW_PROCESS_GROUP: u32 = 0x200;
 
 /// The history from the processes of one node, and the data for the progress line.
 #[derive(Default)]
@@ -75,6 +77,9 @@ pub(super) fn start(
     // Warnings of the node are left out: the demo causes them on purpose.
     program.args(["--log", "error", "demo-node", "--at", &at.to_string()]);
     // An interrupt from the terminal is for the parent, which then stops its children in order.
-    program.process_group(0);
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::process_group(&mut program, 0);
+    #[cfg(windows)]
+    std::os::windows::process::CommandExt::creation_flags(&mut program, CREATE_NEW_PROCESS_GROUP);
     Child::start(&mut program, setup, heard)
 }

@@ -13,7 +13,6 @@ use diskeyval_mio::certs::{Authority, CertsError, Issued};
 use diskeyval_mio::{ClientAccess, NodeId, Redis, Tls};
 use diskeyval_sim::history::Record;
 use diskeyval_sim::processes::{Child, Layout, Proxies, free_address};
-use rustix::process::{Pid, Signal, kill_process};
 use serde::de::DeserializeOwned;
 
 use super::child::{self, Notes};
@@ -247,10 +246,20 @@ impl Cluster {
         Ok(())
     }
 
-    pub(super) fn signal(&self, number: usize, signal: Signal) -> io::Result<()> {
+    /// Suspends or resumes the process of a node.
+    #[cfg(unix)]
+    pub(super) fn set_frozen(&self, number: usize, is_frozen: bool) -> io::Result<()> {
+        use rustix::process::{Pid, Signal, kill_process};
+
+        let signal = if is_frozen { Signal::STOP } else { Signal::CONT };
         let child = self.nodes[number].child.as_ref();
         let process = child.and_then(|child| Pid::from_raw(child.id().cast_signed()));
         process.map_or(Ok(()), |process| Ok(kill_process(process, signal)?))
+    }
+
+    #[cfg(not(unix))]
+    pub(super) fn set_frozen(&self, _number: usize, _is_frozen: bool) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     pub(super) fn kill(&mut self, number: usize) -> Result<(), Halt> {

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant, SystemTime};
 
 use diskeyval_sim::choice::Choices;
 use diskeyval_sim::processes::Passage;
-use rustix::process::Signal;
 
 use super::clock;
 use super::cluster::{Cluster, Halt, name};
@@ -83,7 +82,7 @@ fn turns(manner: Manner, outlasts: bool) -> &'static [Disturbance] {
 
 /// The schedule of the faults.
 pub(super) struct Disturber {
-    turns: &'static [Disturbance],
+    turns: Vec<Disturbance>,
     /// The nodes have directories.
     outlasts: bool,
     dice: Choices<'static>,
@@ -127,8 +126,10 @@ impl Disturber {
     ) -> Disturber {
         let now = Instant::now();
         let every = Some(every).filter(|every| !every.is_zero());
+        // Only Unix has a signal that suspends a process.
+        let is_possible = |what: &Disturbance| cfg!(unix) || *what != Disturbance::Frozen;
         Disturber {
-            turns: turns(manner, outlasts),
+            turns: turns(manner, outlasts).iter().copied().filter(is_possible).collect(),
             outlasts,
             dice: Choices::from_seed(clock::now()),
             every,
@@ -189,7 +190,7 @@ impl Disturber {
         for node in nodes {
             match what {
                 Disturbance::Frozen => cluster
-                    .signal(node, Signal::STOP)
+                    .set_frozen(node, true)
                     .map_err(|error| format!("cannot suspend the process of {}: {error}", name(node)))?,
                 Disturbance::CutOff => cluster.proxies.set(node, Passage::Severed),
                 Disturbance::Silenced => cluster.proxies.set(node, Passage::Held),
@@ -208,7 +209,7 @@ impl Disturber {
         for &node in &nodes {
             match what {
                 Disturbance::Frozen => cluster
-                    .signal(node, Signal::CONT)
+                    .set_frozen(node, false)
                     .map_err(|error| format!("cannot resume the process of {}: {error}", name(node)))?,
                 Disturbance::CutOff | Disturbance::Silenced => cluster.proxies.set(node, Passage::Open),
                 Disturbance::Killed(_) => cluster.revive(node)?,

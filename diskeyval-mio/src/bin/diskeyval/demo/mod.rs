@@ -10,6 +10,7 @@ mod child;
 mod clients;
 mod clock;
 mod cluster;
+#[cfg(unix)]
 mod discovery;
 mod disturb;
 mod failover;
@@ -33,6 +34,7 @@ use diskeyval_core::MAX_MEMBERS;
 use diskeyval_sim::{History, history::Record, lines};
 
 pub(crate) use args::{DemoArgs, FailoverArgs};
+#[cfg(unix)]
 pub(crate) use discovery::service;
 pub(crate) use failover::run as failover;
 pub(crate) use worker::run as node;
@@ -60,7 +62,10 @@ const REFRESH: Duration = Duration::from_millis(200);
 /// Runs the demo.
 pub(crate) fn run(args: &DemoArgs) -> Result<(), Failure> {
     if args.discover {
+        #[cfg(unix)]
         return discovery::run(args);
+        #[cfg(not(unix))]
+        return Err(Failure::input("--discover needs Linux with user namespaces: run the demo without it"));
     }
     let interrupt = Interrupt::watch().map_err(Failure::failed)?;
     let file = args.history.as_ref().map(|path| {
