@@ -188,6 +188,8 @@ fn welcome(nodes: &[Node], dir: &Path, is_kept: bool) -> String {
         "deletes their data".to_owned()
     };
     let program = for_shell(&env::args().next().unwrap_or_else(|| "diskeyval".to_owned()));
+    // PowerShell takes a quoted word at the start of a line for a string.
+    let program = if program.starts_with('"') { format!("& {program}") } else { program };
     let path = |name: &str| for_shell(&dir.join(name).to_string_lossy());
     let (address, redis) = (nodes[0].local_addr(), nodes[1].redis_addr().map_or(0, |address| address.port()));
     let client = format!("{program} client --connect {address} --certs {}", path("certs"));
@@ -206,7 +208,8 @@ fn welcome(nodes: &[Node], dir: &Path, is_kept: bool) -> String {
 
 /// Returns a word that a shell takes as it is.
 fn for_shell(word: &str) -> String {
-    match word.chars().all(|char| char.is_ascii_alphanumeric() || "/._-".contains(char)) {
+    let plain = if cfg!(windows) { r"/._-\:" } else { "/._-" };
+    match word.chars().all(|char| char.is_ascii_alphanumeric() || plain.contains(char)) {
         true => word.to_owned(),
         false if cfg!(windows) => format!("\"{word}\""),
         false => format!("'{}'", word.replace('\'', r"'\''")),
