@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use diskeyval_mio::certs::Authority;
 use diskeyval_mio::{Command, Config, Driver, Node, Read};
-use mio::{Events, Interest, Poll, Token};
+use mio::{Events, Poll};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 
@@ -17,8 +17,9 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut poll = Poll::new()?;
     let mut events = Events::with_capacity(64);
     let (nodes, mut drivers): (Vec<Node>, Vec<Driver>) = make()?.into_iter().unzip();
+    #[cfg(unix)]
     for (number, driver) in drivers.iter_mut().enumerate() {
-        poll.registry().register(driver, Token(number), Interest::READABLE)?;
+        poll.registry().register(driver, mio::Token(number), mio::Interest::READABLE)?;
     }
 
     // This thread drives the nodes, so it must not block: it submits requests, and polls for the answers.
@@ -26,6 +27,8 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut read = None;
     while !drivers.is_empty() {
         let timeout = drivers.iter().filter_map(Driver::timeout).min();
+        // Only on Unix can a driver end the wait of another `Poll`. Elsewhere, the loop turns every millisecond.
+        let timeout = if cfg!(unix) { timeout } else { Some(Duration::from_millis(1)) };
         poll.poll(&mut events, timeout)?;
         // Here the program would handle its own events.
         drivers.retain_mut(|driver| driver.turn().is_continue());

@@ -8,8 +8,16 @@
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "this program has no harness")]
 
 mod clock;
+#[cfg_attr(
+    not(target_os = "linux"),
+    expect(dead_code, reason = "only on Linux does a node watch the poll of a port")
+)]
 mod driver;
 mod node;
+#[cfg_attr(
+    not(target_os = "linux"),
+    expect(dead_code, reason = "only on Linux does a node watch the poll of a port")
+)]
 mod polls;
 mod port;
 mod scenarios;

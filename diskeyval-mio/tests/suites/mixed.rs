@@ -1,14 +1,13 @@
 //! The suite that every adapter has to pass, with nodes of all kinds in each cluster: on a thread of mio's adapter, in a loop
 //! of the program's own, and on smol.
 
-use std::io;
 use std::sync::{Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use diskeyval_core::{Answer, Config, Request};
+use diskeyval_mio::Driver;
 use diskeyval_sim::conformance::{Adapter, Node};
-use mio::{Events, Interest, Poll, Token};
 
 use crate::adapter as on_mio;
 
@@ -62,20 +61,31 @@ impl Node for Started {
 }
 
 /// A loop as a program would have it, which turns no more often than it has to.
+#[cfg(unix)]
+fn run_loop(mut driver: Driver) {
+    use mio::{Events, Interest, Poll, Token};
+
+    let mut poll = Poll::new().expect("a poll");
+    let mut events = Events::with_capacity(8);
+    poll.registry().register(&mut driver, Token(0), Interest::READABLE).expect("registered");
+    while driver.turn().is_continue() {
+        match poll.poll(&mut events, driver.timeout()) {
+            Err(error) if error.kind() != std::io::ErrorKind::Interrupted => panic!("{error}"),
+            _ => {}
+        }
+    }
+}
+
+/// On this system, a driver is no event source, and waits by itself.
+#[cfg(not(unix))]
+fn run_loop(mut driver: Driver) {
+    while driver.turn_within(Duration::from_secs(60)).is_continue() {}
+}
+
 fn start_in_own_loop(config: Config) -> Result<Started, String> {
     let is_kept = config.persistence.is_some();
-    let (node, mut driver) = diskeyval_mio::Node::with_driver(config).map_err(|error| error.to_string())?;
-    let looping = thread::spawn(move || {
-        let mut poll = Poll::new().expect("a poll");
-        let mut events = Events::with_capacity(8);
-        poll.registry().register(&mut driver, Token(0), Interest::READABLE).expect("registered");
-        while driver.turn().is_continue() {
-            match poll.poll(&mut events, driver.timeout()) {
-                Err(error) if error.kind() != io::ErrorKind::Interrupted => panic!("{error}"),
-                _ => {}
-            }
-        }
-    });
+    let (node, driver) = diskeyval_mio::Node::with_driver(config).map_err(|error| error.to_string())?;
+    let looping = thread::spawn(move || run_loop(driver));
     if is_kept && let Err(fault) = node.wait_open() {
         looping.join().map_err(|_| "the loop panicked")?;
         return Err(fault.to_string());

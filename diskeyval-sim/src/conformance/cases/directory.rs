@@ -150,8 +150,9 @@ pub(super) fn what_is_nobodys_business(certificates: Certificates<'_>) {
     let cluster = Cluster::plan(certificates, &Plan::on_disk(1));
     let directory = cluster.directory(0);
     fs::create_dir_all(directory.join("folder")).expect("made");
+    // Windows and macOS ignore the case of names, so the capitals have a number that the log does not reach.
     let names =
-        ["notes.txt", "wal-1", "WAL-0000000000000001", "snapshot-", "superblock.old", "folder/superblock"];
+        ["notes.txt", "wal-1", "WAL-0000000000000099", "snapshot-", "superblock.old", "folder/superblock"];
     for name in names {
         fs::write(directory.join(name), name).expect("written");
     }

@@ -12,13 +12,22 @@ use crate::conformance::words::{Ask, Told, Trouble};
 use crate::processes::Passage;
 
 pub(super) fn torn_at_every_byte(certificates: Certificates<'_>) {
-    let cluster = Cluster::plan(certificates, &Plan::in_memory(3));
+    // Under Wine, each call on a socket goes through another process, and only a few thousand single bytes pass in a second.
+    const IS_SLOW: bool = cfg!(windows);
+    let plan = Plan::in_memory(3).with(|config| {
+        if IS_SLOW {
+            config.election_timeout *= 4;
+            config.heartbeat *= 4;
+            config.rpc_timeout *= 4;
+        }
+    });
+    let cluster = Cluster::plan(certificates, &plan);
     cluster.proxies.set_all(Passage::Torn);
     for which in 0..3 {
         cluster.run(which);
     }
     cluster.serves("torn");
-    let long = "0123456789abcdef".repeat(512);
+    let long = "0123456789abcdef".repeat(if IS_SLOW { 64 } else { 512 });
     for which in 0..3 {
         cluster.set(which, "long", &long);
         assert_eq!(cluster.value((which + 1) % 3, "long").as_deref(), Some(long.as_str()));

@@ -142,7 +142,7 @@ pub(super) fn directories_that_cannot_be_used(fixture: &Fixture<'_>) {
     assert!(matches!(error, StartError::Directory { .. }), "{error:?}");
     assert!(error.to_string().contains(&path) && error.to_string().contains("another directory"), "{error}");
 
-    let dir = fixture.dir("below/n1");
+    let dir = fixture.dir(&format!("below{}n1", std::path::MAIN_SEPARATOR));
     let ours = || fixture.config("n1").persist(&dir);
     let node = fixture.alone(ours());
     node.set("k", "v").expect("committed");
