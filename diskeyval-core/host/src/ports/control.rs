@@ -151,7 +151,7 @@ fn refuse(mut stream: &ControlStream, why: &str) {
 /// Waits until one of these can be read or is shut down, and returns its index. Returns `None` after the
 /// timeout, or if the system call fails.
 fn wait(streams: &[&dyn rustix::fd::AsFd], span: Option<Duration>) -> Option<usize> {
-    let span = span.map(|span| Timespec { tv_sec: 0, tv_nsec: span.subsec_nanos().into() });
+    let span = span.and_then(|span| Timespec::try_from(span).ok());
     let mut polled: Vec<_> =
         streams.iter().map(|stream| PollFd::from_borrowed_fd(stream.as_fd(), PollFlags::IN)).collect();
     loop {
