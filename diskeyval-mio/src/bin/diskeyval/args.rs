@@ -82,12 +82,9 @@ pub(crate) enum Command {
         shell: Shell,
     },
     Bench(BenchArgs),
-    #[cfg(unix)]
     Demo(crate::demo::DemoArgs),
-    #[cfg(unix)]
     Failover(crate::demo::FailoverArgs),
     /// A node of `demo` or `failover`, which start it
-    #[cfg(unix)]
     #[command(hide = true)]
     DemoNode {
         /// Where to listen, if that is free
@@ -318,7 +315,6 @@ impl Command {
     pub(crate) fn log_level(&self) -> LogLevel {
         match self {
             // Its clients would report every replica that ends.
-            #[cfg(unix)]
             Command::Demo(demo) if demo.discover => LogLevel::Error,
             // It starts and ends clusters all the time, which is worth no word.
             Command::Bench(_) => LogLevel::Error,

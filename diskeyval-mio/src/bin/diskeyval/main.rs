@@ -10,7 +10,6 @@ mod client;
 mod commands;
 mod config;
 mod ctl;
-#[cfg(unix)]
 mod demo;
 mod dev;
 mod exit;
@@ -84,11 +83,8 @@ fn run(args: Args) -> Result<(), Failure> {
         Command::Secret(secret) => secret::run(&secret),
         Command::Timeline(timeline) => timeline::run(&timeline),
         Command::Wal(command) => wal::run(&command),
-        #[cfg(unix)]
         Command::Demo(demo) => demo::run(&demo),
-        #[cfg(unix)]
         Command::Failover(failover) => demo::failover(&failover),
-        #[cfg(unix)]
         Command::DemoNode { at } => demo::node(at),
         #[cfg(unix)]
         Command::DemoService { client } => demo::service(client),

@@ -110,7 +110,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg(unix)]
     fn the_command_line_overrides_variables() {
         for (variables, line, expected) in [
             ("DISKEYVAL_DATA=d", "ctl set --data 1", "ctl --data=d set --data 1"),
