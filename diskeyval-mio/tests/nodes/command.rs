@@ -268,6 +268,8 @@ fn a_crowd_of_clients_keeps_neither_the_node_nor_a_health_check_from_working() {
     let mut node = Node::of(command.args(["--compact-every", "262144"]));
     let monitor = node.error("monitor http://").replace("monitor http://", "");
     let redis = node.error("redis ").replace("redis ", "");
+    // On macOS, a process begins with a limit of 256 files.
+    let _ = diskeyval_mio::raise_file_limit();
     let mut crowd: Vec<_> = (0..250).map(|_| TcpStream::connect(&redis).expect("it listens")).collect();
     let mut answer = String::new();
     crowd.pop().expect("250").read_to_string(&mut answer).expect("text");

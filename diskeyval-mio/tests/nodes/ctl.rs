@@ -2,6 +2,7 @@
 
 #[cfg(target_os = "linux")]
 mod lost_locks;
+#[cfg(target_os = "linux")]
 mod transparency;
 
 use std::fs::{self, File};

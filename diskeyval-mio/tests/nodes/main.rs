@@ -2,6 +2,7 @@
 //!
 //! They are one program, so that they are linked once and wait side by side.
 #![cfg(unix)]
+#![cfg_attr(not(target_os = "linux"), allow(unused_imports, reason = "some tests need Linux"))]
 
 mod alone;
 mod background;

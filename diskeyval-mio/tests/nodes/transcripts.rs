@@ -119,7 +119,11 @@ fn output_of(shell: &mut Node, command: &str) -> Vec<String> {
 }
 
 fn matches(line: &str, expected: &str) -> bool {
-    let (line, expected) = (generalized(line), generalized(expected));
+    // Only on Linux does a node know the size of its memory, and so have a quota by default.
+    let portable = |line: String| {
+        if cfg!(target_os = "linux") { line } else { line.replace(" in 0 unit of 0 unit", ",") }
+    };
+    let [line, expected] = [line, expected].map(generalized).map(portable);
     match expected.split_once('…') {
         Some((start, end)) => line.starts_with(start) && line.ends_with(end),
         None => line == expected,
