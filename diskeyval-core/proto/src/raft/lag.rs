@@ -6,6 +6,9 @@
 
 use core::time::Duration;
 
+use super::leader::{Follower, Leader};
+use super::progress::Progress;
+use crate::mutants::{Mutant, is};
 use crate::types::{Index, Instant};
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -31,12 +34,23 @@ impl Lag {
         self.is_steady = self.round.is_none_or(|(_, too_late)| was_steady && now < too_late);
     }
 
-    pub(super) fn is_steady(&self) -> bool {
-        self.is_steady
-    }
-
     pub(super) fn is_short(&self) -> bool {
         self.is_short
+    }
+}
+
+impl Leader {
+    /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up from afar.
+    pub(super) fn has_caught_up(&self, follower: &Follower) -> bool {
+        let Progress { matched, lag, .. } = &follower.progress;
+        let keeps_up = || lag.is_short() && !is(Mutant::FarFollowerNeverCounts);
+        *matched >= self.first && (*matched >= self.committed_at_beat || keeps_up())
+    }
+
+    /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds during a round, too.
+    pub(super) fn keeps_up(&self, follower: &Follower) -> bool {
+        let Progress { matched, lag, .. } = &follower.progress;
+        self.has_caught_up(follower) || *matched >= self.first && lag.is_steady
     }
 }
 
@@ -61,7 +75,7 @@ mod tests {
         let steady = [(0, 5), (5, 5), (5, 6), (5, 7), (5, 8), (6, 9), (9, 9)].map(|(matched, wanted)| {
             now = now + heartbeat;
             lag.beat(now, Index(matched), Index(wanted), heartbeat * 2);
-            lag.is_steady()
+            lag.is_steady
         });
         assert_eq!(steady, [false, true, true, true, false, false, true]);
     }

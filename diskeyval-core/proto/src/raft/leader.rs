@@ -38,10 +38,10 @@ pub(super) struct Leader {
     /// The last entry for which that was already promised.
     own_pledged: Index,
     /// The first entry of this term. Before it is committed, no read is answered and no member is admitted.
-    first: Index,
+    pub(super) first: Index,
     heartbeat_at: Instant,
     /// The commit index at the last heartbeat. A follower that holds this entry has caught up.
-    committed_at_beat: Index,
+    pub(super) committed_at_beat: Index,
     pub(super) began: Instant,
     /// The last contact with admitted incarnations that another process with the same node id has replaced.
     pub(super) replaced_last_contact: BTreeMap<NodeId, Instant>,
@@ -198,19 +198,6 @@ impl Leader {
 
     pub(super) fn followers(&self) -> impl Iterator<Item = (&NodeId, &Follower)> {
         self.followers.iter()
-    }
-
-    /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up from afar.
-    pub(super) fn has_caught_up(&self, follower: &Follower) -> bool {
-        let Progress { matched, lag, .. } = &follower.progress;
-        let keeps_up = || lag.is_short() && !is(Mutant::FarFollowerNeverCounts);
-        *matched >= self.first && (*matched >= self.committed_at_beat || keeps_up())
-    }
-
-    /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds during a round, too.
-    pub(super) fn keeps_up(&self, follower: &Follower) -> bool {
-        let Progress { matched, lag, .. } = &follower.progress;
-        self.has_caught_up(follower) || *matched >= self.first && lag.is_steady()
     }
 
     /// Returns `true` if the admitted incarnation of a member, whose node id another process uses now, was
