@@ -92,7 +92,8 @@ fn or_help<'w>(
     let is_asked = match &read {
         Ok((given, warning)) => {
             given.values == [b"--help"]
-                && (warning.is_some() || given.typed().all(|(kind, _)| !kind.is_key()))
+                && (warning.is_some()
+                    || words.all(|word| word != b"--") && given.typed().all(|(kind, _)| !kind.is_key()))
         }
         Err(_) => words.any(is_help) && TABLE.iter().any(|row| row.name().as_bytes() == name),
     };
