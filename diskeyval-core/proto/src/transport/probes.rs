@@ -146,7 +146,12 @@ impl Transport {
             self.members.latest.as_ref().is_none_or(|(_, members)| members.member(id).is_some())
                 || is(Mutant::LinkedStrangerIsNotProbed)
         };
+        // A recovery gives a running process another cluster.
+        let is_outdated = |replica: &Replica| {
+            replica.said.cluster().zip(self.hello.cluster).is_some_and(|(said, own)| said != own)
+        };
         let is_known = |replica: &Replica| match replica.id == self.hello.node {
+            _ if is_outdated(replica) => false,
             true => replica.said.boot == self.hello.boot && self.hello.cluster.is_some(),
             false => self.boot_of(&replica.id) == Some(replica.said.boot) && is_member(&replica.id),
         };

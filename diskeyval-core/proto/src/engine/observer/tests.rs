@@ -284,3 +284,24 @@ fn the_probes_of_an_idle_fleet_grow_linearly() {
     // The interval is 100 ms here.
     assert!((1..=30 * 11).contains(&fleet.dials), "{}", fleet.dials);
 }
+
+#[test]
+fn answers_from_before_a_recovery_show_no_second_cluster() {
+    let mut fleet = Fleet::default();
+    let are_ready = |fleet: &Fleet| fleet.running().all(|node| fleet.engine(node).is_ready());
+    (0..3).for_each(|_| fleet.start());
+    fleet.until(are_ready);
+    (1..3).for_each(|node| fleet.kill(node));
+    // As after a restart, the survivor probes itself while it belongs to the former cluster.
+    let addresses = alloc::vec![Address::new("h0", 2).expect("an address")];
+    fleet.world.ask(0, Request::Discovered { addresses, trouble: None }, BUDGET);
+    (0..2).for_each(|_| fleet.start());
+    fleet.pass(BUDGET);
+
+    assert!(matches!(fleet.ask(0, Request::Recover), Answer::Recovered(Ok(_))));
+    fleet.until(are_ready);
+    fleet.pass(BUDGET);
+    for node in fleet.running() {
+        assert_eq!(fleet.engine(node).status().discovery.expect("it has one").obstacles, [""; 0]);
+    }
+}
