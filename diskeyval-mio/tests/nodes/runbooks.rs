@@ -85,9 +85,9 @@ fn two_of_three_are_lost() {
     let mut fleet = Fleet::start();
     let settings = fleet.configure(320, "blue");
     (1..3).for_each(|which| fleet.lose(which));
+    until("no leader is known", || fleet.nodes[0].leader().is_none());
     // The platform starts the replicas again, with empty directories.
     (1..3).for_each(|which| fleet.nodes[which] = fleet.replica(which));
-    until("no leader is known", || fleet.nodes[0].leader().is_none());
 
     fleet.runbook("A majority is lost").follow_all();
     assert_eq!(fs::read_to_string(fleet.dir.file("survivor.jsonl")).expect("the export"), settings);

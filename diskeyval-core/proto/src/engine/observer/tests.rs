@@ -292,6 +292,7 @@ fn answers_from_before_a_recovery_show_no_second_cluster() {
     (0..3).for_each(|_| fleet.start());
     fleet.until(are_ready);
     (1..3).for_each(|node| fleet.kill(node));
+    fleet.until(|fleet| fleet.engine(0).status().leader.is_none());
     // As after a restart, the survivor probes itself while it belongs to the former cluster.
     let addresses = alloc::vec![Address::new("h0", 2).expect("an address")];
     fleet.world.ask(0, Request::Discovered { addresses, trouble: None }, BUDGET);
