@@ -1,7 +1,8 @@
 """Starts three nodes and runs each program of this folder against them: `python3 run.py PATH/TO/diskeyval [PROGRAM...]`.
 
 It installs the libraries for Python and Node.js into `target/redis-libraries`. Those for PHP are Debian's:
-`apt-get install php-cli php-redis php-laravel-framework`.
+`apt-get install php-cli php-redis php-laravel-framework`. Where npm is out of reach, `WITHOUT_NPM=1` leaves out the programs
+for Node.js, and names them.
 
 A program gets the three Redis ports as its arguments, and the three sentinel ports in `SENTINEL_PORTS`. When it prints `kill PORT`,
 `freeze PORT` or `cut PORT`, that happens to the node. When it prints `went-on LIBRARY`, the seconds since then are shown, and the
@@ -32,10 +33,12 @@ RUST = "failover-rs"
 MAX_FAILOVER_SECONDS = 15
 
 
-def install() -> None:
-    if not (LIBRARIES / "node_modules").exists():
+def install(names: list[str]) -> None:
+    suffixes = {Path(name).suffix for name in names}
+    if ".py" in suffixes:
         subprocess.run([sys.executable, "-m", "venv", LIBRARIES], check=True)
         subprocess.run([LIBRARIES / "bin" / "pip", "install", "--quiet", *PYTHON], check=True)
+    if ".js" in suffixes and not (LIBRARIES / "node_modules").exists():
         subprocess.run(["npm", "install", "--silent", "--prefix", LIBRARIES, *NODE], check=True)
 
 
@@ -158,9 +161,12 @@ def main() -> None:
     command = shutil.which(sys.argv[1]) if sys.argv[1:] else None
     if command is None:
         sys.exit(__doc__)
-    install()
     programs = {path.name for path in HERE.iterdir() if path.suffix in INTERPRETERS} - {"run.py", "proxies.py"}
     names = sys.argv[2:] or sorted([*programs, RUST])
+    if os.environ.get("WITHOUT_NPM"):
+        print("not run:", *(name for name in names if name.endswith(".js")))
+        names = [name for name in names if not name.endswith(".js")]
+    install(names)
     failed = [name for name in names if not passes(os.path.abspath(command), name)]
     print(f"{len(names) - len(failed)} passed, {len(failed)} failed", *failed)
     sys.exit(bool(failed))
