@@ -13,7 +13,8 @@ use crate::discovery::secret;
 
 /// Returns the lines of a service in production, with a secret file that does not exist.
 fn of_production(dir: &Scratch) -> Config {
-    Config::discover("127.0.0.1:1")
+    let [port] = common::ports();
+    Config::discover(&format!("127.0.0.1:{port}"))
         .expect("an address")
         .secret_file(&dir.file("secret"))
         .persist(&dir.file("data"))

@@ -352,6 +352,10 @@ fn who_has_joined_comes_back_as_what_it_was() {
     n1.set("k", "v");
     assert!(n1.ask(format!("add n2={advertised}")).starts_with("ok "));
     n2.error("added: ");
+    until("its admission is on its disk", || {
+        let status = n1.json("status");
+        status["members"][1]["matched"] == status["commitIndex"]
+    });
     n2.signal(Signal::KILL);
     drop(n2);
     let mut n2 = Node::start(&dir, "n2", ports[1], &[], &more);

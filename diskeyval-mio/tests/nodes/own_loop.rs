@@ -89,7 +89,8 @@ fn dropping_the_driver_ends_the_node_with_truthful_answers() {
     assert_eq!(waiting.wait().map(drop), Err(Error::Refused(Refusal::Stopped)));
     assert_eq!(set(&node).wait().map(drop), Err(Error::Refused(Refusal::Stopped)));
     node.end();
-    TcpListener::bind(address).expect("its address is free");
+    // A process that another test is starting holds copies of our sockets until its `exec`.
+    crate::common::until("its address is free", || TcpListener::bind(address).is_ok());
 }
 
 #[test]
