@@ -6,7 +6,7 @@ use std::env;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, TcpListener};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -132,7 +132,9 @@ pub(super) fn failed(error: impl ToString) -> String {
 impl Platform {
     pub(super) fn new(program: Program, hosts: &File, interrupt: Interrupt) -> io::Result<Platform> {
         let (dir, hosts) = (TempDir::new()?, hosts.try_clone()?);
-        fs::write(dir.path().join("secret"), diskeyval_host::new_secret().map_err(io::Error::other)?)?;
+        let mut secret =
+            File::options().write(true).create_new(true).mode(0o600).open(dir.path().join("secret"))?;
+        secret.write_all(diskeyval_host::new_secret().map_err(io::Error::other)?.as_bytes())?;
         let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
         Ok(Platform {
             replicas: Vec::new(),
