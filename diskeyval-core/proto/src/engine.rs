@@ -540,7 +540,7 @@ impl Engine {
             && let Some((index, mut payload)) = self.raft.take_committed(limit)
         {
             // Alone, an entry would only be looked up twice.
-            if touched == 0 && self.raft.next_committed().next().is_some() {
+            if touched == 0 && index < self.raft.commit() {
                 touched = self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));
             }
             touched = touched.saturating_sub(1);
