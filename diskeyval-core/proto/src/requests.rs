@@ -287,6 +287,7 @@ impl PendingRequests {
     }
 
     /// Returns the next write to send to the leader, with the number of the attempt.
+    #[inline]
     pub(crate) fn next_to_send(&mut self) -> Option<(Write, u32)> {
         let Session::Open(session) = self.session else { return None };
         loop {
@@ -580,6 +581,7 @@ impl PendingRequests {
 
     /// Returns the number of a read-index request that has to be sent to the leader now, for all waiting
     /// reads, and whether a lease is enough.
+    #[inline]
     pub(crate) fn take_question(&mut self) -> Option<(u64, bool)> {
         self.route.as_ref()?;
         self.reads.take_question(self.now)

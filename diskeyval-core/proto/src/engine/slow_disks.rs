@@ -88,6 +88,7 @@ impl DiskTimes {
         self.peers.retain(|(id, _)| id != peer);
     }
 
+    #[inline]
     fn peer(&mut self, wanted: &NodeId) -> Option<&mut Peer> {
         self.peers.iter_mut().find_map(|(id, peer)| (id == wanted).then_some(peer))
     }

@@ -74,6 +74,12 @@ impl Raft {
         leader.into_iter().flat_map(|leader| leader.lagging())
     }
 
+    /// Returns `true` if any follower needs a snapshot. Every turn asks this.
+    #[inline]
+    pub(crate) fn has_lagging(&self) -> bool {
+        matches!(&self.role, Role::Leader(leader) if leader.lagging().next().is_some())
+    }
+
     /// Returns `true` if a follower needs a snapshot.
     pub(crate) fn is_lagging(&self, peer: &NodeId) -> bool {
         self.lagging().any(|(lagging, ..)| lagging == peer)

@@ -84,7 +84,7 @@ impl Transfers {
 
     /// Sends chunks to the followers that need a snapshot, as far as their window allows.
     pub(super) fn send(&mut self, now: Instant, raft: &mut Raft, kv: &Machine) {
-        if self.outgoing.is_empty() && raft.lagging().next().is_none() {
+        if self.outgoing.is_empty() && !raft.has_lagging() {
             return;
         }
         self.forget(now, raft);
