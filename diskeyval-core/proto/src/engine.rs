@@ -438,7 +438,9 @@ impl Engine {
             self.announce();
             // The recovered state may have become durable in this turn.
             self.finish_recovery();
-            self.answer_reads();
+            if self.requests.has_granted_reads() {
+                self.answer_reads();
+            }
             self.state.answer_watches(self.now, &mut self.requests);
             self.answer_admin_requests();
             self.expire();
@@ -450,8 +452,10 @@ impl Engine {
             self.check_fault();
             self.take_disk_ops();
         }
-        for (handle, valid_until) in self.requests.take_lease_reports() {
-            self.effects.push_back(Effect::Lease { handle, valid_until });
+        if self.requests.has_lease_reports() {
+            for (handle, valid_until) in self.requests.take_lease_reports() {
+                self.effects.push_back(Effect::Lease { handle, valid_until });
+            }
         }
         while let Some((asker, answer)) = self.requests.next_answer() {
             self.pass_on(asker, answer);

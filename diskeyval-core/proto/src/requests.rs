@@ -592,6 +592,10 @@ impl PendingRequests {
         self.reads.answered(question, index, self.now + self.to_send.pause);
     }
 
+    pub(crate) fn has_granted_reads(&self) -> bool {
+        self.reads.are_granted()
+    }
+
     /// Returns the reads that can be answered now that the entries up to `applied` are applied.
     pub(crate) fn take_granted(&mut self, applied: Index) -> Vec<(Asker, Wanted)> {
         self.reads.take_granted(applied)

@@ -142,6 +142,7 @@ impl Engine {
         }
     }
 
+    #[inline(never)]
     pub(super) fn answer_reads(&mut self) {
         for (ticket, what) in self.requests.take_granted(self.served().kv.applied()) {
             let answer = self.find(what);

@@ -199,6 +199,10 @@ impl PendingRequests {
         self.leases.kept.keys().filter(|handle| !self.leases.releasing.contains(handle)).copied().collect()
     }
 
+    pub(crate) fn has_lease_reports(&self) -> bool {
+        !self.leases.reports.is_empty()
+    }
+
     /// Returns until when each lease is valid whose validity has changed; `None` means that it has ended.
     pub(crate) fn take_lease_reports(&mut self) -> Vec<(u64, Option<Instant>)> {
         mem::take(&mut self.leases.reports)

@@ -89,6 +89,11 @@ impl Reads {
         self.waiting.extend(reads.filter(|_| !is(Mutant::ReadsForgotten)));
     }
 
+    /// Returns `true` if a read waits only for entries to be applied.
+    pub(super) fn are_granted(&self) -> bool {
+        !self.granted.is_empty()
+    }
+
     /// Returns `true` if a read is not covered by a request yet.
     pub(super) fn are_waiting(&self) -> bool {
         !self.waiting.is_empty()
@@ -140,9 +145,6 @@ impl Reads {
 
     /// Returns the reads that can be answered now that the entries up to `applied` are applied.
     pub(super) fn take_granted(&mut self, applied: Index) -> Vec<(Asker, Wanted)> {
-        if self.granted.is_empty() {
-            return Vec::new();
-        }
         // A faulty leader may send an index that is never reached. Other reads must not wait for that one.
         let is_ready = |(index, _): &mut (Index, _)| *index <= applied || is(Mutant::ReadBeforeApplied);
         let ready = self.granted.extract_if(.., is_ready).flat_map(|(_, reads)| reads);
