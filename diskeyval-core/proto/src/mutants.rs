@@ -355,6 +355,7 @@ mutants! {
     ObserverReadyBeforeRepair, "observer-ready-before-repair", "A7", "A new observer is ready although a voter is missing.";
     ObserverDropsNewerCopy, "observer-drops-newer-copy", "A7", "An observer that is admitted serves its own state before that has caught up with the copy.";
     NobodyObserves, "nobody-observes", "A7", "A replica for which there is no place serves nothing.";
+    RemovedFounderWaits, "removed-founder-waits", "A7", "A first voter that was replaced before it saw the founding succeed does not observe a full cluster.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";
     ReleaseOvertakes, "release-overtakes", "58b", "The release of a lock passes the earlier writes of its holder.";
     DroppedWritesSwap, "dropped-writes-swap", "58b", "A dropped write can take effect after a later one that was dropped, too.";

@@ -125,14 +125,15 @@ impl Engine {
         }
     }
 
-    /// Returns `true` if this replica is a member, or about to become one. A learner that was removed before its seat was bound is
-    /// never told so: its log still names it, but no leader calls.
+    /// Returns `true` if this replica is a member, or about to become one. Two replicas are never told of their removal: a learner
+    /// whose seat was not bound yet, and a first voter that has only the genesis. Their logs still name them, but no leader calls.
     pub(super) fn has_place(&self) -> bool {
         let is_bound = match self.raft.configuration() {
             Configuration::Seats(_, members) => members.names(&self.own.id, self.own.incarnation),
             Configuration::ByName(_) => true,
         };
-        self.is_named() && (self.is_member() || is_bound || self.raft.has_living_leader())
+        let would_be_told = is_bound && (self.raft.is_bootstrapped() || is(Mutant::RemovedFounderWaits));
+        self.is_named() && (self.is_member() || would_be_told || self.raft.has_living_leader())
     }
 
     fn begin_observing(&mut self, cluster: ClusterId, addresses: Vec<Address>) {
