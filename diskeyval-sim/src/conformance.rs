@@ -49,6 +49,7 @@ pub mod api;
 mod cases;
 pub mod certificates;
 mod cluster;
+mod damage;
 pub mod disk;
 mod leftovers;
 mod load;

@@ -241,10 +241,13 @@ fn end_of_writing(path: &Path) -> usize {
     bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| (last / BLOCK + 1) * BLOCK)
 }
 
-/// A byte in the middle of what was written is another. Gives the name of the file.
+/// Changes the first byte of the records of a flush in the middle of a segment, and returns the name of the file.
+/// A later byte could be padding, which no checksum covers.
 fn spoil_in_the_middle(path: &Path) -> String {
+    const HEADER: usize = 80;
     let bytes = fs::read(path).expect("a file");
-    let at = end_of_writing(path) / 2 / BLOCK * BLOCK + 100;
+    let mut blocks = bytes.chunks(BLOCK).take(end_of_writing(path) / 2 / BLOCK + 1);
+    let at = blocks.rposition(|block| block.starts_with(b"dkvflush")).expect("a flush") * BLOCK + HEADER;
     let file = File::options().write(true).open(path).expect("a file");
     file.write_all_at(&[!bytes[at]], at as u64).expect("written");
     path.file_name().expect("a file").to_str().expect("text").to_owned()

@@ -8,6 +8,7 @@ use std::path::Path;
 use diskeyval_core::FileName;
 
 use crate::conformance::cluster::{BUDGET, Certificates, Cluster, Plan, until};
+use crate::conformance::damage::damage_a_flush;
 use crate::conformance::remote::Remote;
 use crate::conformance::words::{Ask, Told, Trouble};
 
@@ -96,10 +97,7 @@ fn a_segment(files: &BTreeMap<String, Vec<u8>>) -> &str {
 
 pub(super) fn a_file_is_damaged(certificates: Certificates<'_>) {
     comes_back(certificates, |directory, name, mut bytes| {
-        let end = bytes.iter().rposition(|byte| *byte != 0).expect("something stands there");
-        // In the middle of the written data, so that other flushes follow.
-        let at = end / 2 / 4096 * 4096 + 100;
-        bytes[at] = !bytes[at];
+        damage_a_flush(&mut bytes);
         fs::write(directory.join(name), bytes).expect("written");
     });
 }

@@ -14,6 +14,7 @@ use super::super::calls::Node;
 use super::super::fixture::{
     Fixture, NAMES, at, end_all, id, knowing, part, peer, refused, standing, until, until_cut_off, value,
 };
+use crate::conformance::damage::damage_a_flush;
 
 /// Old writes must not be reported again after a restart.
 pub(super) fn restarted_as_a_whole(fixture: &Fixture<'_>) {
@@ -104,13 +105,11 @@ pub(super) fn a_damaged_file(fixture: &Fixture<'_>) {
         node.set(format!("k{number}"), "v".repeat(1000)).expect("committed");
     }
     node.end();
-    // The log, in the middle of the written data.
     let is_log =
         |path: &PathBuf| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("wal-"));
     let (path, mut bytes) =
         contents(&fixture.dir("n1")).into_iter().find(|(path, _)| is_log(path)).expect("a log");
-    let end = bytes.iter().rposition(|byte| *byte != 0).expect("it was written to");
-    bytes[end / 2 / 4096 * 4096 + 100] ^= 255;
+    damage_a_flush(&mut bytes);
     fs::write(&path, bytes).expect("written");
     let name = path.file_name().expect("it has one").to_str().expect("text").to_owned();
 
