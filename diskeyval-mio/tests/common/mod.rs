@@ -15,7 +15,7 @@ use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use serde_json::Value;
 
 /// Nothing here takes nearly as long; a machine may be busy.
@@ -177,6 +177,11 @@ impl Node {
 
     pub(crate) fn signal(&self, signal: Signal) {
         kill_process(self.pid(), signal).expect("a process that runs");
+        if signal == Signal::STOP {
+            // Until one thread has taken the signal, the others still serve.
+            let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+            waitid(WaitId::Pid(self.pid()), options).expect("a child");
+        }
     }
 
     pub(crate) fn pid(&self) -> Pid {
