@@ -29,7 +29,7 @@ FEATURES = {
 PRELUDE = {
     "AsRef", "Box", "Clone", "Copy", "Default", "DoubleEndedIterator", "Eq", "Extend", "Fn", "FnMut", "FnOnce",
     "From", "FromIterator", "Future", "Into", "IntoIterator", "Iterator", "Option", "Ord", "PartialEq",
-    "PartialOrd", "Result", "Send", "Sized", "String", "Sync", "TryFrom", "Vec",
+    "PartialOrd", "Result", "Send", "Sized", "String", "Sync", "TryFrom", "Unpin", "Vec",
 }
 
 # The public paths of foreign items, where `CRATE::NAME` or `std::MODULE::NAME` is wrong.
@@ -52,9 +52,7 @@ FOREIGN = {
 }
 
 # Programs cannot name these traits, or do not rely on them.
-UNCHECKED_TRAITS = {
-    "Drop", "Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "Unpin", "UnsafeUnpin", "UnwindSafe",
-}
+UNCHECKED_TRAITS = {"Drop", "Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
 
 # Items that exist on Unix only.
 UNIX = ["std::os::", "mio::event::Source", "break_connections"]

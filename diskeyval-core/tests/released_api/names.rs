@@ -6,7 +6,7 @@ const _: () = {
     fn _1(a: &str, b: u16) { let _: Result<api::Address, api::ConfigError> = <api::Address>::new(a, b); }
     fn _2(a: &api::Address) { let _: &str = <api::Address>::host(a); }
     fn _3(a: &api::Address) { let _: u16 = <api::Address>::port(a); }
-    fn _traits() where api::Address: Clone + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::str::FromStr {}
+    fn _traits() where api::Address: Clone + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe + std::str::FromStr {}
 };
 const _: () = {
     use api::Answer as _;
@@ -32,7 +32,7 @@ const _: () = {
         api::Answer::Discovered {} => {}
         _ => {}
     } }
-    fn _traits() where api::Answer: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Answer: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Backup as _;
@@ -42,30 +42,30 @@ const _: () = {
     fn _4(a: &api::Backup) { let _: u64 = <api::Backup>::revision(a); }
     fn _5(a: &api::Backup) { let _: api::ClusterId = <api::Backup>::cluster(a); }
     fn _6(a: &api::Backup) { let _: api::Position = <api::Backup>::position(a); }
-    fn _traits() where api::Backup: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Backup: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::BackupReader as _;
     fn _1(a: &mut api::BackupReader, b: &[u8]) { let _: Result<(), api::BadBackup> = <api::BackupReader>::push(a, b); }
     fn _2(a: api::BackupReader) { let _: Result<api::Backup, api::BadBackup> = <api::BackupReader>::finish(a); }
-    fn _traits() where api::BackupReader: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::BackupReader: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::BackupStream as _;
     fn _1(a: &mut api::BackupStream, b: std::time::Duration) { let _: () = <api::BackupStream>::set_date(a, b); }
     fn _2(a: &api::BackupStream) { let _: u64 = <api::BackupStream>::revision(a); }
-    fn _traits() where api::BackupStream: Clone + Iterator + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::BackupStream: Clone + Iterator + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::BadBackup as _;
     fn _shape(a: &api::BadBackup) { match a {
         api::BadBackup { at, why } => { let _: &u64 = at; let _: &String = why; }
     } }
-    fn _traits() where api::BadBackup: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::BadBackup: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::BadPosition as _;
-    fn _traits() where api::BadPosition: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::BadPosition: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Batch as _;
@@ -74,14 +74,14 @@ const _: () = {
     fn _3(a: &api::Batch) { let _: usize = <api::Batch>::size(a); }
     fn _4(a: &api::Batch) { let _: bool = <api::Batch>::is_empty(a); }
     fn _5(a: &api::Batch) { let _: bool = <api::Batch>::is_independent(a); }
-    fn _traits() where api::Batch: Clone + Eq + From<Vec<api::Op>> + From<api::Op> + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Batch: Clone + Eq + From<Vec<api::Op>> + From<api::Op> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::BatchResult as _;
     fn _shape(a: &api::BatchResult) { match a {
         api::BatchResult { revision, applied, results, .. } => { let _: &u64 = revision; let _: &bool = applied; let _: &Vec<api::OpResult> = results; }
     } }
-    fn _traits() where api::BatchResult: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::BatchResult: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Cause as _;
@@ -93,28 +93,28 @@ const _: () = {
         api::Cause::Expired {} => {}
         _ => {}
     } }
-    fn _traits() where api::Cause: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Cause: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::CertificateStatus as _;
     fn _shape(a: &api::CertificateStatus) { match a {
         api::CertificateStatus { name, not_after, days_left } => { let _: &String = name; let _: &u64 = not_after; let _: &i64 = days_left; }
     } }
-    fn _traits() where api::CertificateStatus: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::CertificateStatus: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Certificates as _;
     fn _shape(a: &api::Certificates) { match a {
         api::Certificates { own, ca, peers } => { let _: &api::CertificateStatus = own; let _: &Vec<api::CertificateStatus> = ca; let _: &Vec<api::CertificateStatus> = peers; }
     } }
-    fn _traits() where api::Certificates: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Certificates: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Change as _;
     fn _shape(a: &api::Change) { match a {
         api::Change { key, value, revision } => { let _: &bytes::Bytes = key; let _: &Option<bytes::Bytes> = value; let _: &u64 = revision; }
     } }
-    fn _traits() where api::Change: Clone + Eq + From<&'static api::Update> + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Change: Clone + Eq + From<&'static api::Update> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::ClientAccess as _;
@@ -124,7 +124,7 @@ const _: () = {
     fn _2(a: &str) { let _: Result<api::ClientAccess, api::ConfigError> = <api::ClientAccess>::to_write(a); }
     fn _3(a: &str) { let _: Result<api::ClientAccess, api::ConfigError> = <api::ClientAccess>::to_read(a); }
     fn _4(a: api::ClientAccess, b: &str) { let _: api::ClientAccess = <api::ClientAccess>::prefix(a, b); }
-    fn _traits() where api::ClientAccess: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::str::FromStr {}
+    fn _traits() where api::ClientAccess: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe + std::str::FromStr {}
 };
 const _: () = {
     use api::ClientConfig as _;
@@ -140,7 +140,7 @@ const _: () = {
     fn _8(a: &api::ClientConfig) { let _: Result<api::ClientSettings, api::ConfigError> = <api::ClientConfig>::validate(a); }
     fn _9(a: api::ClientConfig, b: &str) { let _: api::ClientConfig = <api::ClientConfig>::secret_file(a, b); }
     fn _10(a: api::ClientConfig, b: &str) { let _: api::ClientConfig = <api::ClientConfig>::secret(a, b); }
-    fn _traits() where api::ClientConfig: Clone + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::ClientConfig: Clone + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = { fn _0(a: api::ClientConfig, b: impl AsRef<std::path::Path>, c: impl AsRef<std::path::Path>, d: impl AsRef<std::path::Path>) { let _: Result<api::ClientConfig, api::ConfigError> = <api::ClientConfig>::tls_files_at(a, b, c, d); } };
@@ -151,7 +151,7 @@ const _: () = {
     fn _3(a: &api::ClientEngine) { let _: Option<api::Deadline> = <api::ClientEngine>::deadline(a); }
     fn _4(a: &api::ClientEngine) { let _: bool = <api::ClientEngine>::is_connected(a); }
     fn _5(a: &api::ClientEngine) { let _: api::Metrics = <api::ClientEngine>::metrics(a); }
-    fn _traits() where api::ClientEngine: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::ClientEngine: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -161,7 +161,7 @@ const _: () = {
 const _: () = {
     use api::ClientSettings as _;
     fn _1(a: &api::ClientSettings) { let _: &api::NodeId = <api::ClientSettings>::name(a); }
-    fn _traits() where api::ClientSettings: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::ClientSettings: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = { fn _0(a: &mut api::ClientSettings, b: std::time::Duration) { let _: () = <api::ClientSettings>::set_session_ttl(a, b); } };
@@ -201,14 +201,14 @@ const _: () = {
         api::CloseReason::Broken { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::CloseReason: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::CloseReason: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::ClusterId as _;
     fn _shape(a: &api::ClusterId) { match a {
         api::ClusterId { 0: _0 } => { let _: &u128 = _0; }
     } }
-    fn _traits() where api::ClusterId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::ClusterId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Command as _;
@@ -223,7 +223,7 @@ const _: () = {
     fn _4(a: impl api::IntoBytes, b: api::Expect, c: impl api::IntoBytes) { let _: api::Command = <api::Command>::compare_and_set(a, b, c); }
     fn _5(a: &api::Command) { let _: &bytes::Bytes = <api::Command>::key(a); }
     fn _6(a: &api::Command) { let _: usize = <api::Command>::payload(a); }
-    fn _traits() where api::Command: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Command: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Config as _;
@@ -246,7 +246,7 @@ const _: () = {
     fn _15(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls_files(a, b, c, d); }
     fn _16(a: api::Config, b: api::ClientAccess) { let _: api::Config = <api::Config>::allow(a, b); }
     fn _17(a: &api::Config) { let _: Result<api::Settings, api::ConfigError> = <api::Config>::validate(a); }
-    fn _traits() where api::Config: Clone + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::Config: Clone + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -285,28 +285,28 @@ const _: () = {
         api::ConfigError::NoTls12 {} => {}
         _ => {}
     } }
-    fn _traits() where api::ConfigError: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::ConfigError: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::ConnId as _;
     fn _shape(a: &api::ConnId) { match a {
         api::ConnId { 0: _0 } => { let _: &u64 = _0; }
     } }
-    fn _traits() where api::ConnId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::ConnId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Damage as _;
     fn _shape(a: &api::Damage) { match a {
         api::Damage { file, at, what } => { let _: &api::FileName = file; let _: &u64 = at; let _: &String = what; }
     } }
-    fn _traits() where api::Damage: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Damage: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Deadline as _;
     fn _shape(a: &api::Deadline) { match a {
         api::Deadline { at, why } => { let _: &api::Instant = at; let _: &api::Timer = why; }
     } }
-    fn _traits() where api::Deadline: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Deadline: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::DialError as _;
@@ -318,14 +318,14 @@ const _: () = {
         api::DialError::Other { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::DialError: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::DialError: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::DialId as _;
     fn _shape(a: &api::DialId) { match a {
         api::DialId { 0: _0 } => { let _: &u64 = _0; }
     } }
-    fn _traits() where api::DialId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::DialId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Discovery as _;
@@ -334,14 +334,14 @@ const _: () = {
     } }
     fn _2() { let _: &'static str = <api::Discovery>::DRAWN_ID; }
     fn _3(a: &str) { let _: Result<api::Discovery, api::ConfigError> = <api::Discovery>::at(a); }
-    fn _traits() where api::Discovery: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Discovery: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::DiscoveryStatus as _;
     fn _shape(a: &api::DiscoveryStatus) { match a {
         api::DiscoveryStatus { addresses, decisions, obstacles, .. } => { let _: &Vec<String> = addresses; let _: &Vec<String> = decisions; let _: &Vec<String> = obstacles; }
     } }
-    fn _traits() where api::DiscoveryStatus: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::DiscoveryStatus: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::DiskDone as _;
@@ -350,7 +350,7 @@ const _: () = {
         api::DiskDone::Listed { 0: _0 } => { let _: &Vec<(api::FileName, u64)> = _0; }
         api::DiskDone::Read { 0: _0 } => { let _: &bytes::Bytes = _0; }
     } }
-    fn _traits() where api::DiskDone: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::DiskDone: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::DiskError as _;
@@ -361,7 +361,7 @@ const _: () = {
         api::DiskError::Failed { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::DiskError: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::DiskError: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::DiskOp as _;
@@ -374,7 +374,7 @@ const _: () = {
         api::DiskOp::Remove { file } => { let _: &api::FileName = file; }
         api::DiskOp::SetAside { file, under } => { let _: &api::FileName = file; let _: &u64 = under; }
     } }
-    fn _traits() where api::DiskOp: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::DiskOp: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Doubt as _;
@@ -388,7 +388,7 @@ const _: () = {
         api::Doubt::MayStillLead { node } => { let _: &api::NodeId = node; }
         _ => {}
     } }
-    fn _traits() where api::Doubt: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Doubt: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Effect as _;
@@ -403,7 +403,7 @@ const _: () = {
         api::Effect::Halt { fault } => { let _: &api::Fault = fault; }
         _ => {}
     } }
-    fn _traits() where api::Effect: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Effect: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = { use api::Effects as _; };
 const _: () = {
@@ -417,7 +417,7 @@ const _: () = {
     fn _7(a: &api::Engine) { let _: bool = <api::Engine>::is_ready(a); }
     fn _8(a: &api::Engine) { let _: api::Status = <api::Engine>::status(a); }
     fn _9(a: &api::Engine) { let _: api::Metrics = <api::Engine>::metrics(a); }
-    fn _traits() where api::Engine: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Engine: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -445,7 +445,7 @@ const _: () = {
     fn _shape(a: &api::EntryId) { match a {
         api::EntryId { index, term } => { let _: &api::Index = index; let _: &api::Term = term; }
     } }
-    fn _traits() where api::EntryId: Clone + Copy + Default + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::EntryId: Clone + Copy + Default + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Error as _;
@@ -454,7 +454,7 @@ const _: () = {
         api::Error::Unknown { 0: _0 } => { let _: &api::Doubt = _0; }
     } }
     fn _2(a: &api::Error) { let _: bool = <api::Error>::is_retryable(a); }
-    fn _traits() where api::Error: Clone + Eq + From<api::Refusal> + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Error: Clone + Eq + From<api::Refusal> + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Event as _;
@@ -481,7 +481,7 @@ const _: () = {
         api::Event::Obstacle { why, .. } => { let _: &String = why; }
         _ => {}
     } }
-    fn _traits() where api::Event: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Event: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Expect as _;
@@ -491,7 +491,7 @@ const _: () = {
         api::Expect::Revision { 0: _0 } => { let _: &u64 = _0; }
     } }
     fn _2(a: impl api::IntoBytes) { let _: api::Expect = <api::Expect>::value(a); }
-    fn _traits() where api::Expect: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Expect: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Expiry as _;
@@ -502,14 +502,14 @@ const _: () = {
         api::Expiry::Lease { 0: _0 } => { let _: &api::LeaseId = _0; }
         _ => {}
     } }
-    fn _traits() where api::Expiry: Clone + Copy + Default + Eq + From<api::LeaseId> + From<std::time::Duration> + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Expiry: Clone + Copy + Default + Eq + From<api::LeaseId> + From<std::time::Duration> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Explanation as _;
     fn _shape(a: &api::Explanation) { match a {
         api::Explanation { findings, .. } => { let _: &Vec<api::Finding> = findings; }
     } }
-    fn _traits() where api::Explanation: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::Explanation: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Fault as _;
@@ -523,7 +523,7 @@ const _: () = {
         api::Fault::Corrupted { at } => { let _: &api::Index = at; }
         _ => {}
     } }
-    fn _traits() where api::Fault: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Fault: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::FileName as _;
@@ -533,7 +533,7 @@ const _: () = {
         api::FileName::Snapshot { 0: _0 } => { let _: &u64 = _0; }
     } }
     fn _2(a: &str) { let _: Option<api::FileName> = <api::FileName>::parse(a); }
-    fn _traits() where api::FileName: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::FileName: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Finding as _;
@@ -571,7 +571,7 @@ const _: () = {
         api::Finding::NearQuota { node, used, quota, .. } => { let _: &api::NodeId = node; let _: &usize = used; let _: &usize = quota; }
         _ => {}
     } }
-    fn _traits() where api::Finding: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::Finding: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Hindrance as _;
@@ -584,21 +584,21 @@ const _: () = {
         api::Hindrance::NobodyElse { leader } => { let _: &api::NodeId = leader; }
         _ => {}
     } }
-    fn _traits() where api::Hindrance: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Hindrance: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Incarnation as _;
     fn _shape(a: &api::Incarnation) { match a {
         api::Incarnation { 0: _0 } => { let _: &u128 = _0; }
     } }
-    fn _traits() where api::Incarnation: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Incarnation: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Index as _;
     fn _shape(a: &api::Index) { match a {
         api::Index { 0: _0 } => { let _: &u64 = _0; }
     } }
-    fn _traits() where api::Index: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Index: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Input as _;
@@ -614,7 +614,7 @@ const _: () = {
         api::Input::Dropped { ticket } => { let _: &api::Ticket = ticket; }
         _ => {}
     } }
-    fn _traits() where api::Input: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Input: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Instant as _;
@@ -622,7 +622,7 @@ const _: () = {
     fn _2(a: u64) { let _: api::Instant = <api::Instant>::from_nanos(a); }
     fn _3(a: api::Instant) { let _: u64 = <api::Instant>::as_nanos(a); }
     fn _4(a: api::Instant, b: api::Instant) { let _: std::time::Duration = <api::Instant>::since(a, b); }
-    fn _traits() where api::Instant: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + std::fmt::Debug + std::hash::Hash + std::ops::Add<std::time::Duration> + std::ops::Sub<std::time::Duration> {}
+    fn _traits() where api::Instant: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::ops::Add<std::time::Duration> + std::ops::Sub<std::time::Duration> + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::IntoBytes as _;
@@ -641,21 +641,21 @@ const _: () = {
     fn _6(a: &api::KeyRange) { let _: Option<&bytes::Bytes> = <api::KeyRange>::end(a); }
     fn _7(a: &api::KeyRange, b: &[u8]) { let _: bool = <api::KeyRange>::contains(a, b); }
     fn _8(a: &api::KeyRange) { let _: bool = <api::KeyRange>::is_reversed(a); }
-    fn _traits() where api::KeyRange: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::KeyRange: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::LeaseId as _;
     fn _shape(a: &api::LeaseId) { match a {
         api::LeaseId { 0: _0 } => { let _: &u64 = _0; }
     } }
-    fn _traits() where api::LeaseId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::LeaseId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Limits as _;
     fn _shape(a: &api::Limits) { match a {
         api::Limits { max_key, max_value, max_writes, max_write_bytes, max_reads, max_uncommitted, log_bytes, append_window, send_buffer, max_strangers, max_connections, max_per_identity, max_watchers, history_bytes, max_clients, flight_bytes, memory_bytes, state_bytes, buffer_bytes, max_operations, .. } => { let _: &usize = max_key; let _: &usize = max_value; let _: &usize = max_writes; let _: &usize = max_write_bytes; let _: &usize = max_reads; let _: &usize = max_uncommitted; let _: &usize = log_bytes; let _: &usize = append_window; let _: &usize = send_buffer; let _: &usize = max_strangers; let _: &usize = max_connections; let _: &usize = max_per_identity; let _: &usize = max_watchers; let _: &usize = history_bytes; let _: &usize = max_clients; let _: &usize = flight_bytes; let _: &Option<usize> = memory_bytes; let _: &Option<usize> = state_bytes; let _: &usize = buffer_bytes; let _: &usize = max_operations; }
     } }
-    fn _traits() where api::Limits: Clone + Default + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Limits: Clone + Default + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::MAX_CLUSTER_NAME as _;
@@ -674,7 +674,7 @@ const _: () = {
     fn _shape(a: &api::Member) { match a {
         api::Member { node, address } => { let _: &api::NodeId = node; let _: &Option<api::Address> = address; }
     } }
-    fn _traits() where api::Member: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::str::FromStr {}
+    fn _traits() where api::Member: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe + std::str::FromStr {}
 };
 const _: () = {
     use api::MemberChange as _;
@@ -686,14 +686,14 @@ const _: () = {
         api::MemberChange::UpdateAddress { node, address } => { let _: &api::NodeId = node; let _: &api::Address = address; }
         _ => {}
     } }
-    fn _traits() where api::MemberChange: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::MemberChange: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::MemberStatus as _;
     fn _shape(a: &api::MemberStatus) { match a {
         api::MemberStatus { node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, .. } => { let _: &api::NodeId = node_id; let _: &api::Part = part; let _: &String = address; let _: &Option<api::Incarnation> = seat; let _: &bool = linked; let _: &Option<String> = trouble; let _: &bool = disk_full; let _: &Option<usize> = quota_bytes; let _: &Option<api::Index> = matched; let _: &Option<std::time::Duration> = heard; let _: &Option<String> = version; let _: &Option<u64> = lag; let _: &Option<u64> = snapshot_bytes; }
     } }
-    fn _traits() where api::MemberStatus: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::MemberStatus: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Metrics as _;
@@ -701,14 +701,14 @@ const _: () = {
         api::Metrics { elections_started, leaderships_won, request_vote_sent, request_vote_failed, append_entries_sent, append_entries_failed, append_entries_retries, proposals_received, proposal_timeouts, proposals_committed, read_barriers_requested, read_barriers_failed, commits_applied, persistence_saves, persistence_save_failures, persistence_loads, persistence_load_failures, persistence_bytes_written, pre_votes_started, quorum_lost, transfers_started, read_rounds, lease_reads, writes_refused, writes_unknown, write_retries, duplicates_skipped, links_up, links_down, links_refused, links_crowded, links_silent, links_not_reading, connections_accepted, connections_turned_away, handshakes_cut, handshakes_late, handshakes_refused, watchers_refused, dials_failed, hashes_compared, snapshots_taken, snapshots_installed, snapshot_pieces_sent, .. } => { let _: &u64 = elections_started; let _: &u64 = leaderships_won; let _: &u64 = request_vote_sent; let _: &u64 = request_vote_failed; let _: &u64 = append_entries_sent; let _: &u64 = append_entries_failed; let _: &u64 = append_entries_retries; let _: &u64 = proposals_received; let _: &u64 = proposal_timeouts; let _: &u64 = proposals_committed; let _: &u64 = read_barriers_requested; let _: &u64 = read_barriers_failed; let _: &u64 = commits_applied; let _: &u64 = persistence_saves; let _: &u64 = persistence_save_failures; let _: &u64 = persistence_loads; let _: &u64 = persistence_load_failures; let _: &u64 = persistence_bytes_written; let _: &u64 = pre_votes_started; let _: &u64 = quorum_lost; let _: &u64 = transfers_started; let _: &u64 = read_rounds; let _: &u64 = lease_reads; let _: &u64 = writes_refused; let _: &u64 = writes_unknown; let _: &u64 = write_retries; let _: &u64 = duplicates_skipped; let _: &u64 = links_up; let _: &u64 = links_down; let _: &u64 = links_refused; let _: &u64 = links_crowded; let _: &u64 = links_silent; let _: &u64 = links_not_reading; let _: &u64 = connections_accepted; let _: &u64 = connections_turned_away; let _: &u64 = handshakes_cut; let _: &u64 = handshakes_late; let _: &u64 = handshakes_refused; let _: &u64 = watchers_refused; let _: &u64 = dials_failed; let _: &u64 = hashes_compared; let _: &u64 = snapshots_taken; let _: &u64 = snapshots_installed; let _: &u64 = snapshot_pieces_sent; }
     } }
     fn _2(a: &api::Metrics) { let _ = <api::Metrics>::counters(a); }
-    fn _traits() where api::Metrics: Clone + Copy + Default + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Metrics: Clone + Copy + Default + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::NodeId as _;
     fn _1() { let _: usize = <api::NodeId>::MAX_LEN; }
     fn _2(a: &str) { let _: Result<api::NodeId, api::ConfigError> = <api::NodeId>::new(a); }
     fn _3(a: &api::NodeId) { let _: &str = <api::NodeId>::as_str(a); }
-    fn _traits() where api::NodeId: Clone + Eq + Ord + PartialEq + PartialOrd + Send + Sync + TryFrom<&'static str> + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::str::FromStr {}
+    fn _traits() where api::NodeId: Clone + Eq + Ord + PartialEq + PartialOrd + Send + Sync + TryFrom<&'static str> + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe + std::str::FromStr {}
 };
 const _: () = {
     use api::Obstacle as _;
@@ -723,7 +723,7 @@ const _: () = {
         api::Obstacle::Undone { leader } => { let _: &api::NodeId = leader; }
         _ => {}
     } }
-    fn _traits() where api::Obstacle: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Obstacle: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Op as _;
@@ -737,14 +737,14 @@ const _: () = {
     fn _8(a: api::Op, b: api::Expect) { let _: api::Op = <api::Op>::only_if(a, b); }
     fn _9(a: api::Op) { let _: api::Op = <api::Op>::only_if_exists(a); }
     fn _10(a: api::Op, b: std::ops::RangeInclusive<i64>) { let _: api::Op = <api::Op>::within(a, b); }
-    fn _traits() where api::Op: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Op: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::OpId as _;
     fn _shape(a: &api::OpId) { match a {
         api::OpId { 0: _0 } => { let _: &u64 = _0; }
     } }
-    fn _traits() where api::OpId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::OpId: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::OpResult as _;
@@ -763,7 +763,7 @@ const _: () = {
         _ => {}
     } }
     fn _2(a: &api::OpResult) { let _: bool = <api::OpResult>::is_applied(a); }
-    fn _traits() where api::OpResult: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::OpResult: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Origin as _;
@@ -771,7 +771,7 @@ const _: () = {
         api::Origin::Accepted {} => {}
         api::Origin::Dialled { 0: _0 } => { let _: &api::DialId = _0; }
     } }
-    fn _traits() where api::Origin: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Origin: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Outcome as _;
@@ -783,14 +783,14 @@ const _: () = {
         _ => {}
     } }
     fn _2(a: &api::Outcome) { let _: u64 = <api::Outcome>::revision(a); }
-    fn _traits() where api::Outcome: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Outcome: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Page as _;
     fn _shape(a: &api::Page) { match a {
         api::Page { revision, pairs, count, next, .. } => { let _: &u64 = revision; let _: &Vec<(bytes::Bytes, api::Versioned)> = pairs; let _: &u64 = count; let _: &Option<api::Scan> = next; }
     } }
-    fn _traits() where api::Page: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Page: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Part as _;
@@ -803,14 +803,14 @@ const _: () = {
         _ => {}
     } }
     fn _2(a: api::Part) { let _: bool = <api::Part>::votes(a); }
-    fn _traits() where api::Part: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Part: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Peer as _;
     fn _shape(a: &api::Peer) { match a {
         api::Peer { node_id, host, port } => { let _: &api::NodeId = node_id; let _: &String = host; let _: &u16 = port; }
     } }
-    fn _traits() where api::Peer: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::Peer: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Persistence as _;
@@ -818,13 +818,13 @@ const _: () = {
         api::Persistence { dir, compact_every, .. } => { let _: &String = dir; let _: &u64 = compact_every; }
     } }
     fn _2(a: &str) { let _: api::Persistence = <api::Persistence>::in_dir(a); }
-    fn _traits() where api::Persistence: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::Persistence: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Position as _;
     fn _1(a: &api::Position) { let _: u64 = <api::Position>::revision(a); }
     fn _2(a: &api::Position) { let _: Option<api::ClusterId> = <api::Position>::cluster(a); }
-    fn _traits() where api::Position: Clone + Copy + Eq + From<u64> + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::str::FromStr {}
+    fn _traits() where api::Position: Clone + Copy + Eq + From<u64> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe + std::str::FromStr {}
 };
 const _: () = {
     use api::Read as _;
@@ -834,7 +834,7 @@ const _: () = {
         api::Read::Local {} => {}
         _ => {}
     } }
-    fn _traits() where api::Read: Clone + Copy + Default + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Read: Clone + Copy + Default + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Record as _;
@@ -845,14 +845,14 @@ const _: () = {
         api::Record::Truncate { behind } => { let _: &api::Index = behind; }
         api::Record::Base { last } => { let _: &api::EntryId = last; }
     } }
-    fn _traits() where api::Record: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Record: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Recovery as _;
     fn _shape(a: &api::Recovery) { match a {
         api::Recovery { node, former, cluster, committed, kept, kept_term, revision, left_out, seen, .. } => { let _: &api::NodeId = node; let _: &api::ClusterId = former; let _: &api::ClusterId = cluster; let _: &api::Index = committed; let _: &api::Index = kept; let _: &api::Term = kept_term; let _: &u64 = revision; let _: &Vec<api::Damage> = left_out; let _: &api::Index = seen; }
     } }
-    fn _traits() where api::Recovery: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Recovery: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Redis as _;
@@ -861,14 +861,14 @@ const _: () = {
     } }
     fn _2(a: &str, b: u16) { let _: Result<api::Redis, api::ConfigError> = <api::Redis>::listen(a, b); }
     fn _3(a: api::Redis, b: &str) { let _: api::Redis = <api::Redis>::password(a, b); }
-    fn _traits() where api::Redis: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::Redis: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::RedisTls as _;
     fn _shape(a: &api::RedisTls) { match a {
         api::RedisTls { cert, key, client_ca, tls12, .. } => { let _: &Option<String> = cert; let _: &Option<String> = key; let _: &Option<String> = client_ca; let _: &bool = tls12; }
     } }
-    fn _traits() where api::RedisTls: Clone + Default + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::RedisTls: Clone + Default + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Refusal as _;
@@ -902,7 +902,7 @@ const _: () = {
         api::Refusal::NotFetched {} => {}
         _ => {}
     } }
-    fn _traits() where api::Refusal: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Refusal: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Request as _;
@@ -931,7 +931,7 @@ const _: () = {
         api::Request::Discovered { addresses, trouble } => { let _: &Vec<api::Address> = addresses; let _: &Option<String> = trouble; }
         _ => {}
     } }
-    fn _traits() where api::Request: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Request: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::RoleName as _;
@@ -941,7 +941,7 @@ const _: () = {
         api::RoleName::Candidate {} => {}
         api::RoleName::Leader {} => {}
     } }
-    fn _traits() where api::RoleName: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::RoleName: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Scan as _;
@@ -952,7 +952,7 @@ const _: () = {
     fn _5(a: &api::Scan) { let _: &api::KeyRange = <api::Scan>::range(a); }
     fn _6(a: &api::Scan) { let _: Option<&api::View> = <api::Scan>::view(a); }
     fn _7(a: &api::Scan) { let _: Result<(), api::Error> = <api::Scan>::check(a); }
-    fn _traits() where api::Scan: Clone + From<api::KeyRange> + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Scan: Clone + From<api::KeyRange> + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Secret as _;
@@ -961,7 +961,7 @@ const _: () = {
         api::Secret::Text { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::Secret: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::Secret: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Seed as _;
@@ -969,7 +969,7 @@ const _: () = {
         api::Seed { 0: _0 } => { let _: &[u8; 32] = _0; }
     } }
     fn _2(a: u64) { let _: api::Seed = <api::Seed>::from_u64(a); }
-    fn _traits() where api::Seed: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Seed: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Settings as _;
@@ -977,7 +977,7 @@ const _: () = {
     fn _2(a: &api::Settings) { let _: &api::Address = <api::Settings>::own_address(a); }
     fn _3(a: &api::Settings) { let _: std::time::Duration = <api::Settings>::rpc_timeout(a); }
     fn _4(a: &api::Settings) { let _: &api::Limits = <api::Settings>::limits(a); }
-    fn _traits() where api::Settings: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Settings: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = { fn _0(a: &mut api::Settings, b: u16) { let _: () = <api::Settings>::set_highest_protocol(a, b); } };
@@ -995,7 +995,7 @@ const _: () = {
         api::Standing::Halted { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::Standing: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Standing: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Status as _;
@@ -1003,7 +1003,7 @@ const _: () = {
         api::Status { node_id, incarnation, cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied, keys, state_bytes, released_index, log_bytes, log_limit, level, state_hash, members, trouble, certificates, redis_certificates, discovery, .. } => { let _: &api::NodeId = node_id; let _: &api::Incarnation = incarnation; let _: &Option<api::ClusterId> = cluster_id; let _: &api::Standing = standing; let _: &api::RoleName = role; let _: &api::Term = term; let _: &Option<api::NodeId> = leader; let _: &api::Index = last_index; let _: &api::Term = last_term; let _: &api::Index = commit_index; let _: &api::Index = last_applied; let _: &usize = keys; let _: &usize = state_bytes; let _: &api::Index = released_index; let _: &usize = log_bytes; let _: &usize = log_limit; let _: &u16 = level; let _: &u128 = state_hash; let _: &Vec<api::MemberStatus> = members; let _: &Option<String> = trouble; let _: &Option<api::Certificates> = certificates; let _: &Vec<api::CertificateStatus> = redis_certificates; let _: &Option<api::DiscoveryStatus> = discovery; }
     } }
     fn _2(a: &api::Status) { let _: Option<(usize, &api::NodeId)> = <api::Status>::quota(a); }
-    fn _traits() where api::Status: Clone + Eq + PartialEq + Send + Sync + serde::Serialize + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Status: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::StorageFault as _;
@@ -1015,21 +1015,21 @@ const _: () = {
         api::StorageFault::Failed { what, why } => { let _: &String = what; let _: &String = why; }
         _ => {}
     } }
-    fn _traits() where api::StorageFault: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::StorageFault: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Term as _;
     fn _shape(a: &api::Term) { match a {
         api::Term { 0: _0 } => { let _: &u64 = _0; }
     } }
-    fn _traits() where api::Term: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Term: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Ticket as _;
     fn _shape(a: &api::Ticket) { match a {
         api::Ticket { 0: _0 } => { let _: &u64 = _0; }
     } }
-    fn _traits() where api::Ticket: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::Ticket: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Timer as _;
@@ -1047,14 +1047,14 @@ const _: () = {
         api::Timer::Expiry {} => {}
         _ => {}
     } }
-    fn _traits() where api::Timer: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Timer: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Tls as _;
     fn _shape(a: &api::Tls) { match a {
         api::Tls { cert, key, ca } => { let _: &String = cert; let _: &String = key; let _: &String = ca; }
     } }
-    fn _traits() where api::Tls: Clone + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::Tls: Clone + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::TlsFiles as _;
@@ -1062,7 +1062,7 @@ const _: () = {
         api::TlsFiles { cert, key, ca, look_every, .. } => { let _: &String = cert; let _: &String = key; let _: &String = ca; let _: &std::time::Duration = look_every; }
     } }
     fn _2(a: &str, b: &str, c: &str) { let _: api::TlsFiles = <api::TlsFiles>::at(a, b, c); }
-    fn _traits() where api::TlsFiles: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::TlsFiles: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Turn as _;
@@ -1075,7 +1075,7 @@ const _: () = {
         api::Update { key, value, revision, previous, cause, .. } => { let _: &bytes::Bytes = key; let _: &Option<bytes::Bytes> = value; let _: &u64 = revision; let _: &Option<api::Versioned> = previous; let _: &api::Cause = cause; }
     } }
     fn _2(a: &api::Update) { let _: api::Change = a.into(); }
-    fn _traits() where api::Update: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Update: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Versioned as _;
@@ -1094,7 +1094,7 @@ const _: () = {
     fn _7(a: &api::View, b: &[u8]) { let _: Option<std::time::Duration> = <api::View>::expires_in(a, b); }
     fn _8(a: &api::View, b: &api::KeyRange) { let _ = <api::View>::range(a, b); }
     fn _9(a: &api::View) { let _ = <api::View>::iter(a); }
-    fn _traits() where api::View: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::View: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Watched as _;
@@ -1102,7 +1102,7 @@ const _: () = {
         api::Watched::Updates { updates, position } => { let _: &Vec<api::Update> = updates; let _: &api::Position = position; }
         api::Watched::Gap { view } => { let _: &api::View = view; }
     } }
-    fn _traits() where api::Watched: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::Watched: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::explain as _;
@@ -1112,7 +1112,7 @@ const _: () = { use api::gate as _; };
 const _: () = {
     use api::gate::Durable as _;
     fn _1(a: &api::gate::Durable, b: &api::gate::Receipt) { let _: bool = <api::gate::Durable>::covers(a, b); }
-    fn _traits() where api::gate::Durable: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::gate::Durable: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::gate::Gate as _;
@@ -1127,14 +1127,14 @@ const _: () = {
     fn _2(a: &api::gate::Ledger) { let _: api::gate::Receipt = <api::gate::Ledger>::opened(a); }
     fn _3(a: &api::gate::Ledger) { let _: u64 = <api::gate::Ledger>::last(a); }
     fn _4(a: &api::gate::Ledger, b: u64) { let _: api::gate::Durable = <api::gate::Ledger>::synced(a, b); }
-    fn _traits() where api::gate::Ledger: Clone + Default + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::gate::Ledger: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = { use api::gate::Promised as _; };
 const _: () = {
     use api::gate::Receipt as _;
     fn _1<T>(a: &api::gate::Receipt, b: T) { let _: api::gate::Promised<T> = <api::gate::Receipt>::promise::<T>(a, b); }
     fn _2(a: &api::gate::Receipt, b: &api::gate::Receipt) { let _: api::gate::Receipt = <api::gate::Receipt>::and(a, b); }
-    fn _traits() where api::gate::Receipt: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::gate::Receipt: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = { use api::host as _; };
@@ -1146,7 +1146,7 @@ const _: () = {
     } }
     fn _2(a: &api::Config) { let _: api::host::About = <api::host::About>::node(a); }
     fn _3(a: api::NodeId) { let _: api::host::About = <api::host::About>::client(a); }
-    fn _traits() where api::host::About: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::About: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1192,7 +1192,7 @@ const _: () = {
         _ => {}
     } }
     fn _2(a: &api::host::Added) { let _: Option<i64> = <api::host::Added>::value(a); }
-    fn _traits() where api::host::Added: Clone + Copy + Eq + From<api::BatchResult> + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::host::Added: Clone + Copy + Eq + From<api::BatchResult> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = { use api::host::Answered as _; };
@@ -1214,7 +1214,7 @@ const _: () = {
     fn _3(a: &mut api::host::Backlog, b: &api::Event) { let _: () = <api::host::Backlog>::push(a, b); }
     fn _4(a: &mut api::host::Backlog) { let _: Option<api::host::Notice> = <api::host::Backlog>::pop(a); }
     fn _5(a: &api::host::Backlog) { let _: bool = <api::host::Backlog>::is_empty(a); }
-    fn _traits() where api::host::Backlog: Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Backlog: Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1228,7 +1228,7 @@ const _: () = {
         api::host::BackupError::Refused { 0: _0 } => { let _: &api::Error = _0; }
         _ => {}
     } }
-    fn _traits() where api::host::BackupError: From<api::Error> + From<api::host::StartError> + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::host::BackupError: From<api::Error> + From<api::host::StartError> + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1236,14 +1236,14 @@ const _: () = {
     fn _shape(a: &api::host::Blocking) { match a {
         api::host::Blocking {} => {}
     } }
-    fn _traits() where api::host::Blocking: Clone + Copy + Default + Send + Sync + api::host::Runtime + std::fmt::Debug {}
+    fn _traits() where api::host::Blocking: Clone + Copy + Default + Send + Sync + Unpin + api::host::Runtime + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Campaign as _;
     async fn _1(a: &mut api::host::Campaign) { let _: Option<Result<api::host::Lock, api::Error>> = <api::host::Campaign>::next(a).await; }
     fn _2(a: &mut api::host::Campaign, b: &mut std::task::Context<'_>) { let _: std::task::Poll<Option<Result<api::host::Lock, api::Error>>> = <api::host::Campaign>::poll_next(a, b); }
-    fn _traits() where api::host::Campaign: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Campaign: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1251,7 +1251,7 @@ const _: () = {
     fn _shape(a: &api::host::ClientGround) { match a {
         api::host::ClientGround { settings, policy, renewal, seed } => { let _: &api::ClientSettings = settings; let _: &api::tls::Policy = policy; let _: &api::host::Renewal = renewal; let _: &api::Seed = seed; }
     } }
-    fn _traits() where api::host::ClientGround: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::ClientGround: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1259,7 +1259,7 @@ const _: () = {
     fn _1() { let _: api::host::Clock = <api::host::Clock>::new(); }
     fn _2(a: &api::host::Clock) { let _: api::Instant = <api::host::Clock>::now(a); }
     fn _3(a: &api::host::Clock, b: api::Instant) { let _: std::time::Duration = <api::host::Clock>::until(a, b); }
-    fn _traits() where api::host::Clock: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Clock: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "dev-certs")]
 const _: () = {
@@ -1271,7 +1271,7 @@ const _: () = {
         api::host::ClusterError::NoNodes {} => {}
         _ => {}
     } }
-    fn _traits() where api::host::ClusterError: From<api::ConfigError> + From<api::host::StartError> + From<api::host::certs::CertsError> + From<std::io::Error> + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::host::ClusterError: From<api::ConfigError> + From<api::host::StartError> + From<api::host::certs::CertsError> + From<std::io::Error> + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1279,7 +1279,7 @@ const _: () = {
     fn _shape(a: &api::host::Commit) { match a {
         api::host::Commit { revision } => { let _: &u64 = revision; }
     } }
-    fn _traits() where api::host::Commit: Clone + Copy + Eq + From<api::Outcome> + PartialEq + Send + Sync + TryFrom<api::BatchResult> + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::host::Commit: Clone + Copy + Eq + From<api::Outcome> + PartialEq + Send + Sync + TryFrom<api::BatchResult> + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1287,7 +1287,7 @@ const _: () = {
     fn _1(a: &api::Config) { let _: Result<Option<api::host::Control>, api::host::StartError> = <api::host::Control>::bind(a); }
     fn _2<N: api::host::command::Operate>(a: &api::host::Control, b: impl Fn() -> Option<N> + Send + Sync + 'static) { let _: Result<(), api::host::StartError> = <api::host::Control>::serve::<N>(a, b); }
     fn _3(a: &api::host::Control) { let _: () = <api::host::Control>::close(a); }
-    fn _traits() where api::host::Control: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Control: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1295,13 +1295,13 @@ const _: () = {
     fn _shape(a: &api::host::Deleted) { match a {
         api::host::Deleted { revision, found } => { let _: &u64 = revision; let _: &bool = found; }
     } }
-    fn _traits() where api::host::Deleted: Clone + Copy + Eq + From<api::Outcome> + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::host::Deleted: Clone + Copy + Eq + From<api::Outcome> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Directory as _;
     fn _1(a: &str) { let _: Result<api::host::Directory, api::host::StartError> = <api::host::Directory>::open(a); }
-    fn _traits() where api::host::Directory: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Directory: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = { use api::host::DiskBackend as _; };
@@ -1316,7 +1316,7 @@ const _: () = {
         api::host::Driven::Node { 0: _0 } => { let _: &Box<api::Engine> = _0; }
         api::host::Driven::Client { 0: _0 } => { let _: &Box<api::ClientEngine> = _0; }
     } }
-    fn _traits() where api::host::Driven: From<api::ClientEngine> + From<api::Engine> + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Driven: From<api::ClientEngine> + From<api::Engine> + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1331,7 +1331,7 @@ const _: () = {
     fn _4<T: serde::de::DeserializeOwned>(a: api::host::Encoding, b: &[u8], c: &api::Versioned) { let _: Result<api::Versioned<T>, api::Error> = <api::host::Encoding>::decode::<T>(a, b, c); }
     fn _5<T: serde::de::DeserializeOwned>(a: api::host::Encoding, b: api::Page) { let _: api::host::TypedPage<T> = <api::host::Encoding>::page::<T>(a, b); }
     fn _6<T: serde::de::DeserializeOwned>(a: api::host::Encoding) { let _: fn(api::Update) -> api::host::TypedUpdate<T> = <api::host::Encoding>::of_updates::<T>(a); }
-    fn _traits() where api::host::Encoding: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Encoding: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1343,13 +1343,13 @@ const _: () = {
     } }
     fn _2(a: &api::host::End) { let _: api::Refusal = <api::host::End>::refusal(a); }
     fn _3(a: &api::host::End) { let _: api::Doubt = <api::host::End>::doubt(a); }
-    fn _traits() where api::host::End: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::End: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Expiries as _;
     fn _1(a: &mut api::host::Expiries, b: &api::Certificates) { let _: Vec<api::Event> = <api::host::Expiries>::due(a, b); }
-    fn _traits() where api::host::Expiries: Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Expiries: Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1362,18 +1362,18 @@ const _: () = {
     fn _6(a: &api::host::Feed) { let _: Option<&api::Error> = <api::host::Feed>::end(a); }
     fn _7(a: &mut api::host::Feed, b: api::Watched) { let _: () = <api::host::Feed>::receive(a, b); }
     fn _8(a: &mut api::host::Feed) { let _: Option<api::host::WatchEvent> = <api::host::Feed>::next_event(a); }
-    fn _traits() where api::host::Feed: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Feed: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Files as _;
     fn _1(a: api::host::Directory) { let _: api::host::Files = <api::host::Files>::new(a); }
-    fn _traits() where api::host::Files: Send + Sync + api::host::Perform + std::fmt::Debug {}
+    fn _traits() where api::host::Files: Send + Sync + Unpin + api::host::Perform + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Flight as _;
-    fn _traits() where api::host::Flight: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Flight: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1381,7 +1381,7 @@ const _: () = {
     fn _shape(a: &api::host::Ground) { match a {
         api::host::Ground { settings, policy, renewal, seed, local_addr, directory } => { let _: &api::Settings = settings; let _: &api::tls::Policy = policy; let _: &api::host::Renewal = renewal; let _: &api::Seed = seed; let _: &std::net::SocketAddr = local_addr; let _: &Option<api::host::Directory> = directory; }
     } }
-    fn _traits() where api::host::Ground: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Ground: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1454,7 +1454,7 @@ const _: () = {
     fn _66(a: &api::host::Handle, b: std::time::Duration) { let _: api::host::Sleep = <api::host::Handle>::sleep(a, b); }
     async fn _67<T>(a: &api::host::Handle, b: std::time::Duration, c: impl Future<Output = T>) { let _: Option<T> = <api::host::Handle>::within::<T>(a, b, c).await; }
     fn _68(a: &api::host::Handle) { let _: bool = <api::host::Handle>::is_client(a); }
-    fn _traits() where api::host::Handle: AsRef<api::host::Handle> + Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Handle: AsRef<api::host::Handle> + Clone + Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1462,14 +1462,14 @@ const _: () = {
     fn _shape(a: &api::host::Holder) { match a {
         api::host::Holder { name, token, .. } => { let _: &String = name; let _: &u64 = token; }
     } }
-    fn _traits() where api::host::Holder: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Holder: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::HolderWatcher as _;
     fn _1(a: &api::host::HolderWatcher) { let _: Option<api::host::Holder> = <api::host::HolderWatcher>::current(a); }
     async fn _2(a: &mut api::host::HolderWatcher) { let _: Result<Option<api::host::Holder>, api::Error> = <api::host::HolderWatcher>::changed(a).await; }
-    fn _traits() where api::host::HolderWatcher: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::HolderWatcher: Clone + Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1491,14 +1491,14 @@ const _: () = {
     use api::host::Jammed as _;
     fn _1(a: api::NodeId) { let _: api::host::Jammed = <api::host::Jammed>::new(a); }
     fn _2(a: &mut api::host::Jammed, b: &std::io::Error) { let _: () = <api::host::Jammed>::tell(a, b); }
-    fn _traits() where api::host::Jammed: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Jammed: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Journal as _;
     fn _1(a: api::NodeId) { let _: api::host::Journal = <api::host::Journal>::new(a); }
     fn _2(a: &mut api::host::Journal, b: &api::Event) { let _: () = <api::host::Journal>::note(a, b); }
-    fn _traits() where api::host::Journal: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Journal: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1510,7 +1510,7 @@ const _: () = {
     async fn _5(a: &api::host::Lease) { let _: () = <api::host::Lease>::lost(a).await; }
     async fn _6(a: api::host::Lease) { let _: Result<(), api::Error> = <api::host::Lease>::revoke(a).await; }
     fn _7(a: &api::host::Lease) { let _: api::Expiry = a.into(); }
-    fn _traits() where api::host::Lease: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Lease: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1527,13 +1527,13 @@ const _: () = {
     fn _8(a: &api::host::Link) { let _: Vec<(api::Request, std::time::Duration, api::host::Promise)> = <api::host::Link>::take_requests(a); }
     fn _9(a: &api::host::Link, b: u64, c: Option<api::Instant>) { let _: () = <api::host::Link>::lease(a, b, c); }
     fn _10(a: &api::host::Link, b: &api::host::End) { let _: () = <api::host::Link>::end(a, b); }
-    fn _traits() where api::host::Link: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Link: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(all(feature = "host", feature = "inspect"))]
 const _: () = {
     use api::host::LocalRedis as _;
     fn _1(a: &mut api::host::LocalRedis, b: &[u8]) { let _: Vec<u8> = <api::host::LocalRedis>::ask(a, b); }
-    fn _traits() where api::host::LocalRedis: Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::LocalRedis: Default + Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1542,7 +1542,7 @@ const _: () = {
     fn _2(a: &api::host::Lock) { let _: u64 = <api::host::Lock>::token(a); }
     fn _3(a: &api::host::Lock) { let _: &api::host::Lease = <api::host::Lock>::lease(a); }
     async fn _4(a: api::host::Lock) { let _: Result<(), api::Error> = <api::host::Lock>::unlock(a).await; }
-    fn _traits() where api::host::Lock: Send + Sync + api::host::command::Held + std::fmt::Debug {}
+    fn _traits() where api::host::Lock: Send + Sync + Unpin + api::host::command::Held + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1552,7 +1552,7 @@ const _: () = {
     fn _3(a: &[api::OpResult]) { let _: Result<bool, api::Error> = <api::host::LockPlace>::has_entered(a); }
     fn _4(a: &api::host::LockPlace) { let _: api::Request = <api::host::LockPlace>::request(a); }
     fn _5(a: &api::host::LockPlace, b: &api::View) { let _: Result<api::host::Turn, api::Error> = <api::host::LockPlace>::look(a, b); }
-    fn _traits() where api::host::LockPlace: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::LockPlace: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1560,7 +1560,7 @@ const _: () = {
     fn _1(a: &api::Config, b: std::net::SocketAddr) { let _: api::host::Loopback = <api::host::Loopback>::new(a, b); }
     fn _2(a: &api::host::Loopback, b: &[std::net::SocketAddr]) { let _: () = <api::host::Loopback>::dials(a, b); }
     fn _3(a: &api::host::Loopback, b: &mut api::Answer) { let _: () = <api::host::Loopback>::add_to(a, b); }
-    fn _traits() where api::host::Loopback: Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Loopback: Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1585,7 +1585,7 @@ const _: () = {
     fn _2(a: &api::host::Monitor) { let _: std::net::SocketAddr = <api::host::Monitor>::local_addr(a); }
     fn _3<N: api::host::Observe>(a: &api::host::Monitor, b: impl Fn() -> Option<N> + Send + Sync + 'static) { let _: Result<(), api::host::StartError> = <api::host::Monitor>::serve::<N>(a, b); }
     fn _4(a: &api::host::Monitor) { let _: () = <api::host::Monitor>::close(a); }
-    fn _traits() where api::host::Monitor: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Monitor: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1600,7 +1600,7 @@ const _: () = {
     fn _6(a: &api::host::News) { let _: Option<Result<(), api::Error>> = <api::host::News>::member_or_end(a); }
     fn _7(a: &api::host::News) { let _: Option<Result<(), api::StorageFault>> = <api::host::News>::open_or_end(a); }
     fn _8(a: &api::host::News) { let _: Option<api::Fault> = <api::host::News>::fault(a); }
-    fn _traits() where api::host::News: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::News: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = { use api::host::NodeInfo as _; };
@@ -1618,7 +1618,7 @@ const _: () = {
     } }
     fn _2(a: &api::host::Notice) { let _: Option<&api::Event> = <api::host::Notice>::event(a); }
     fn _3(a: &api::host::Notice) { let _: Option<&api::Change> = <api::host::Notice>::change(a); }
-    fn _traits() where api::host::Notice: Clone + Eq + From<api::Event> + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Notice: Clone + Eq + From<api::Event> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1657,7 +1657,7 @@ const _: () = {
     use api::host::Promise as _;
     fn _1<T>(a: api::host::ReadAnswer<T>) { let _: (api::host::Promise, api::host::Pending<T>) = <api::host::Promise>::new::<T>(a); }
     fn _2(a: api::host::Promise, b: Result<api::Answer, api::Error>) { let _: () = <api::host::Promise>::keep(a, b); }
-    fn _traits() where api::host::Promise: Send + Sync + api::host::Requester + std::fmt::Debug {}
+    fn _traits() where api::host::Promise: Send + Sync + Unpin + api::host::Requester + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1665,7 +1665,7 @@ const _: () = {
     fn _1(a: &api::host::Published, b: impl FnOnce(&mut api::host::News) -> bool) { let _: () = <api::host::Published>::change(a, b); }
     fn _2<T>(a: &api::host::Published, b: impl FnOnce(&api::host::News) -> T) { let _: T = <api::host::Published>::read::<T>(a, b); }
     async fn _3<T>(a: &api::host::Published, b: impl Fn(&api::host::News) -> Option<T>) { let _: T = <api::host::Published>::wait::<T>(a, b).await; }
-    fn _traits() where api::host::Published: Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Published: Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = { use api::host::ReadAnswer as _; };
@@ -1673,7 +1673,7 @@ const _: () = { use api::host::ReadAnswer as _; };
 const _: () = {
     use api::host::Recorders as _;
     fn _1(a: &api::Config, b: &api::Settings, c: &api::Seed) { let _: Result<api::host::Recorders, api::host::StartError> = <api::host::Recorders>::open(a, b, c); }
-    fn _traits() where api::host::Recorders: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Recorders: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1683,7 +1683,7 @@ const _: () = {
         api::host::RecoverError::Recovery { 0: _0 } => { let _: &api::storage::NoRecovery = _0; }
         _ => {}
     } }
-    fn _traits() where api::host::RecoverError: From<api::host::StartError> + From<api::storage::NoRecovery> + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::host::RecoverError: From<api::host::StartError> + From<api::storage::NoRecovery> + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1691,7 +1691,7 @@ const _: () = {
     fn _1(a: impl AsRef<std::path::Path>) { let _: Result<api::host::Recoverable, api::host::RecoverError> = <api::host::Recoverable>::open(a); }
     fn _2(a: &api::host::Recoverable) { let _: &api::Recovery = <api::host::Recoverable>::report(a); }
     fn _3(a: api::host::Recoverable) { let _: Result<api::host::Recovered, api::host::RecoverError> = <api::host::Recoverable>::accept_data_loss(a); }
-    fn _traits() where api::host::Recoverable: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Recoverable: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1699,7 +1699,7 @@ const _: () = {
     fn _shape(a: &api::host::Recovered) { match a {
         api::host::Recovered { report, set_aside, prefix, .. } => { let _: &api::Recovery = report; let _: &usize = set_aside; let _: &String = prefix; }
     } }
-    fn _traits() where api::host::Recovered: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Recovered: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1711,7 +1711,7 @@ const _: () = {
     fn _5<N: api::host::ServeRedis>(a: &api::host::RedisPort, b: impl Fn() -> Option<N> + Send + 'static) { let _: Result<(), api::host::StartError> = <api::host::RedisPort>::serve::<N>(a, b); }
     // `<api::host::RedisPort>::serve_with` takes a type that programs cannot name.
     fn _7(a: &api::host::RedisPort) { let _: () = <api::host::RedisPort>::close(a); }
-    fn _traits() where api::host::RedisPort: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::RedisPort: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1721,7 +1721,7 @@ const _: () = {
     fn _3(a: &mut api::host::Renewal, b: &api::Tls) { let _: Result<api::tls::Policy, api::ConfigError> = <api::host::Renewal>::take(a, b); }
     fn _4(a: &mut api::host::Renewal) { let _: Result<Option<api::tls::Policy>, api::host::RenewalError> = <api::host::Renewal>::reload(a); }
     fn _5(a: &mut api::host::Renewal) { let _: Result<Option<api::tls::Policy>, api::host::RenewalError> = <api::host::Renewal>::look(a); }
-    fn _traits() where api::host::Renewal: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Renewal: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1732,7 +1732,7 @@ const _: () = {
         api::host::RenewalError::Ended { 0: _0 } => { let _: &api::Error = _0; }
         _ => {}
     } }
-    fn _traits() where api::host::RenewalError: Clone + Eq + From<api::ConfigError> + From<api::Error> + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::host::RenewalError: Clone + Eq + From<api::ConfigError> + From<api::Error> + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1778,7 +1778,7 @@ const _: () = {
     fn _6(a: &mut api::host::SimulatedRedis, b: u64, c: &[u8]) { let _: () = <api::host::SimulatedRedis>::receive(a, b, c); }
     fn _7(a: &mut api::host::SimulatedRedis, b: std::time::Duration, c: std::time::Duration, d: &mut std::task::Context<'_>) { let _: () = <api::host::SimulatedRedis>::poll(a, b, c, d); }
     fn _8(a: &mut api::host::SimulatedRedis, b: u64) { let _: Vec<u8> = <api::host::SimulatedRedis>::take(a, b); }
-    fn _traits() where api::host::SimulatedRedis: Send + std::fmt::Debug {}
+    fn _traits() where api::host::SimulatedRedis: Send + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = { use api::host::Sleep as _; };
@@ -1798,7 +1798,7 @@ const _: () = {
         _ => {}
     } }
     fn _2(a: &'static str, b: std::io::Error) { let _: api::host::StartError = <api::host::StartError>::io(a, b); }
-    fn _traits() where api::host::StartError: From<api::ConfigError> + From<api::StorageFault> + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::host::StartError: From<api::ConfigError> + From<api::StorageFault> + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
 #[cfg(feature = "host")]
 const _: () = { use api::host::StopReason as _; };
@@ -1810,14 +1810,14 @@ const _: () = {
         api::host::StoreConfig::Client { 0: _0 } => { let _: &api::ClientConfig = _0; }
         _ => {}
     } }
-    fn _traits() where api::host::StoreConfig: Clone + From<api::ClientConfig> + From<api::Config> + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::host::StoreConfig: Clone + From<api::ClientConfig> + From<api::Config> + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::host::Subscribers as _;
     fn _1(a: &api::host::Subscribers, b: &mut api::Metrics) { let _: () = <api::host::Subscribers>::add_to(a, b); }
     fn _2(a: &api::host::Subscribers, b: &[api::Event]) { let _: () = <api::host::Subscribers>::publish(a, b); }
-    fn _traits() where api::host::Subscribers: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Subscribers: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1825,7 +1825,7 @@ const _: () = {
     fn _1(a: &api::host::Subscription, b: &std::task::Context<'_>) { let _: std::task::Poll<Option<api::host::Notice>> = <api::host::Subscription>::poll(a, b); }
     fn _2(a: &api::host::Subscription) { let _: Option<api::host::Notice> = <api::host::Subscription>::try_next(a); }
     fn _3(a: &api::host::Subscription) { let _: bool = <api::host::Subscription>::is_over(a); }
-    fn _traits() where api::host::Subscription: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Subscription: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1835,7 +1835,7 @@ const _: () = {
         api::host::Swap::Mismatch { revision, actual } => { let _: &u64 = revision; let _: &Option<u64> = actual; }
     } }
     fn _2(a: &api::host::Swap) { let _: bool = <api::host::Swap>::swapped(a); }
-    fn _traits() where api::host::Swap: Clone + Copy + Eq + From<api::BatchResult> + From<api::Outcome> + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::host::Swap: Clone + Copy + Eq + From<api::BatchResult> + From<api::Outcome> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1853,7 +1853,7 @@ const _: () = {
         api::host::TimeSource::Simulated { 0: _0 } => { let _: &std::sync::Arc<std::sync::atomic::AtomicU64> = _0; }
     } }
     fn _2(a: &api::host::TimeSource) { let _: api::Instant = <api::host::TimeSource>::now(a); }
-    fn _traits() where api::host::TimeSource: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::TimeSource: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1861,7 +1861,7 @@ const _: () = {
     fn _shape(a: &api::host::TooManyWatchers) { match a {
         api::host::TooManyWatchers { limit } => { let _: &usize = limit; }
     } }
-    fn _traits() where api::host::TooManyWatchers: Clone + Copy + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::host::TooManyWatchers: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1870,7 +1870,7 @@ const _: () = {
     fn _2(a: &mut api::host::Transaction, b: impl api::IntoBytes, c: impl api::IntoBytes) { let _: () = <api::host::Transaction>::set(a, b, c); }
     fn _3(a: &mut api::host::Transaction, b: impl api::IntoBytes, c: impl api::IntoBytes, d: impl Into<api::Expiry>) { let _: () = <api::host::Transaction>::set_with(a, b, c, d); }
     fn _4(a: &mut api::host::Transaction, b: impl api::IntoBytes) { let _: () = <api::host::Transaction>::delete(a, b); }
-    fn _traits() where api::host::Transaction: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Transaction: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1879,7 +1879,7 @@ const _: () = {
         api::host::Turn::Holds { 0: _0 } => { let _: &u64 = _0; }
         api::host::Turn::WaitsFor { 0: _0 } => { let _: &bytes::Bytes = _0; }
     } }
-    fn _traits() where api::host::Turn: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Turn: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1912,7 +1912,7 @@ const _: () = {
     use api::host::Unwritten as _;
     fn _1(a: &api::host::Unwritten) { let _: bool = <api::host::Unwritten>::is_written(a); }
     fn _2(a: api::host::Unwritten) { let _: () = <api::host::Unwritten>::wait(a); }
-    fn _traits() where api::host::Unwritten: Send + std::fmt::Debug {}
+    fn _traits() where api::host::Unwritten: Send + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1922,7 +1922,7 @@ const _: () = {
         api::host::Visitor::Member {} => {}
         api::host::Visitor::Operator {} => {}
     } }
-    fn _traits() where api::host::Visitor: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Visitor: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1936,7 +1936,7 @@ const _: () = {
     fn _7(a: &mut api::host::Visitors, b: std::net::SocketAddr) { let _: () = <api::host::Visitors>::late(a, b); }
     fn _8(a: &mut api::host::Visitors, b: std::net::IpAddr, c: String) { let _: () = <api::host::Visitors>::refused(a, b, c); }
     fn _9(a: &api::host::Visitors, b: &mut api::Metrics) { let _: () = <api::host::Visitors>::add_to(a, b); }
-    fn _traits() where api::host::Visitors: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Visitors: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1945,7 +1945,7 @@ const _: () = {
     fn _2(a: &mut api::host::Waiting, b: &api::Request) { let _: Result<(), api::Refusal> = <api::host::Waiting>::admit(a, b); }
     fn _3(a: &mut api::host::Waiting) { let _: () = <api::host::Waiting>::end(a); }
     fn _4(a: &api::host::Waiting, b: &mut api::Metrics) { let _: () = <api::host::Waiting>::add_to(a, b); }
-    fn _traits() where api::host::Waiting: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Waiting: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1954,7 +1954,7 @@ const _: () = {
     fn _2(a: api::host::Watch) { let _: api::host::Watch = <api::host::Watch>::with_present(a); }
     fn _3(a: &api::host::Watch) { let _: &api::KeyRange = <api::host::Watch>::range(a); }
     fn _4(a: &api::host::Watch) { let _: api::Request = <api::host::Watch>::first_request(a); }
-    fn _traits() where api::host::Watch: Clone + From<api::KeyRange> + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Watch: Clone + From<api::KeyRange> + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -1976,7 +1976,7 @@ const _: () = {
     async fn _4(a: &mut api::host::Watcher) { let _: Option<api::host::WatchEvent> = <api::host::Watcher>::next(a).await; }
     async fn _5(a: &mut api::host::Watcher, b: std::time::Duration) { let _: Option<api::host::WatchEvent> = <api::host::Watcher>::next_timeout(a, b).await; }
     fn _6(a: &mut api::host::Watcher, b: &mut std::task::Context<'_>) { let _: std::task::Poll<Option<api::host::WatchEvent>> = <api::host::Watcher>::poll_next(a, b); }
-    fn _traits() where api::host::Watcher: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::Watcher: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2006,7 +2006,7 @@ const _: () = {
     fn _5(a: &api::host::certs::Authority, b: &api::NodeId) { let _: Result<api::host::certs::Issued, api::host::certs::CertsError> = <api::host::certs::Authority>::issue_node(a, b); }
     fn _6(a: &api::host::certs::Authority, b: &api::NodeId, c: &[String]) { let _: Result<api::host::certs::Issued, api::host::certs::CertsError> = <api::host::certs::Authority>::issue_node_for_hosts(a, b, c); }
     fn _7(a: &api::host::certs::Authority, b: &str) { let _: Result<api::host::certs::Issued, api::host::certs::CertsError> = <api::host::certs::Authority>::issue_client(a, b); }
-    fn _traits() where api::host::certs::Authority: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::certs::Authority: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "dev-certs")]
 const _: () = {
@@ -2023,7 +2023,7 @@ const _: () = {
         api::host::certs::CertsError::Crypto { why } => { let _: &String = why; }
         _ => {}
     } }
-    fn _traits() where api::host::certs::CertsError: Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::host::certs::CertsError: Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
 #[cfg(feature = "dev-certs")]
 const _: () = {
@@ -2031,7 +2031,7 @@ const _: () = {
     fn _shape(a: &api::host::certs::Files) { match a {
         api::host::certs::Files { identity, cert, key, .. } => { let _: &api::identity::Identity = identity; let _: &std::path::PathBuf = cert; let _: &std::path::PathBuf = key; }
     } }
-    fn _traits() where api::host::certs::Files: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::certs::Files: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "dev-certs")]
 const _: () = {
@@ -2039,7 +2039,7 @@ const _: () = {
     fn _shape(a: &api::host::certs::Issued) { match a {
         api::host::certs::Issued { cert_pem, key_pem } => { let _: &String = cert_pem; let _: &String = key_pem; }
     } }
-    fn _traits() where api::host::certs::Issued: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::certs::Issued: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "dev-certs")]
 const _: () = {
@@ -2047,7 +2047,7 @@ const _: () = {
     fn _shape(a: &api::host::certs::Written) { match a {
         api::host::certs::Written { ca, new_ca, issued, .. } => { let _: &std::path::PathBuf = ca; let _: &bool = new_ca; let _: &Vec<api::host::certs::Files> = issued; }
     } }
-    fn _traits() where api::host::certs::Written: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::certs::Written: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "dev-certs")]
 const _: () = {
@@ -2093,7 +2093,7 @@ const _: () = {
     } }
     fn _2(a: &[u8]) { let _: Result<Option<api::host::command::Command>, String> = <api::host::command::Command>::parse(a); }
     fn _3(a: api::host::command::Command, b: &impl api::host::command::Operate) { let _: String = <api::host::command::Command>::answer(a, b); }
-    fn _traits() where api::host::command::Command: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::command::Command: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2174,7 +2174,7 @@ const _: () = {
         api::host::command::Reply::Quit {} => {}
         api::host::command::Reply::End {} => {}
     } }
-    fn _traits() where api::host::command::Reply: Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::command::Reply: Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2196,7 +2196,7 @@ const _: () = {
         api::host::command::line::Line::TooLong {} => {}
         api::host::command::line::Line::End {} => {}
     } }
-    fn _traits() where api::host::command::line::Line: Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::command::line::Line: Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2288,7 +2288,7 @@ const _: () = {
         api::host::command::request::Request::Quit {} => {}
     } }
     fn _2(a: &[u8]) { let _: Result<Option<api::host::command::request::Request>, String> = <api::host::command::request::Request>::parse(a); }
-    fn _traits() where api::host::command::request::Request: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::host::command::request::Request: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2464,7 +2464,7 @@ const _: () = {
     } }
     fn _2(a: &str) { let _: Option<api::identity::Identity> = <api::identity::Identity>::client(a); }
     fn _3(a: &api::identity::Identity) { let _: String = <api::identity::Identity>::uri(a); }
-    fn _traits() where api::identity::Identity: Clone + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::identity::Identity: Clone + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::identity::IdentityError as _;
@@ -2478,7 +2478,7 @@ const _: () = {
         api::identity::IdentityError::NotANode { client } => { let _: &String = client; }
         _ => {}
     } }
-    fn _traits() where api::identity::IdentityError: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::identity::IdentityError: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::identity::MAX_CERTIFICATE as _;
@@ -2507,7 +2507,7 @@ const _: () = {
     fn _shape(a: &api::inspect::Burden) { match a {
         api::inspect::Burden { log, uncommitted, unsent, unread, strangers, by_one, stuck, outdated, writes, write_bytes, reads, disk_full } => { let _: &usize = log; let _: &usize = uncommitted; let _: &usize = unsent; let _: &usize = unread; let _: &usize = strangers; let _: &usize = by_one; let _: &usize = stuck; let _: &usize = outdated; let _: &usize = writes; let _: &usize = write_bytes; let _: &usize = reads; let _: &bool = disk_full; }
     } }
-    fn _traits() where api::inspect::Burden: Clone + Copy + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::Burden: Clone + Copy + Default + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2531,14 +2531,14 @@ const _: () = {
         api::inspect::Claim::Received { term, last, offset } => { let _: &api::Term = term; let _: &api::EntryId = last; let _: &u64 = offset; }
         api::inspect::Claim::Other {} => {}
     } }
-    fn _traits() where api::inspect::Claim: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::Claim: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
     use api::inspect::Ear as _;
     fn _1(a: &mut api::inspect::Ear, b: bytes::Bytes) { let _: () = <api::inspect::Ear>::push(a, b); }
     fn _2(a: &mut api::inspect::Ear) { let _: Option<api::inspect::Word> = <api::inspect::Ear>::next_word(a); }
-    fn _traits() where api::inspect::Ear: Clone + Default + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::inspect::Ear: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2546,7 +2546,7 @@ const _: () = {
     fn _shape(a: &api::inspect::Members) { match a {
         api::inspect::Members { seats, outgoing, learners } => { let _: &api::inspect::Seats = seats; let _: &api::inspect::Seats = outgoing; let _: &api::inspect::Seats = learners; }
     } }
-    fn _traits() where api::inspect::Members: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::inspect::Members: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2554,7 +2554,7 @@ const _: () = {
     fn _shape(a: &api::inspect::OfClient) { match a {
         api::inspect::OfClient { key, number } => { let _: &u128 = key; let _: &Option<(api::LeaseId, u64, u64)> = number; }
     } }
-    fn _traits() where api::inspect::OfClient: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::inspect::OfClient: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2563,7 +2563,7 @@ const _: () = {
         api::inspect::Said { term, what } => { let _: &api::Term = term; let _: &api::inspect::What = what; }
     } }
     fn _2(a: bytes::Bytes) { let _: Option<api::inspect::Said> = <api::inspect::Said>::parse(a); }
-    fn _traits() where api::inspect::Said: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::inspect::Said: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = { use api::inspect::Seats as _; };
@@ -2580,7 +2580,7 @@ const _: () = {
     fn _shape(a: &api::inspect::Vitals) { match a {
         api::inspect::Vitals { role, term, last, commit, applied, hands_over } => { let _: &api::RoleName = role; let _: &api::Term = term; let _: &api::EntryId = last; let _: &api::Index = commit; let _: &api::Index = applied; let _: &bool = hands_over; }
     } }
-    fn _traits() where api::inspect::Vitals: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::inspect::Vitals: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2594,7 +2594,7 @@ const _: () = {
         api::inspect::What::Batch { session, seq, floor, time, client, batch } => { let _: &u64 = session; let _: &u64 = seq; let _: &u64 = floor; let _: &u64 = time; let _: &Option<api::inspect::OfClient> = client; let _: &api::Batch = batch; }
         api::inspect::What::Tick { 0: _0 } => { let _: &u64 = _0; }
     } }
-    fn _traits() where api::inspect::What: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::inspect::What: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2605,7 +2605,7 @@ const _: () = {
     fn _4(a: &api::inspect::Word) { let _: bool = <api::inspect::Word>::is_routine(a); }
     fn _5(a: &api::inspect::Word) { let _: bool = <api::inspect::Word>::welcomes_client(a); }
     fn _6(a: &api::inspect::Word) { let _: api::inspect::Claim = <api::inspect::Word>::claim(a); }
-    fn _traits() where api::inspect::Word: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::inspect::Word: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = { use api::inspect::decode as _; };
@@ -2613,7 +2613,7 @@ const _: () = { use api::inspect::decode as _; };
 const _: () = {
     use api::inspect::decode::Decoded as _;
     fn _1(a: &api::inspect::decode::Decoded) { let _: bytes::Bytes = <api::inspect::decode::Decoded>::encode(a); }
-    fn _traits() where api::inspect::decode::Decoded: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::decode::Decoded: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2628,7 +2628,7 @@ const _: () = {
     } }
     fn _2() { let _: [api::inspect::decode::Format; 6] = <api::inspect::decode::Format>::ALL; }
     fn _3(a: api::inspect::decode::Format, b: &bytes::Bytes) { let _: Option<api::inspect::decode::Decoded> = <api::inspect::decode::Format>::decode(a, b); }
-    fn _traits() where api::inspect::decode::Format: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::decode::Format: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2637,14 +2637,14 @@ const _: () = {
     fn _2(a: &mut api::inspect::decode::Frames, b: bytes::Bytes) { let _: () = <api::inspect::decode::Frames>::push(a, b); }
     fn _3(a: &mut api::inspect::decode::Frames) { let _: Result<Option<bytes::Bytes>, usize> = <api::inspect::decode::Frames>::next_frame(a); }
     fn _4(a: &api::inspect::decode::Frames) { let _: usize = <api::inspect::decode::Frames>::unread(a); }
-    fn _traits() where api::inspect::decode::Frames: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::decode::Frames: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
     use api::inspect::decode::StateReader as _;
     fn _1(a: api::inspect::decode::StateReader, b: &[u8]) { let _: Option<api::inspect::decode::StateReader> = <api::inspect::decode::StateReader>::push(a, b); }
     fn _2(a: api::inspect::decode::StateReader) { let _: Option<api::inspect::decode::Decoded> = <api::inspect::decode::StateReader>::finish(a); }
-    fn _traits() where api::inspect::decode::StateReader: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::decode::StateReader: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = { use api::inspect::forge as _; };
@@ -2654,7 +2654,7 @@ const _: () = {
     fn _shape(a: &api::inspect::forge::Mask) { match a {
         api::inspect::forge::Mask { node, cluster_name, cluster, incarnation, on_disk, initial_members, is_damaged, configuration, leader_priority } => { let _: &api::NodeId = node; let _: &String = cluster_name; let _: &Option<api::ClusterId> = cluster; let _: &api::Incarnation = incarnation; let _: &bool = on_disk; let _: &Option<u64> = initial_members; let _: &bool = is_damaged; let _: &api::EntryId = configuration; let _: &u8 = leader_priority; }
     } }
-    fn _traits() where api::inspect::forge::Mask: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::forge::Mask: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2802,7 +2802,7 @@ const _: () = {
         api::inspect::operation::Effect::Revoke { 0: _0 } => { let _: &api::LeaseId = _0; }
         api::inspect::operation::Effect::Add { by, within } => { let _: &i64 = by; let _: &(i64, i64) = within; }
     } }
-    fn _traits() where api::inspect::operation::Effect: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::operation::Effect: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2820,7 +2820,7 @@ const _: () = {
         api::inspect::operation::Needs::Existence {} => {}
         api::inspect::operation::Needs::Like { 0: _0 } => { let _: &api::Expect = _0; }
     } }
-    fn _traits() where api::inspect::operation::Needs: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::operation::Needs: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2828,7 +2828,7 @@ const _: () = {
     fn _shape(a: &api::inspect::operation::Operation) { match a {
         api::inspect::operation::Operation { key, effect, needs } => { let _: &bytes::Bytes = key; let _: &api::inspect::operation::Effect = effect; let _: &api::inspect::operation::Needs = needs; }
     } }
-    fn _traits() where api::inspect::operation::Operation: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::operation::Operation: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2851,7 +2851,7 @@ const _: () = {
         api::inspect::state::Decided::Stale {} => {}
         api::inspect::state::Decided::NoSession {} => {}
     } }
-    fn _traits() where api::inspect::state::Decided: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::state::Decided: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -2867,7 +2867,7 @@ const _: () = {
     fn _9(a: &api::inspect::state::State) { let _: u128 = <api::inspect::state::State>::hash(a); }
     fn _10(a: &api::inspect::state::State, b: usize) { let _: Option<bytes::Bytes> = <api::inspect::state::State>::snapshot(a, b); }
     fn _11<'p>(a: &api::inspect::state::State, b: impl IntoIterator<Item = &'p [u8]>) { let _: Option<api::inspect::state::State> = <api::inspect::state::State>::restored(a, b); }
-    fn _traits() where api::inspect::state::State: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::inspect::state::State: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = { use api::record as _; };
@@ -2880,12 +2880,12 @@ const _: () = {
         api::record::Alarm::SlowWrite {} => {}
         _ => {}
     } }
-    fn _traits() where api::record::Alarm: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::record::Alarm: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
     use api::record::BadRecording as _;
-    fn _traits() where api::record::BadRecording: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::record::BadRecording: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2893,7 +2893,7 @@ const _: () = {
     fn _shape(a: &api::record::Broken) { match a {
         api::record::Broken { rule, what, .. } => { let _: &&'static str = rule; let _: &String = what; }
     } }
-    fn _traits() where api::record::Broken: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::record::Broken: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2901,7 +2901,7 @@ const _: () = {
     fn _shape(a: &api::record::DiskNote) { match a {
         api::record::DiskNote { work, size, took, verdict, .. } => { let _: &api::record::DiskWork = work; let _: &u64 = size; let _: &u64 = took; let _: &api::record::Verdict = verdict; }
     } }
-    fn _traits() where api::record::DiskNote: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::record::DiskNote: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2916,7 +2916,7 @@ const _: () = {
         api::record::DiskWork::SetAside {} => {}
         _ => {}
     } }
-    fn _traits() where api::record::DiskWork: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::record::DiskWork: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2938,7 +2938,7 @@ const _: () = {
     fn _5(a: &mut api::record::FlightRecorder, b: Option<String>) { let _: () = <api::record::FlightRecorder>::ended(a, b); }
     fn _6(a: &mut api::record::FlightRecorder) { let _: Option<api::record::Alarm> = <api::record::FlightRecorder>::take_alarm(a); }
     fn _7(a: &api::record::FlightRecorder, b: &str, c: api::Instant, d: std::time::Duration) { let _: api::record::FlightRecording = <api::record::FlightRecorder>::recording(a, b, c, d); }
-    fn _traits() where api::record::FlightRecorder: Clone + Send + Sync + api::record::Recorder + std::fmt::Debug {}
+    fn _traits() where api::record::FlightRecorder: Clone + Send + Sync + Unpin + api::record::Recorder + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2952,7 +2952,7 @@ const _: () = {
     fn _7(a: &mut api::record::FlightRecording, b: api::record::FlightRecording) { let _: Result<(), api::record::FlightRecording> = <api::record::FlightRecording>::merge(a, b); }
     fn _8(a: &api::record::FlightRecording) { let _: Vec<(u64, api::record::Note)> = <api::record::FlightRecording>::notes(a); }
     fn _9(a: &api::record::FlightRecording) { let _: Vec<(u64, u64)> = <api::record::FlightRecording>::detailed(a); }
-    fn _traits() where api::record::FlightRecording: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::record::FlightRecording: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2961,7 +2961,7 @@ const _: () = {
     fn _2(a: &api::record::FullRecorder) { let _: usize = <api::record::FullRecorder>::size(a); }
     fn _3(a: &mut api::record::FullRecorder) { let _: Vec<u8> = <api::record::FullRecorder>::take(a); }
     fn _4(a: api::record::FullRecorder) { let _: Vec<u8> = <api::record::FullRecorder>::finish(a); }
-    fn _traits() where api::record::FullRecorder: Clone + Send + Sync + api::record::Recorder + std::fmt::Debug {}
+    fn _traits() where api::record::FullRecorder: Clone + Send + Sync + Unpin + api::record::Recorder + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2971,7 +2971,7 @@ const _: () = {
     } }
     fn _2(a: &api::record::Message) { let _: &'static str = <api::record::Message>::kind(a); }
     fn _3(a: &api::record::Message) { let _: bool = <api::record::Message>::is_routine(a); }
-    fn _traits() where api::record::Message: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::record::Message: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2991,7 +2991,7 @@ const _: () = {
         api::record::Note::Ended { 0: _0 } => { let _: &Option<String> = _0; }
         _ => {}
     } }
-    fn _traits() where api::record::Note: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::record::Note: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -3033,7 +3033,7 @@ const _: () = {
         api::record::RequestKind::ClientWrite {} => {}
         _ => {}
     } }
-    fn _traits() where api::record::RequestKind: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::record::RequestKind: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -3042,7 +3042,7 @@ const _: () = {
         api::record::Requests { kind, count, verdict, key, size, queued, disk, majority, .. } => { let _: &api::record::RequestKind = kind; let _: &u32 = count; let _: &api::record::Verdict = verdict; let _: &[u8; 4] = key; let _: &u32 = size; let _: &u64 = queued; let _: &u64 = disk; let _: &u64 = majority; }
     } }
     fn _2(a: &api::record::Requests) { let _: u64 = <api::record::Requests>::took(a); }
-    fn _traits() where api::record::Requests: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::record::Requests: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -3050,7 +3050,7 @@ const _: () = {
     fn _shape(a: &api::record::Run) { match a {
         api::record::Run { node, id, program, started, election_timeout, heartbeat, .. } => { let _: &api::NodeId = node; let _: &u64 = id; let _: &String = program; let _: &u64 = started; let _: &u64 = election_timeout; let _: &u64 = heartbeat; }
     } }
-    fn _traits() where api::record::Run: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::record::Run: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -3058,7 +3058,7 @@ const _: () = {
     fn _shape(a: &api::record::StatusNote) { match a {
         api::record::StatusNote { status, period, busy, .. } => { let _: &api::Status = status; let _: &u64 = period; let _: &u64 = busy; }
     } }
-    fn _traits() where api::record::StatusNote: Clone + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::record::StatusNote: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -3070,7 +3070,7 @@ const _: () = {
         api::record::Step::Over { is_complete } => { let _: &bool = is_complete; }
         _ => {}
     } }
-    fn _traits() where api::record::Step: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::record::Step: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -3082,7 +3082,7 @@ const _: () = {
         api::record::Verdict::Waiting {} => {}
         _ => {}
     } }
-    fn _traits() where api::record::Verdict: Clone + Copy + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::record::Verdict: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -3106,7 +3106,7 @@ const _: () = {
         api::storage::Description { lines, fault } => { let _: &Vec<(api::FileName, String)> = lines; let _: &Option<api::StorageFault> = fault; }
     } }
     fn _2(a: &api::storage::Description) { let _: Option<&api::Damage> = <api::storage::Description>::damage(a); }
-    fn _traits() where api::storage::Description: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::storage::Description: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::storage::NoRecovery as _;
@@ -3116,7 +3116,7 @@ const _: () = {
         api::storage::NoRecovery::Storage { 0: _0 } => { let _: &api::StorageFault = _0; }
         _ => {}
     } }
-    fn _traits() where api::storage::NoRecovery: Clone + Eq + From<api::StorageFault> + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::storage::NoRecovery: Clone + Eq + From<api::StorageFault> + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::storage::Recoverer as _;
@@ -3126,7 +3126,7 @@ const _: () = {
     fn _4(a: &api::storage::Recoverer) { let _: Option<&api::Recovery> = <api::storage::Recoverer>::found(a); }
     fn _5(a: &api::storage::Recoverer) { let _: Option<(usize, u64)> = <api::storage::Recoverer>::set_aside(a); }
     fn _6(a: &mut api::storage::Recoverer) { let _: () = <api::storage::Recoverer>::accept_data_loss(a); }
-    fn _traits() where api::storage::Recoverer: Clone + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::storage::Recoverer: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::storage::describe as _;
@@ -3141,7 +3141,7 @@ const _: () = {
         api::testkit::Directory { files, aside } => { let _: &std::collections::BTreeMap<api::FileName, Vec<u8>> = files; let _: &Vec<(api::FileName, Vec<u8>)> = aside; }
     } }
     fn _2(a: &mut api::testkit::Directory, b: &api::DiskOp) { let _: Result<api::DiskDone, api::DiskError> = <api::testkit::Directory>::perform(a, b); }
-    fn _traits() where api::testkit::Directory: Clone + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::testkit::Directory: Clone + Default + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -3150,7 +3150,7 @@ const _: () = {
         api::testkit::Node { id, engine, inbox } => { let _: &api::NodeId = id; let _: &Option<api::Engine> = engine; let _: &Vec<api::Input> = inbox; }
     } }
     fn _2(a: api::NodeId) { let _: api::testkit::Node = <api::testkit::Node>::new(a); }
-    fn _traits() where api::testkit::Node: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::testkit::Node: Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -3169,7 +3169,7 @@ const _: () = {
     fn _10(a: &mut api::testkit::World, b: api::ConnId, c: &str) { let _: [std::collections::VecDeque<bytes::Bytes>; 2] = <api::testkit::World>::cut(a, b, c); }
     fn _11(a: &mut api::testkit::World, b: api::ConnId, c: &api::CloseReason) { let _: [std::collections::VecDeque<bytes::Bytes>; 2] = <api::testkit::World>::cut_as(a, b, c); }
     fn _12(a: &mut api::testkit::World, b: usize, c: api::Request, d: std::time::Duration) { let _: api::Ticket = <api::testkit::World>::ask(a, b, c, d); }
-    fn _traits() where api::testkit::World: Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::testkit::World: Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "inspect")]
 const _: () = {
@@ -3224,7 +3224,7 @@ const _: () = {
     fn _4(a: &api::tls::Policy) { let _: std::sync::Arc<rustls::ClientConfig> = <api::tls::Policy>::client_config(a); }
     fn _5(a: &api::tls::Policy, b: Option<&[rustls::pki_types::CertificateDer<'_>]>, c: bool) { let _: Result<(), rustls::Error> = <api::tls::Policy>::check_peer(a, b, c); }
     fn _6<'c>(a: &api::tls::Policy, b: impl IntoIterator<Item = Option<&'c [rustls::pki_types::CertificateDer<'c>]>>) { let _: api::Certificates = <api::tls::Policy>::status(a, b); }
-    fn _traits() where api::tls::Policy: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::tls::Policy: Clone + Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "tls")]
 const _: () = {

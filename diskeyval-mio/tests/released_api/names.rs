@@ -14,7 +14,7 @@ const _: () = { use api::BatchResult as _; };
 const _: () = { use api::Bytes as _; };
 const _: () = {
     use api::Campaign as _;
-    fn _traits() where api::Campaign: Iterator + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Campaign: Iterator + Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::Cause as _; };
 const _: () = { use api::CertificateStatus as _; };
@@ -34,7 +34,7 @@ const _: () = {
     fn _5(a: &api::Cluster) { let _: Result<api::Client, diskeyval_core::host::ClusterError> = <api::Cluster>::client(a); }
     fn _6(a: &api::Cluster, b: std::time::Duration) { let _: Result<&api::Node, diskeyval_core::Error> = <api::Cluster>::leader(a, b); }
     fn _7(a: &api::Cluster) { let _: () = <api::Cluster>::end(a); }
-    fn _traits() where api::Cluster: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Cluster: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "dev-certs")]
 const _: () = { use api::ClusterError as _; };
@@ -56,7 +56,7 @@ const _: () = {
     fn _4(a: api::Driver) { let _: () = <api::Driver>::run(a); }
 };
 #[cfg(unix)]
-const _: () = { fn _traits() where api::Driver: Send + Sync + mio::event::Source + std::fmt::Debug {} };
+const _: () = { fn _traits() where api::Driver: Send + Sync + Unpin + mio::event::Source + std::fmt::Debug {} };
 const _: () = { use api::Error as _; };
 const _: () = { use api::Event as _; };
 const _: () = {
@@ -64,7 +64,7 @@ const _: () = {
     fn _1(a: &mut api::Events, b: std::time::Duration) { let _: Option<diskeyval_core::host::Notice> = <api::Events>::next_timeout(a, b); }
     fn _2(a: &mut api::Events) { let _: Option<diskeyval_core::host::Notice> = <api::Events>::try_next(a); }
     fn _3(a: &api::Events) { let _: bool = <api::Events>::is_over(a); }
-    fn _traits() where api::Events: Iterator + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Events: Iterator + Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::Expect as _; };
 const _: () = { use api::Expiry as _; };
@@ -80,7 +80,7 @@ const _: () = {
     fn _1(a: &api::HolderWatcher) { let _: Option<diskeyval_core::host::Holder> = <api::HolderWatcher>::current(a); }
     fn _2(a: &mut api::HolderWatcher) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <api::HolderWatcher>::changed(a); }
     fn _3(a: &mut api::HolderWatcher, b: std::time::Duration) { let _: Option<Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error>> = <api::HolderWatcher>::changed_timeout(a, b); }
-    fn _traits() where api::HolderWatcher: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::HolderWatcher: Clone + Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::IntoBytes as _; };
 const _: () = { use api::KeyRange as _; };
@@ -93,7 +93,7 @@ const _: () = {
     fn _5(a: &api::Lease) { let _: () = <api::Lease>::lost(a); }
     fn _6(a: api::Lease) { let _: Result<(), diskeyval_core::Error> = <api::Lease>::revoke(a); }
     fn _7(a: &api::Lease) { let _: diskeyval_core::Expiry = a.into(); }
-    fn _traits() where api::Lease: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Lease: Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::LeaseId as _; };
 const _: () = { use api::Limits as _; };
@@ -105,7 +105,7 @@ const _: () = {
     fn _4(a: &api::Lock, b: std::time::Duration) { let _: bool = <api::Lock>::wait_lost(a, b); }
     fn _5(a: &api::Lock) { let _: () = <api::Lock>::lost(a); }
     fn _6(a: api::Lock) { let _: Result<(), diskeyval_core::Error> = <api::Lock>::unlock(a); }
-    fn _traits() where api::Lock: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Lock: Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::Member as _; };
 const _: () = { use api::MemberChange as _; };
@@ -246,7 +246,7 @@ const _: () = {
 const _: () = { use api::StoreConfig as _; };
 const _: () = {
     use api::SubscriptionId as _;
-    fn _traits() where api::SubscriptionId: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::SubscriptionId: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = { use api::Swap as _; };
 const _: () = { use api::Term as _; };
@@ -305,15 +305,15 @@ const _: () = {
     fn _shape(a: &api::kind::Any) { match a {
         _ => {}
     } }
-    fn _traits() where api::kind::Any: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Any: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::kind::Client as _;
-    fn _traits() where api::kind::Client: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Client: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::kind::Node as _;
-    fn _traits() where api::kind::Node: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Node: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = { use api::openmetrics as _; };
 const _: () = { use api::raise_file_limit as _; };

@@ -8,7 +8,7 @@ const _: () = {
     fn _3(a: &api::History) { let _: &[api::history::Numbered<api::history::Operation>] = <api::History>::operations(a); }
     fn _4(a: &api::History) { let _: &[api::history::Numbered<api::history::Event>] = <api::History>::events(a); }
     fn _5(a: &api::History) { let _ = <api::History>::records(a); }
-    fn _traits() where api::History: Clone + Default + Eq + FromIterator<api::history::Record> + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::History: Clone + Default + Eq + FromIterator<api::history::Record> + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::Report as _;
@@ -17,7 +17,7 @@ const _: () = {
     } }
     fn _2(a: &api::Report) { let _: bool = <api::Report>::is_clean(a); }
     fn _3(a: &api::Report) { let _ = <api::Report>::violations(a); }
-    fn _traits() where api::Report: Clone + Default + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::Report: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "proptest")]
 const _: () = { fn _0(a: &api::Sim) { let _: api::strategies::Plans = <api::Sim>::plans(a); } };
@@ -34,7 +34,7 @@ const _: () = {
     fn _8<P: api::program::Program>(a: &api::Sim, b: std::ops::Range<u64>, c: impl FnMut() -> P) { let _: Result<api::builder::Hunted, api::builder::Impossible> = <api::Sim>::hunt::<P>(a, b, c); }
     fn _9<P: api::program::Program>(a: &api::Sim, b: &api::plan::Plan, c: impl FnMut() -> P) { let _: Option<api::shrink::Shrunk> = <api::Sim>::shrink::<P>(a, b, c); }
     fn _10<P: api::program::Program>(a: &api::Sim, b: std::ops::Range<u64>, c: impl FnMut() -> P) { let _: () = <api::Sim>::assert_clean::<P>(a, b, c); }
-    fn _traits() where api::Sim: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Sim: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "conformance")]
 const _: () = { use api::api_methods as _; };
@@ -54,7 +54,7 @@ const _: () = {
     fn _9(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::shrink_tries(a, b); }
     fn _10(a: api::builder::Builder) { let _: Result<api::Sim, api::builder::Impossible> = <api::builder::Builder>::build(a); }
     fn _11(a: api::builder::Builder, b: &mut dyn api::program::Program) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::builder::Builder>::run(a, b); }
-    fn _traits() where api::builder::Builder: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::builder::Builder: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -62,7 +62,7 @@ const _: () = {
     fn _shape(a: &api::builder::Hunted) { match a {
         api::builder::Hunted { seeds, simulated, coverage, failure } => { let _: &u64 = seeds; let _: &std::time::Duration = simulated; let _: &api::coverage::Coverage = coverage; let _: &Option<api::builder::Outcome> = failure; }
     } }
-    fn _traits() where api::builder::Hunted: Clone + Default + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::builder::Hunted: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -74,7 +74,7 @@ const _: () = {
         api::builder::Impossible::Plan { 0: _0 } => { let _: &String = _0; }
         _ => {}
     } }
-    fn _traits() where api::builder::Impossible: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::builder::Impossible: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -85,7 +85,7 @@ const _: () = {
     fn _2(a: &api::builder::Outcome) { let _: bool = <api::builder::Outcome>::passed(a); }
     fn _3(a: &api::builder::Outcome) { let _: String = <api::builder::Outcome>::trace(a); }
     fn _4(a: &api::builder::Outcome, b: &str) { let _: Option<String> = <api::builder::Outcome>::html(a, b); }
-    fn _traits() where api::builder::Outcome: Clone + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::builder::Outcome: Clone + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = { use api::builder::Sim as _; };
@@ -268,7 +268,7 @@ const _: () = { use api::conformance::api::Change as _; };
 const _: () = {
     use api::conformance::api::Client as _;
     fn _1(a: impl api::conformance::api::ClientCalls + 'static) { let _: api::conformance::api::Client = <api::conformance::api::Client>::new(a); }
-    fn _traits() where api::conformance::api::Client: Send + Sync {}
+    fn _traits() where api::conformance::api::Client: Send + Sync + Unpin {}
 };
 #[cfg(feature = "conformance")]
 const _: () = {
@@ -326,7 +326,7 @@ const _: () = {
 const _: () = {
     use api::conformance::api::Cluster as _;
     fn _1(a: impl api::conformance::api::Group + 'static) { let _: api::conformance::api::Cluster = <api::conformance::api::Cluster>::new(a); }
-    fn _traits() where api::conformance::api::Cluster: Send + Sync {}
+    fn _traits() where api::conformance::api::Cluster: Send + Sync + Unpin {}
 };
 #[cfg(feature = "conformance")]
 const _: () = { use api::conformance::api::Drive as _; };
@@ -334,7 +334,7 @@ const _: () = { use api::conformance::api::Drive as _; };
 const _: () = {
     use api::conformance::api::Events as _;
     fn _1(a: impl api::conformance::api::Told + 'static) { let _: api::conformance::api::Events = <api::conformance::api::Events>::new(a); }
-    fn _traits() where api::conformance::api::Events: Iterator + Send {}
+    fn _traits() where api::conformance::api::Events: Iterator + Send + Unpin {}
 };
 #[cfg(feature = "conformance")]
 const _: () = {
@@ -351,7 +351,7 @@ const _: () = {
 const _: () = {
     use api::conformance::api::HolderWatcher as _;
     fn _1(a: impl api::conformance::api::HolderWatcherCalls + 'static) { let _: api::conformance::api::HolderWatcher = <api::conformance::api::HolderWatcher>::new(a); }
-    fn _traits() where api::conformance::api::HolderWatcher: Send {}
+    fn _traits() where api::conformance::api::HolderWatcher: Send + Unpin {}
 };
 #[cfg(feature = "conformance")]
 const _: () = {
@@ -365,7 +365,7 @@ const _: () = {
 const _: () = {
     use api::conformance::api::Lease as _;
     fn _1(a: impl api::conformance::api::Leased + 'static) { let _: api::conformance::api::Lease = <api::conformance::api::Lease>::new(a); }
-    fn _traits() where api::conformance::api::Lease: Send {}
+    fn _traits() where api::conformance::api::Lease: Send + Unpin {}
 };
 #[cfg(feature = "conformance")]
 const _: () = {
@@ -383,7 +383,7 @@ const _: () = {
 const _: () = {
     use api::conformance::api::Lock as _;
     fn _1(a: impl api::conformance::api::Locked + 'static) { let _: api::conformance::api::Lock = <api::conformance::api::Lock>::new(a); }
-    fn _traits() where api::conformance::api::Lock: Send {}
+    fn _traits() where api::conformance::api::Lock: Send + Unpin {}
 };
 #[cfg(feature = "conformance")]
 const _: () = {
@@ -426,7 +426,7 @@ const _: () = {
 const _: () = {
     use api::conformance::api::Node as _;
     fn _1(a: impl api::conformance::api::Calls + 'static) { let _: api::conformance::api::Node = <api::conformance::api::Node>::new(a); }
-    fn _traits() where api::conformance::api::Node: Clone + Send + Sync {}
+    fn _traits() where api::conformance::api::Node: Clone + Send + Sync + Unpin {}
 };
 #[cfg(feature = "conformance")]
 const _: () = {
@@ -434,7 +434,7 @@ const _: () = {
     fn _shape(a: &api::conformance::api::Parcel) { match a {
         api::conformance::api::Parcel { number, word, is_broken } => { let _: &u32 = number; let _: &String = word; let _: &bool = is_broken; }
     } }
-    fn _traits() where api::conformance::api::Parcel: Clone + Default + Eq + PartialEq + Send + Sync + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug {}
+    fn _traits() where api::conformance::api::Parcel: Clone + Default + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "conformance")]
 const _: () = { use api::conformance::api::ParcelChange as _; };
@@ -476,6 +476,7 @@ const _: () = {
 const _: () = {
     use api::conformance::api::Recoverable as _;
     fn _1(a: impl api::conformance::api::Lost + 'static) { let _: api::conformance::api::Recoverable = <api::conformance::api::Recoverable>::new(a); }
+    fn _traits() where api::conformance::api::Recoverable: Unpin {}
 };
 #[cfg(feature = "conformance")]
 const _: () = {
@@ -528,7 +529,7 @@ const _: () = {
         api::conformance::certificates::Log::Tracing {} => {}
         api::conformance::certificates::Log::Nowhere {} => {}
     } }
-    fn _traits() where api::conformance::certificates::Log: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::conformance::certificates::Log: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "conformance")]
 const _: () = {
@@ -555,7 +556,7 @@ const _: () = {
 const _: () = {
     use api::conformance::disk::Scripted as _;
     fn _1() { let _: (api::conformance::disk::Scripted, std::sync::mpsc::Receiver<diskeyval_core::DiskOp>, std::sync::mpsc::Sender<Result<diskeyval_core::DiskDone, diskeyval_core::DiskError>>) = <api::conformance::disk::Scripted>::new(); }
-    fn _traits() where api::conformance::disk::Scripted: Send + diskeyval_core::host::Perform {}
+    fn _traits() where api::conformance::disk::Scripted: Send + Unpin + diskeyval_core::host::Perform + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "conformance")]
 const _: () = { use api::conformance::disk::cases as _; };
@@ -713,7 +714,7 @@ const _: () = {
     fn _1(a: &mut api::coverage::Coverage, b: &api::coverage::Coverage) { let _: () = <api::coverage::Coverage>::add(a, b); }
     fn _2(a: &api::coverage::Coverage) { let _: Vec<(String, u64)> = <api::coverage::Coverage>::rows(a); }
     fn _3(a: &api::coverage::Coverage) { let _: Vec<String> = <api::coverage::Coverage>::unhit(a); }
-    fn _traits() where api::coverage::Coverage: Clone + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::coverage::Coverage: Clone + Default + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "conformance")]
 const _: () = { use api::disk_tests as _; };
@@ -730,7 +731,7 @@ const _: () = {
     fn _shape(a: &api::draw::Wishes) { match a {
         api::draw::Wishes { nodes, hostile, faults, whole } => { let _: &Option<usize> = nodes; let _: &Option<std::time::Duration> = hostile; let _: &Option<Vec<api::faults::Fault>> = faults; let _: &bool = whole; }
     } }
-    fn _traits() where api::draw::Wishes: Clone + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::draw::Wishes: Clone + Default + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -750,7 +751,7 @@ const _: () = {
     fn _shape(a: &api::explore::Bounds) { match a {
         api::explore::Bounds { moves, recovering, states, memory, jobs } => { let _: &u32 = moves; let _: &u32 = recovering; let _: &u64 = states; let _: &u64 = memory; let _: &usize = jobs; }
     } }
-    fn _traits() where api::explore::Bounds: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::explore::Bounds: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -758,7 +759,7 @@ const _: () = {
     fn _shape(a: &api::explore::Counts) { match a {
         api::explore::Counts { moves, runs, merged, states, .. } => { let _: &u32 = moves; let _: &u64 = runs; let _: &u64 = merged; let _: &u64 = states; }
     } }
-    fn _traits() where api::explore::Counts: Clone + Copy + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::explore::Counts: Clone + Copy + Default + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -770,7 +771,7 @@ const _: () = {
         api::explore::End::OutOfMemory {} => {}
         api::explore::End::Cancelled {} => {}
     } }
-    fn _traits() where api::explore::End: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::explore::End: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -778,7 +779,7 @@ const _: () = {
     fn _shape(a: &api::explore::Explored) { match a {
         api::explore::Explored { end, counts, .. } => { let _: &api::explore::End = end; let _: &api::explore::Counts = counts; }
     } }
-    fn _traits() where api::explore::Explored: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::explore::Explored: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -797,7 +798,7 @@ const _: () = {
         _ => {}
     } }
     fn _2() { let _: &'static [api::explore::Move] = <api::explore::Move>::ALL; }
-    fn _traits() where api::explore::Move: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::explore::Move: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -807,7 +808,7 @@ const _: () = {
     fn _3() { let _ = <api::explore::Scope>::names(); }
     fn _4(a: &str) { let _: Option<api::explore::Scope> = <api::explore::Scope>::named(a); }
     fn _5(a: api::explore::Scope, b: impl IntoIterator<Item = api::explore::Move>) { let _: api::explore::Scope = <api::explore::Scope>::with_moves(a, b); }
-    fn _traits() where api::explore::Scope: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::explore::Scope: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -862,7 +863,7 @@ const _: () = {
     fn _2() { let _: &'static [api::faults::Fault] = <api::faults::Fault>::ALL; }
     fn _3(a: api::faults::Fault) { let _: &'static str = <api::faults::Fault>::name(a); }
     fn _4(a: api::faults::Fault) { let _: &'static str = <api::faults::Fault>::what(a); }
-    fn _traits() where api::faults::Fault: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + std::fmt::Debug + std::fmt::Display + std::str::FromStr {}
+    fn _traits() where api::faults::Fault: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe + std::str::FromStr {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -870,7 +871,7 @@ const _: () = {
     fn _shape(a: &api::faults::NoSuchFault) { match a {
         api::faults::NoSuchFault { 0: _0 } => { let _: &String = _0; }
     } }
-    fn _traits() where api::faults::NoSuchFault: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::faults::NoSuchFault: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -886,14 +887,14 @@ const _: () = {
         api::history::Action::Delete { outcome } => { let _: &api::history::Outcome<bool> = outcome; }
         api::history::Action::CompareAndSet { expect, value, outcome } => { let _: &Option<String> = expect; let _: &Option<String> = value; let _: &api::history::Outcome<bool> = outcome; }
     } }
-    fn _traits() where api::history::Action: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::history::Action: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::history::Event as _;
     fn _shape(a: &api::history::Event) { match a {
         api::history::Event { node, key, value, revision, at } => { let _: &String = node; let _: &String = key; let _: &Option<String> = value; let _: &u64 = revision; let _: &u64 = at; }
     } }
-    fn _traits() where api::history::Event: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::history::Event: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = { use api::history::History as _; };
 const _: () = {
@@ -908,7 +909,7 @@ const _: () = {
         api::history::Operation { client, key, action, call, returned, revision } => { let _: &u64 = client; let _: &String = key; let _: &api::history::Action = action; let _: &u64 = call; let _: &Option<u64> = returned; let _: &Option<u64> = revision; }
     } }
     fn _2(a: &api::history::Operation) { let _: api::history::Outcome<()> = <api::history::Operation>::outcome(a); }
-    fn _traits() where api::history::Operation: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::history::Operation: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::history::Outcome as _;
@@ -924,7 +925,7 @@ const _: () = {
         api::history::Record::Operation { 0: _0 } => { let _: &api::history::Operation = _0; }
         api::history::Record::Event { 0: _0 } => { let _: &api::history::Event = _0; }
     } }
-    fn _traits() where api::history::Record: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::history::Record: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = { use api::hunt as _; };
@@ -934,7 +935,7 @@ const _: () = {
     fn _shape(a: &api::hunt::Bag) { match a {
         api::hunt::Bag { seeds, failed, coverage, simulated, asked, unknown, concurrent, digest } => { let _: &u64 = seeds; let _: &Vec<(u64, api::observe::Violation)> = failed; let _: &api::coverage::Coverage = coverage; let _: &std::time::Duration = simulated; let _: &u64 = asked; let _: &u64 = unknown; let _: &u64 = concurrent; let _: &u128 = digest; }
     } }
-    fn _traits() where api::hunt::Bag: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::hunt::Bag: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -942,7 +943,7 @@ const _: () = {
     fn _shape(a: &api::hunt::Quarry) { match a {
         api::hunt::Quarry { seeds, wishes, jobs, enough, searched, off } => { let _: &std::ops::Range<u64> = seeds; let _: &api::draw::Wishes = wishes; let _: &usize = jobs; let _: &usize = enough; let _: &u64 = searched; let _: &Vec<&'static str> = off; }
     } }
-    fn _traits() where api::hunt::Quarry: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::hunt::Quarry: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -962,7 +963,7 @@ const _: () = {
     fn _shape(a: &api::images::Failed) { match a {
         api::images::Failed { image, how, what, story } => { let _: &u64 = image; let _: &String = how; let _: &String = what; let _: &Vec<String> = story; }
     } }
-    fn _traits() where api::images::Failed: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::images::Failed: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -970,7 +971,7 @@ const _: () = {
     fn _shape(a: &api::images::Recording) { match a {
         api::images::Recording { came_about, .. } => { let _: &Vec<(&'static str, u64)> = came_about; }
     } }
-    fn _traits() where api::images::Recording: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::images::Recording: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -979,7 +980,7 @@ const _: () = {
         api::images::Tally { images, judged, cut_short, kinds, found, rotten, failed, digest } => { let _: &u64 = images; let _: &u64 = judged; let _: &u64 = cut_short; let _: &std::collections::BTreeMap<(&'static str, &'static str), u64> = kinds; let _: &[u64; 2] = found; let _: &u64 = rotten; let _: &Vec<api::images::Failed> = failed; let _: &u128 = digest; }
     } }
     fn _2(a: &mut api::images::Tally, b: api::images::Tally) { let _: () = <api::images::Tally>::add(a, b); }
-    fn _traits() where api::images::Tally: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::images::Tally: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -987,7 +988,7 @@ const _: () = {
     fn _shape(a: &api::images::Wanted) { match a {
         api::images::Wanted { every, part, only, enough } => { let _: &u64 = every; let _: &(u64, u64) = part; let _: &Option<u64> = only; let _: &usize = enough; }
     } }
-    fn _traits() where api::images::Wanted: Clone + Copy + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::images::Wanted: Clone + Copy + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1008,7 +1009,7 @@ const _: () = {
         api::images::rot::Bed { name, .. } => { let _: &&'static str = name; }
     } }
     fn _2(a: &api::images::rot::Bed) { let _: (usize, usize) = <api::images::rot::Bed>::bytes(a); }
-    fn _traits() where api::images::rot::Bed: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::images::rot::Bed: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1016,7 +1017,7 @@ const _: () = {
     fn _shape(a: &api::images::rot::Failed) { match a {
         api::images::rot::Failed { case, how, what } => { let _: &u64 = case; let _: &String = how; let _: &String = what; }
     } }
-    fn _traits() where api::images::rot::Failed: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::images::rot::Failed: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1025,7 +1026,7 @@ const _: () = {
         api::images::rot::Tally { cases, judged, clusters, kinds, failed, digest } => { let _: &u64 = cases; let _: &u64 = judged; let _: &u64 = clusters; let _: &std::collections::BTreeMap<(&'static str, &'static str), u64> = kinds; let _: &Vec<api::images::rot::Failed> = failed; let _: &u128 = digest; }
     } }
     fn _2(a: &mut api::images::rot::Tally, b: api::images::rot::Tally) { let _: () = <api::images::rot::Tally>::add(a, b); }
-    fn _traits() where api::images::rot::Tally: Clone + Default + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::images::rot::Tally: Clone + Default + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1033,7 +1034,7 @@ const _: () = {
     fn _shape(a: &api::images::rot::Wanted) { match a {
         api::images::rot::Wanted { all_bits, cluster, running, every, part, only, enough } => { let _: &bool = all_bits; let _: &u64 = cluster; let _: &u64 = running; let _: &u64 = every; let _: &(u64, u64) = part; let _: &Option<u64> = only; let _: &usize = enough; }
     } }
-    fn _traits() where api::images::rot::Wanted: Clone + Copy + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::images::rot::Wanted: Clone + Copy + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1053,7 +1054,7 @@ const _: () = {
     fn _shape(a: &api::invariants::Comparisons) { match a {
         api::invariants::Comparisons { hashes, elections, commits, promises, beliefs, conflicts, recoveries, writes, reads, events, resyncs, updates, gaps, views } => { let _: &u64 = hashes; let _: &u64 = elections; let _: &u64 = commits; let _: &u64 = promises; let _: &u64 = beliefs; let _: &u64 = conflicts; let _: &u64 = recoveries; let _: &u64 = writes; let _: &u64 = reads; let _: &u64 = events; let _: &u64 = resyncs; let _: &u64 = updates; let _: &u64 = gaps; let _: &u64 = views; }
     } }
-    fn _traits() where api::invariants::Comparisons: Clone + Copy + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::invariants::Comparisons: Clone + Copy + Default + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1064,7 +1065,7 @@ const _: () = {
     fn _4(a: api::invariants::Invariants, b: &[&str]) { let _: api::invariants::Invariants = <api::invariants::Invariants>::without(a, b); }
     fn _5(a: &api::invariants::Invariants) { let _: u64 = <api::invariants::Invariants>::committed(a); }
     fn _6(a: &api::invariants::Invariants) { let _: api::invariants::Comparisons = <api::invariants::Invariants>::comparisons(a); }
-    fn _traits() where api::invariants::Invariants: Clone + Send + Sync + api::observe::Checker + std::fmt::Debug + std::hash::Hash {}
+    fn _traits() where api::invariants::Invariants: Clone + Send + Sync + Unpin + api::observe::Checker + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1077,7 +1078,7 @@ const _: () = {
     fn _shape(a: &api::linear::Budget) { match a {
         api::linear::Budget { steps } => { let _: &u64 = steps; }
     } }
-    fn _traits() where api::linear::Budget: Clone + Copy + Default + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::linear::Budget: Clone + Copy + Default + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::linear::Verdict as _;
@@ -1086,14 +1087,14 @@ const _: () = {
         api::linear::Verdict::Violated { 0: _0 } => { let _: &api::linear::Window = _0; }
         api::linear::Verdict::Undecided {} => {}
     } }
-    fn _traits() where api::linear::Verdict: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::linear::Verdict: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::linear::Window as _;
     fn _shape(a: &api::linear::Window) { match a {
         api::linear::Window { operations, culprit, explained } => { let _: &Vec<usize> = operations; let _: &usize = culprit; let _: &usize = explained; }
     } }
-    fn _traits() where api::linear::Window: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::linear::Window: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::linear::check as _;
@@ -1111,7 +1112,7 @@ const _: () = {
         api::lines::ReadError::Io { line, source } => { let _: &u64 = line; let _: &std::io::Error = source; }
         _ => {}
     } }
-    fn _traits() where api::lines::ReadError: Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::lines::ReadError: Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display {}
 };
 const _: () = {
     use api::lines::parse_line as _;
@@ -1137,7 +1138,7 @@ const _: () = {
     fn _shape(a: &api::notes::Note) { match a {
         api::notes::Note { at, what } => { let _: &_ = at; let _: &api::notes::What = what; }
     } }
-    fn _traits() where api::notes::Note: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::notes::Note: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = {
@@ -1167,7 +1168,7 @@ const _: () = {
         api::notes::What::Phase { text } => { let _: &String = text; }
         api::notes::What::Violation { node, rule, text } => { let _: &Option<usize> = node; let _: &String = rule; let _: &String = text; }
     } }
-    fn _traits() where api::notes::What: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::notes::What: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = {
@@ -1211,7 +1212,7 @@ const _: () = {
         api::observe::Time { 0: _0 } => { let _: &u64 = _0; }
     } }
     fn _2(a: api::observe::Time, b: api::observe::Time) { let _: std::time::Duration = <api::observe::Time>::since(a, b); }
-    fn _traits() where api::observe::Time: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::ops::Add<std::time::Duration> {}
+    fn _traits() where api::observe::Time: Clone + Copy + Default + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::ops::Add<std::time::Duration> + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1227,7 +1228,7 @@ const _: () = {
         api::observe::Violation { rule, what } => { let _: &&'static str = rule; let _: &String = what; }
     } }
     fn _2(a: &'static str, b: impl Into<String>) { let _: api::observe::Violation = <api::observe::Violation>::new(a, b); }
-    fn _traits() where api::observe::Violation: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::observe::Violation: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1237,7 +1238,7 @@ const _: () = {
         api::observe::Wrong::Full {} => {}
         api::observe::Wrong::Damaged {} => {}
     } }
-    fn _traits() where api::observe::Wrong: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::observe::Wrong: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = { use api::picture as _; };
@@ -1247,7 +1248,7 @@ const _: () = {
     fn _shape(a: &api::picture::Title) { match a {
         api::picture::Title { command, seed, settings, verdict } => { let _: &String = command; let _: &u64 = seed; let _: &Vec<String> = settings; let _: &api::picture::Verdict = verdict; }
     } }
-    fn _traits() where api::picture::Title: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::picture::Title: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = {
@@ -1256,7 +1257,7 @@ const _: () = {
         api::picture::Verdict::Passed {} => {}
         api::picture::Verdict::Failed { 0: _0 } => { let _: &String = _0; }
     } }
-    fn _traits() where api::picture::Verdict: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::picture::Verdict: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = {
@@ -1271,7 +1272,7 @@ const _: () = {
     fn _shape(a: &api::plan::Ask) { match a {
         api::plan::Ask { client, node, key, request, budget } => { let _: &u64 = client; let _: &usize = node; let _: &u64 = key; let _: &api::plan::Request = request; let _: &std::time::Duration = budget; }
     } }
-    fn _traits() where api::plan::Ask: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::plan::Ask: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1279,7 +1280,7 @@ const _: () = {
     fn _shape(a: &api::plan::Deed) { match a {
         api::plan::Deed { at, what } => { let _: &std::time::Duration = at; let _: &api::plan::What = what; }
     } }
-    fn _traits() where api::plan::Deed: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::plan::Deed: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1287,7 +1288,7 @@ const _: () = {
     fn _shape(a: &api::plan::Disturbance) { match a {
         api::plan::Disturbance { fault, nodes, lasting, strength } => { let _: &api::faults::Fault = fault; let _: &api::plan::Targets = nodes; let _: &std::time::Duration = lasting; let _: &u64 = strength; }
     } }
-    fn _traits() where api::plan::Disturbance: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::plan::Disturbance: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1315,7 +1316,7 @@ const _: () = {
     const _: u64 = api::plan::PAGES;
 };
 #[cfg(feature = "proptest")]
-const _: () = { fn _traits() where api::plan::Plan: Clone + Eq + PartialEq + Send + Sync + proptest::arbitrary::Arbitrary + std::fmt::Debug + std::fmt::Display {} };
+const _: () = { fn _traits() where api::plan::Plan: Clone + Eq + PartialEq + Send + Sync + Unpin + proptest::arbitrary::Arbitrary + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {} };
 #[cfg(feature = "testing")]
 const _: () = {
     use api::plan::Plan as _;
@@ -1326,7 +1327,7 @@ const _: () = {
     fn _3(a: &api::plan::Plan) { let _: Result<(), String> = <api::plan::Plan>::check(a); }
     fn _4(a: &api::plan::Plan) { let _: bool = <api::plan::Plan>::forgets(a); }
     fn _5(a: &api::plan::Plan) { let _: bool = <api::plan::Plan>::parts(a); }
-    fn _traits() where api::plan::Plan: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::plan::Plan: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1351,7 +1352,7 @@ const _: () = {
         api::plan::Request::Lease {} => {}
         api::plan::Request::EndLease {} => {}
     } }
-    fn _traits() where api::plan::Request: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::plan::Request: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1359,7 +1360,7 @@ const _: () = {
     fn _shape(a: &api::plan::Reshape) { match a {
         api::plan::Reshape { spare, least, twin } => { let _: &usize = spare; let _: &usize = least; let _: &bool = twin; }
     } }
-    fn _traits() where api::plan::Reshape: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::plan::Reshape: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1373,7 +1374,7 @@ const _: () = {
         api::plan::Rest::Flapping {} => {}
     } }
     fn _2() { let _: &'static [api::plan::Rest] = <api::plan::Rest>::ALL; }
-    fn _traits() where api::plan::Rest: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::plan::Rest: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1386,7 +1387,7 @@ const _: () = {
     fn _4(a: &api::plan::Setting) { let _: bool = <api::plan::Setting>::is_exact(a); }
     fn _5(a: &api::plan::Setting) { let _: usize = <api::plan::Setting>::founders(a); }
     fn _6(a: &api::plan::Setting, b: usize) { let _: usize = <api::plan::Setting>::namesake(a, b); }
-    fn _traits() where api::plan::Setting: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::plan::Setting: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1401,7 +1402,7 @@ const _: () = {
         api::plan::Target::Leader {} => {}
         api::plan::Target::Candidate {} => {}
     } }
-    fn _traits() where api::plan::Target: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::plan::Target: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1409,7 +1410,7 @@ const _: () = {
     fn _shape(a: &api::plan::Targets) { match a {
         api::plan::Targets { one, other, group } => { let _: &api::plan::Target = one; let _: &api::plan::Target = other; let _: &u64 = group; }
     } }
-    fn _traits() where api::plan::Targets: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::plan::Targets: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1418,7 +1419,7 @@ const _: () = {
         api::plan::What::Ask { 0: _0 } => { let _: &api::plan::Ask = _0; }
         api::plan::What::Disturb { 0: _0 } => { let _: &api::plan::Disturbance = _0; }
     } }
-    fn _traits() where api::plan::What: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::plan::What: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = { use api::plan::text as _; };
@@ -1428,7 +1429,7 @@ const _: () = {
     fn _shape(a: &api::plan::text::Misread) { match a {
         api::plan::text::Misread { line, why } => { let _: &usize = line; let _: &String = why; }
     } }
-    fn _traits() where api::plan::text::Misread: Clone + Eq + PartialEq + Send + Sync + std::error::Error + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::plan::text::Misread: Clone + Eq + PartialEq + Send + Sync + Unpin + std::error::Error + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1462,7 +1463,7 @@ const _: () = {
     fn _3(a: &api::processes::Child) { let _: u32 = <api::processes::Child>::id(a); }
     fn _4(a: &api::processes::Child) { let _: () = <api::processes::Child>::kill(a); }
     fn _5(a: &api::processes::Child, b: std::time::Duration) { let _: Option<std::process::ExitStatus> = <api::processes::Child>::wait(a, b); }
-    fn _traits() where api::processes::Child: Send + Sync {}
+    fn _traits() where api::processes::Child: Send + Sync + Unpin + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "processes")]
 const _: () = {
@@ -1471,7 +1472,7 @@ const _: () = {
         api::processes::Layout { addresses, proxies, configs } => { let _: &Vec<std::net::SocketAddr> = addresses; let _: &api::processes::Proxies = proxies; let _: &Vec<diskeyval_core::Config> = configs; }
     } }
     fn _2(a: &[diskeyval_core::NodeId], b: Vec<diskeyval_core::Tls>, c: bool) { let _: std::io::Result<api::processes::Layout> = <api::processes::Layout>::new(a, b, c); }
-    fn _traits() where api::processes::Layout: Send + Sync {}
+    fn _traits() where api::processes::Layout: Send + Sync + Unpin + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "processes")]
 const _: () = {
@@ -1483,7 +1484,7 @@ const _: () = {
         api::processes::Passage::Held {} => {}
         api::processes::Passage::Severed {} => {}
     } }
-    fn _traits() where api::processes::Passage: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::processes::Passage: Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "processes")]
 const _: () = {
@@ -1495,7 +1496,7 @@ const _: () = {
     fn _5(a: &api::processes::Proxies, b: api::processes::Passage) { let _: () = <api::processes::Proxies>::set_all(a, b); }
     fn _6(a: &api::processes::Proxies) { let _: u64 = <api::processes::Proxies>::connections(a); }
     fn _7(a: &api::processes::Proxies) { let _: () = <api::processes::Proxies>::cut_all(a); }
-    fn _traits() where api::processes::Proxies: Send + Sync {}
+    fn _traits() where api::processes::Proxies: Send + Sync + Unpin + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "processes")]
 const _: () = {
@@ -1616,7 +1617,7 @@ const _: () = {
     fn _shape(a: &api::recordings::Recorded) { match a {
         api::recordings::Recorded { flight, full, .. } => { let _: &diskeyval_core::record::FlightRecording = flight; let _: &Vec<u8> = full; }
     } }
-    fn _traits() where api::recordings::Recorded: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::recordings::Recorded: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1658,7 +1659,7 @@ const _: () = {
     fn _shape(a: &api::report::Evidence) { match a {
         api::report::Evidence { line, record, is_culprit, .. } => { let _: &u64 = line; let _: &api::history::Record = record; let _: &bool = is_culprit; }
     } }
-    fn _traits() where api::report::Evidence: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::report::Evidence: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = { use api::report::Report as _; };
 const _: () = {
@@ -1679,14 +1680,14 @@ const _: () = {
         api::report::Rule::MissedEvent {} => {}
         _ => {}
     } }
-    fn _traits() where api::report::Rule: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + std::fmt::Debug + std::fmt::Display + std::hash::Hash {}
+    fn _traits() where api::report::Rule: Clone + Copy + Eq + Ord + PartialEq + PartialOrd + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::report::Violation as _;
     fn _shape(a: &api::report::Violation) { match a {
         api::report::Violation { rule, key, detail, evidence, .. } => { let _: &api::report::Rule = rule; let _: &String = key; let _: &String = detail; let _: &Vec<api::report::Evidence> = evidence; }
     } }
-    fn _traits() where api::report::Violation: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::report::Violation: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = { use api::report::check as _; };
 const _: () = {
@@ -1701,7 +1702,7 @@ const _: () = {
     fn _shape(a: &api::run::Ran) { match a {
         api::run::Ran { violation, coverage, digest, simulated, asked, unknown, most_in_flight, history } => { let _: &Option<api::observe::Violation> = violation; let _: &api::coverage::Coverage = coverage; let _: &u128 = digest; let _: &std::time::Duration = simulated; let _: &u64 = asked; let _: &u64 = unknown; let _: &usize = most_in_flight; let _: &Option<api::History> = history; }
     } }
-    fn _traits() where api::run::Ran: Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::run::Ran: Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = { use api::run::Tell as _; };
@@ -1735,7 +1736,7 @@ const _: () = {
     fn _shape(a: &api::shrink::Shrunk) { match a {
         api::shrink::Shrunk { plan, violation, tried } => { let _: &api::plan::Plan = plan; let _: &api::observe::Violation = violation; let _: &u64 = tried; }
     } }
-    fn _traits() where api::shrink::Shrunk: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::shrink::Shrunk: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1754,22 +1755,22 @@ const _: () = { use api::strategies as _; };
 #[cfg(feature = "proptest")]
 const _: () = {
     use api::strategies::Deeds as _;
-    fn _traits() where api::strategies::Deeds: Clone + Send + Sync + proptest::strategy::Strategy + std::fmt::Debug {}
+    fn _traits() where api::strategies::Deeds: Clone + Send + Sync + Unpin + proptest::strategy::Strategy + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "proptest")]
 const _: () = {
     use api::strategies::DeedsTree as _;
-    fn _traits() where api::strategies::DeedsTree: Clone + Send + Sync + proptest::strategy::ValueTree + std::fmt::Debug {}
+    fn _traits() where api::strategies::DeedsTree: Clone + Send + Sync + Unpin + proptest::strategy::ValueTree + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "proptest")]
 const _: () = {
     use api::strategies::PlanTree as _;
-    fn _traits() where api::strategies::PlanTree: Clone + Send + Sync + proptest::strategy::ValueTree + std::fmt::Debug {}
+    fn _traits() where api::strategies::PlanTree: Clone + Send + Sync + Unpin + proptest::strategy::ValueTree + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "proptest")]
 const _: () = {
     use api::strategies::Plans as _;
-    fn _traits() where api::strategies::Plans: Clone + Default + Send + Sync + proptest::strategy::Strategy + std::fmt::Debug {}
+    fn _traits() where api::strategies::Plans: Clone + Default + Send + Sync + Unpin + proptest::strategy::Strategy + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "proptest")]
 const _: () = {
@@ -1804,7 +1805,7 @@ const _: () = {
     fn _6(a: &api::testing::Cluster) { let _: std::time::Duration = <api::testing::Cluster>::now(a); }
     async fn _7(a: &api::testing::Cluster, b: std::time::Duration) { let _: () = <api::testing::Cluster>::sleep(a, b).await; }
     fn _8(a: &api::testing::Cluster) { let _: api::History = <api::testing::Cluster>::history(a); }
-    fn _traits() where api::testing::Cluster: Clone {}
+    fn _traits() where api::testing::Cluster: Clone + Unpin {}
 };
 #[cfg(feature = "testing")]
 const _: () = {
@@ -1815,7 +1816,7 @@ const _: () = {
 const _: () = {
     use api::testing::Test as _;
     fn _1<F: Future<Output = ()> + 'static>(a: impl FnOnce(api::testing::Cluster) -> F) { let _: api::testing::Test = <api::testing::Test>::new::<F>(a); }
-    fn _traits() where api::testing::Test: api::program::Program {}
+    fn _traits() where api::testing::Test: Unpin + api::program::Program {}
 };
 #[cfg(feature = "testing")]
 const _: () = { use api::testing::test as _; };
@@ -1840,7 +1841,7 @@ const _: () = {
     } }
     fn _2(a: &api::timeline::Cause) { let _: bool = <api::timeline::Cause>::is_down(a); }
     fn _3(a: &api::timeline::Cause) { let _: bool = <api::timeline::Cause>::is_of_network(a); }
-    fn _traits() where api::timeline::Cause: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::timeline::Cause: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = {
@@ -1848,7 +1849,7 @@ const _: () = {
     fn _shape(a: &api::timeline::Election) { match a {
         api::timeline::Election { at, term, leader, is_handed_over, after, .. } => { let _: &std::time::Duration = at; let _: &diskeyval_core::Term = term; let _: &diskeyval_core::NodeId = leader; let _: &bool = is_handed_over; let _: &Option<usize> = after; }
     } }
-    fn _traits() where api::timeline::Election: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::timeline::Election: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = {
@@ -1858,7 +1859,7 @@ const _: () = {
     } }
     fn _2(a: &api::timeline::Incident) { let _: std::time::Duration = <api::timeline::Incident>::lasted(a); }
     fn _3(a: &api::timeline::Incident) { let _: String = <api::timeline::Incident>::headline(a); }
-    fn _traits() where api::timeline::Incident: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::timeline::Incident: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = {
@@ -1866,7 +1867,7 @@ const _: () = {
     fn _shape(a: &api::timeline::Slow) { match a {
         api::timeline::Slow { at, node, requests, during, .. } => { let _: &std::time::Duration = at; let _: &diskeyval_core::NodeId = node; let _: &diskeyval_core::record::Requests = requests; let _: &Option<usize> = during; }
     } }
-    fn _traits() where api::timeline::Slow: Clone + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::timeline::Slow: Clone + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "timeline")]
 const _: () = {
@@ -1880,5 +1881,5 @@ const _: () = {
     fn _7(a: &api::timeline::Timeline) { let _: std::time::Duration = <api::timeline::Timeline>::start(a); }
     fn _8(a: &api::timeline::Timeline, b: std::time::Duration) { let _: String = <api::timeline::Timeline>::describe(a, b); }
     fn _9(a: &api::timeline::Timeline, b: std::time::Duration) { let _: diskeyval_core::Explanation = <api::timeline::Timeline>::explain(a, b); }
-    fn _traits() where api::timeline::Timeline: Send + Sync + std::fmt::Debug + std::fmt::Display {}
+    fn _traits() where api::timeline::Timeline: Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };

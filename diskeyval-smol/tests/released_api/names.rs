@@ -15,7 +15,7 @@ const _: () = { use api::Bytes as _; };
 const _: () = {
     use api::Campaign as _;
     async fn _1(a: &mut api::Campaign) { let _: Option<Result<api::Lock, diskeyval_core::Error>> = <api::Campaign>::next(a).await; }
-    fn _traits() where api::Campaign: Send + Sync + futures_lite::Stream + std::fmt::Debug {}
+    fn _traits() where api::Campaign: Send + Sync + Unpin + futures_lite::Stream + std::fmt::Debug {}
 };
 const _: () = { use api::Cause as _; };
 const _: () = { use api::CertificateStatus as _; };
@@ -35,7 +35,7 @@ const _: () = {
     async fn _5(a: &api::Cluster) { let _: Result<api::Client, diskeyval_core::host::ClusterError> = <api::Cluster>::client(a).await; }
     async fn _6(a: &api::Cluster, b: std::time::Duration) { let _: Result<&api::Node, diskeyval_core::Error> = <api::Cluster>::leader(a, b).await; }
     async fn _7(a: &api::Cluster) { let _: () = <api::Cluster>::end(a).await; }
-    fn _traits() where api::Cluster: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Cluster: Send + Sync + Unpin + std::fmt::Debug {}
 };
 #[cfg(feature = "dev-certs")]
 const _: () = { use api::ClusterError as _; };
@@ -51,7 +51,7 @@ const _: () = { use api::DiscoveryStatus as _; };
 const _: () = { use api::Doubt as _; };
 const _: () = {
     use api::Driver as _;
-    fn _traits() where api::Driver: Future + Send + std::fmt::Debug {}
+    fn _traits() where api::Driver: Future + Send + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::Error as _; };
 const _: () = { use api::Event as _; };
@@ -61,7 +61,7 @@ const _: () = {
     async fn _2(a: &mut api::Events, b: std::time::Duration) { let _: Option<diskeyval_core::host::Notice> = <api::Events>::next_timeout(a, b).await; }
     fn _3(a: &mut api::Events) { let _: Option<diskeyval_core::host::Notice> = <api::Events>::try_next(a); }
     fn _4(a: &api::Events) { let _: bool = <api::Events>::is_over(a); }
-    fn _traits() where api::Events: Send + Sync + futures_lite::Stream + std::fmt::Debug {}
+    fn _traits() where api::Events: Send + Sync + Unpin + futures_lite::Stream + std::fmt::Debug {}
 };
 const _: () = { use api::Expect as _; };
 const _: () = { use api::Expiry as _; };
@@ -76,7 +76,7 @@ const _: () = {
     use api::HolderWatcher as _;
     fn _1(a: &api::HolderWatcher) { let _: Option<diskeyval_core::host::Holder> = <api::HolderWatcher>::current(a); }
     async fn _2(a: &mut api::HolderWatcher) { let _: Result<Option<diskeyval_core::host::Holder>, diskeyval_core::Error> = <api::HolderWatcher>::changed(a).await; }
-    fn _traits() where api::HolderWatcher: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::HolderWatcher: Clone + Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::IntoBytes as _; };
 const _: () = { use api::KeyRange as _; };
@@ -89,7 +89,7 @@ const _: () = {
     async fn _5(a: &api::Lease) { let _: () = <api::Lease>::lost(a).await; }
     async fn _6(a: api::Lease) { let _: Result<(), diskeyval_core::Error> = <api::Lease>::revoke(a).await; }
     fn _7(a: &api::Lease) { let _: diskeyval_core::Expiry = a.into(); }
-    fn _traits() where api::Lease: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Lease: Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::LeaseId as _; };
 const _: () = { use api::Limits as _; };
@@ -101,7 +101,7 @@ const _: () = {
     async fn _4(a: &api::Lock, b: std::time::Duration) { let _: bool = <api::Lock>::wait_lost(a, b).await; }
     async fn _5(a: &api::Lock) { let _: () = <api::Lock>::lost(a).await; }
     async fn _6(a: api::Lock) { let _: Result<(), diskeyval_core::Error> = <api::Lock>::unlock(a).await; }
-    fn _traits() where api::Lock: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Lock: Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::Member as _; };
 const _: () = { use api::MemberChange as _; };
@@ -139,7 +139,7 @@ const _: () = {
     async fn _1(a: impl AsRef<std::path::Path>) { let _: Result<api::Recoverable, diskeyval_core::host::RecoverError> = <api::Recoverable>::open(a).await; }
     fn _2(a: &api::Recoverable) { let _: &diskeyval_core::Recovery = <api::Recoverable>::report(a); }
     async fn _3(a: api::Recoverable) { let _: Result<diskeyval_core::host::Recovered, diskeyval_core::host::RecoverError> = <api::Recoverable>::accept_data_loss(a).await; }
-    fn _traits() where api::Recoverable: Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::Recoverable: Send + Sync + Unpin + std::fmt::Debug {}
 };
 const _: () = { use api::Recovered as _; };
 const _: () = { use api::Recovery as _; };
@@ -299,15 +299,15 @@ const _: () = {
     fn _shape(a: &api::kind::Any) { match a {
         _ => {}
     } }
-    fn _traits() where api::kind::Any: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Any: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::kind::Client as _;
-    fn _traits() where api::kind::Client: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Client: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = {
     use api::kind::Node as _;
-    fn _traits() where api::kind::Node: Clone + Send + Sync + std::fmt::Debug {}
+    fn _traits() where api::kind::Node: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 const _: () = { use api::openmetrics as _; };
 const _: () = { use api::raise_file_limit as _; };
