@@ -588,10 +588,14 @@ impl Common {
             && !is(Mutant::StallUnnoticed)
     }
 
-    /// Returns whether the disk has no room for another segment, and whether half of the last segment is
-    /// used as well.
-    pub(super) fn is_disk_full(&self) -> (bool, bool) {
-        (self.disk.store.is_full(), self.disk.store.is_nearly_full())
+    /// Returns `true` if the disk of this node has no room for another segment.
+    pub(super) fn is_full(&self) -> bool {
+        self.disk.store.is_full()
+    }
+
+    /// Returns `true` if an entry of this size would take space that is reserved for the protocol.
+    pub(super) fn needs_reserve(&self, size: usize) -> bool {
+        self.disk.store.needs_reserve(size) && !is(Mutant::FullUnnoticed)
     }
 
     pub(super) fn storage(&self) -> StorageKind {

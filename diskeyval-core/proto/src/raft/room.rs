@@ -25,16 +25,11 @@ const DELAY_WITHOUT_ROOM: u32 = 2;
 const DELAY_AFTER_STUCK: u32 = 4;
 
 impl Common {
-    /// Returns `true` if the rest of the disk is reserved for entries of the protocol itself.
-    pub(super) fn disk_is_full(&self) -> bool {
-        self.is_disk_full().1 && !is(Mutant::FullUnnoticed)
-    }
-
     /// Returns `true` if a follower accepts client writes of this size. Its log may be longer than the
     /// leader's, because its last snapshot may be older, but at most twice as long.
     pub(super) fn has_room(&self, size: usize) -> bool {
         let is_full = self.log.bytes() + size > self.settings.log_bytes.saturating_mul(2);
-        !is_full && !self.disk_is_full()
+        !is_full && !self.needs_reserve(size)
     }
 
     /// Returns `true` if another linked voter can store writes, as far as it has reported.
@@ -54,11 +49,6 @@ impl Common {
         } else {
             0
         }
-    }
-
-    /// Returns `true` if no more writes fit on the disk of this node.
-    fn is_full(&self) -> bool {
-        self.is_disk_full().0
     }
 
     /// Returns `true` if enough voters have room to commit a write. Nodes that have reported nothing count

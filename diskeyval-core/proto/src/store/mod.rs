@@ -210,9 +210,9 @@ impl Store {
         self.wal.as_ref().is_some_and(|wal| wal.is_full())
     }
 
-    /// Returns whether the remaining space is reserved for the protocol.
-    pub(crate) fn is_nearly_full(&self) -> bool {
-        self.wal.as_ref().is_some_and(|wal| wal.is_nearly_full())
+    /// Returns whether an entry of this size would take space that is reserved for the protocol.
+    pub(crate) fn needs_reserve(&self, size: usize) -> bool {
+        self.wal.as_ref().is_some_and(|wal| wal.needs_reserve(size))
     }
 
     /// Requests a seal at the end of the log: the node is about to stop.

@@ -35,10 +35,18 @@ impl Wal {
         self.superblock.names.segments.len() > allowed.clamp(SOME_SEGMENTS, MANY_SEGMENTS)
     }
 
-    /// Returns whether the remaining space is reserved for the protocol.
-    pub(in crate::store) fn is_nearly_full(&self) -> bool {
-        let size = self.segments.back().map_or(0, |segment| segment.named.size);
-        self.is_full() && self.head >= size / 2
+    /// Returns whether an entry of this size would take space that is reserved for the protocol: on a full disk,
+    /// the second half of the last segment. Pending entries count, since a vote would wait behind them.
+    pub(in crate::store) fn needs_reserve(&self, size: usize) -> bool {
+        if !self.is_full() {
+            return false;
+        }
+        let half = self.segments.back().map_or(0, |segment| segment.named.size) / 2;
+        if is(Mutant::BurstTakesReserve) {
+            return self.head >= half;
+        }
+        let written = self.flight.as_ref().map_or(self.head, |flight| flight.end);
+        written.saturating_add((self.queue.entry_bytes + size) as u64) > half
     }
 
     /// Returns whether there is no space for client writes.
