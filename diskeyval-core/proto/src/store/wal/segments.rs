@@ -36,7 +36,7 @@ impl Wal {
     }
 
     /// Returns whether an entry of this size would take space that is reserved for the protocol: on a full disk,
-    /// the second half of the last segment. Pending entries count, since a vote would wait behind them.
+    /// the second half of the last segment. Pending entries count, since they are written before a later vote.
     pub(in crate::store) fn needs_reserve(&self, size: usize) -> bool {
         if !self.is_full() {
             return false;
