@@ -215,8 +215,8 @@ impl Invariants {
 
     fn check_facts(&mut self, turn: &Turn<'_>) {
         let Invariants { clusters, findings, caps, .. } = self;
+        clusters.of(turn.node).facts.begin_turn(turn.node);
         if !turn.records.is_empty() {
-            clusters.of(turn.node).facts.begin_turn(turn.node);
             let first = turn.recorded + 1 - turn.records.len() as u64;
             for (place, record) in turn.records.iter().enumerate() {
                 if let Record::Base { last } = record {

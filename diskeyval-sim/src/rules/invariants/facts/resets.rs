@@ -13,9 +13,10 @@ impl Facts {
         let Some(entry) = self.committed_entry(commit) else { return };
         let configuration = self.tree.entry(self.nodes[at].now.last).configuration;
         let holds = |storage: usize| self.tree.holds(self.storages[storage].durable.last, entry);
-        let is_held =
-            self.majority(configuration, |storage| self.storages[storage].node != to && holds(storage));
-        if !is_held {
+        let is_held_in =
+            |members| self.majority(members, |storage| self.storages[storage].node != to && holds(storage));
+        // The permission may have been given before the leader proposed another membership in the same turn.
+        if !is_held_in(configuration) && !is_held_in(self.configuration_before) {
             findings.broken("D3", || {
                 let (leader, node) = (name(at), name(to));
                 format!("{leader} permits {node} to reset, but without it no majority has everything up to {commit}")

@@ -127,6 +127,17 @@ fn d3_two_voters_permit_a_learner_to_reset() {
     script.next_breaks("D3", |script| script.say(0, 1, offer(1)));
 }
 
+/// The incoming voters get everything before they decide alone, since they have to commit the change.
+#[test]
+fn d3_a_permission_may_precede_a_change_in_the_same_turn() {
+    let all = named(ALL);
+    let mut script = Script::founded();
+    script.keep(0, &[entry(3, &changed(1, [&[all[0], all[2]], &all, &[]]))]);
+    script.say(0, 2, offer(1));
+    script.turn(0, &[]);
+    script.next_breaks("D3", |script| script.say(0, 2, offer(1)));
+}
+
 /// A leader must commit an entry of its own term first: the bug that Ongaro reported in 2015.
 #[test]
 fn s12_members_are_proposed_after_a_commit_of_the_own_term() {
