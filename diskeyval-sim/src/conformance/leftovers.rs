@@ -7,6 +7,10 @@ use crate::processes::reservations;
 /// Returns how many threads and file descriptors of this process may belong to a node, if the operating
 /// system provides that.
 pub(super) fn left(is_of_the_process: &dyn Fn(&str) -> bool) -> (usize, usize) {
+    // Under Wine, `/proc/self` is Wine's server, which has descriptors for each thread of each program.
+    if cfg!(windows) {
+        return (0, 0);
+    }
     let entries = |path| fs::read_dir(path).into_iter().flatten().flatten();
     let name = |task: fs::DirEntry| fs::read_to_string(task.path().join("comm")).ok();
     let threads = entries("/proc/self/task").filter_map(name);

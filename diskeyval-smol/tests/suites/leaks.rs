@@ -9,7 +9,8 @@ use crate::common::{AGES, members, path, until};
 
 /// How many descriptors this process has open; `None` where that cannot be seen.
 fn descriptors() -> Option<usize> {
-    std::fs::read_dir("/proc/self/fd").ok().map(Iterator::count)
+    // Under Wine, `/proc/self` is Wine's server.
+    std::fs::read_dir("/proc/self/fd").ok().filter(|_| cfg!(unix)).map(Iterator::count)
 }
 
 async fn live_and_end(executor: &Executor<'static>, in_order: bool) {
