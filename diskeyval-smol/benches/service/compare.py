@@ -162,7 +162,10 @@ class Cluster:
         if where.isdigit():
             callers = [list(range(nth, int(where), 3)) for nth in range(3)]
         else:
-            callers = [[0] if nth == (leader + (where == "follower")) % 3 else [] for nth in range(3)]
+            # Always the last follower, so that the ratio depends less on who was elected. Of two equally quick
+            # followers, a leader batches the appends of the last, unless that one has the caller.
+            calling = leader if where == "leader" else max({0, 1, 2} - {leader})
+            callers = [[0] if nth == calling else [] for nth in range(3)]
         ops, disk_us, earlier = MIXED if load == "mixed" else [load], probe(self.dir), self.threads()
         took = max(self.ask([{"run": {"ops": ops, "callers": own, "seconds": seconds}} for own in callers]))
         later, (_, after) = self.threads(), self.statuses()
