@@ -338,6 +338,7 @@ mutants! {
     VotesFlap, "votes-flap", "A6", "A vote moves to another zone although that does not improve the spread.";
     NoPlaceForZones, "no-place-for-zones", "A6", "The learners of some zones take all places.";
     FullVoterStays, "full-voter-stays", "A6", "A voter with a full disk keeps its vote.";
+    RejectedLogIsElected, "rejected-log-is-elected", "70", "Voters with room take turns as leader, with writes that the full majority rejects.";
     BurstTakesReserve, "burst-takes-reserve", "70", "A follower with a full disk accepts a burst of writes that leaves no room for its vote.";
     HungVoterStays, "hung-voter-stays", "A6", "A voter that answers and stores nothing keeps its vote.";
     PassesVotesAtOnce, "passes-votes-at-once", "A2", "Replicas that stop together pass their votes to each other.";

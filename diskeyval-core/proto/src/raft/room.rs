@@ -4,8 +4,8 @@
 //!    starts elections later than the others, and nobody transfers leadership to it by preference.
 //! 2. Followers without room reject writes that are already in the leader's log. Then no later entry can be
 //!    committed, not even the first entry of a term, so reads stop as well. If there is a majority without
-//!    the leader, the leader steps down and starts elections last. The others continue with a log that ends
-//!    before those writes.
+//!    the leader, the leader steps down and starts elections last, as do the voters with room that hold
+//!    those writes. The others continue with a log that ends before those writes.
 
 use alloc::vec::Vec;
 
@@ -21,7 +21,7 @@ const STUCK_TIMEOUTS: u32 = 10;
 /// The number of election timeouts by which a node without room delays its elections, if others have room.
 const DELAY_WITHOUT_ROOM: u32 = 2;
 
-/// The same for a node that was leader and could not replicate its log.
+/// The same for a node whose log a majority could not store.
 const DELAY_AFTER_STUCK: u32 = 4;
 
 impl Common {
@@ -40,9 +40,17 @@ impl Common {
         self.configuration().names().any(|id| could(&id))
     }
 
+    /// Returns `true` if this node may have stored writes for which no majority has room.
+    fn may_hold_rejected_writes(&self) -> bool {
+        !self.majority_has_room()
+            && !self.is_full()
+            && self.log.last().index > self.commit
+            && !is(Mutant::RejectedLogIsElected)
+    }
+
     /// Returns by how many election timeouts this node delays its elections.
     pub(super) fn election_delay(&self) -> u32 {
-        if self.election.steps_aside {
+        if self.election.steps_aside || self.may_hold_rejected_writes() {
             DELAY_AFTER_STUCK
         } else if self.is_full() && self.has_room_elsewhere() {
             DELAY_WITHOUT_ROOM
