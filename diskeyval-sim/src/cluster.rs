@@ -22,6 +22,7 @@ mod programs;
 mod queries;
 mod recoveries;
 mod replicas;
+mod reserve;
 mod services;
 mod steps;
 mod turn;

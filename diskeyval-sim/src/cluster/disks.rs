@@ -2,9 +2,10 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{DiskDone, DiskError, DiskOp, Event, FileName, Input, OpId};
+use diskeyval_core::{DiskDone, DiskError, DiskOp, Engine, Event, FileName, Input, OpId};
 
 use super::process_runs::Death;
+use super::reserve::Reserve;
 use super::{Due, Undo, World};
 use crate::env::disk::{Completed, describe};
 use crate::schedule::steps::Harm;
@@ -27,6 +28,7 @@ pub(super) struct Log {
     pub(super) is_sealed: bool,
     /// The last write contained nothing new.
     was_empty: bool,
+    reserve: Reserve,
 }
 
 impl Log {
@@ -46,6 +48,7 @@ impl World<'_> {
     /// Queues the operations that a node requests in one turn.
     pub(super) fn ask_disk(&mut self, node: usize, ops: &mut Vec<(OpId, DiskOp)>) {
         let last = self.nodes[node].engine().map_or(0, |engine| engine.journal().1);
+        self.measure_reserve(node, ops);
         let mut ops = ops.drain(..).peekable();
         while let Some((op, what)) = ops.next() {
             self.look_at_op(node, op, &what, last);
@@ -64,6 +67,28 @@ impl World<'_> {
                 self.schedule(at, Due::Disk { node, life });
             }
         }
+    }
+
+    fn measure_reserve(&mut self, node: usize, ops: &[(OpId, DiskOp)]) {
+        let this = &mut self.nodes[node];
+        let mut reserve = core::mem::take(&mut this.log.reserve);
+        let Some(engine) = this.engine().filter(|_| this.disk.is_full()) else { return };
+        if !engine.burden().disk_full {
+            reserve.add_entries(engine);
+            for (_, op) in ops {
+                if let DiskOp::Create { file: FileName::Segment(_), size } = op {
+                    reserve.begin_last_segment(*size, engine.journal_durable());
+                }
+            }
+        }
+        this.log.reserve = reserve;
+    }
+
+    /// Returns whether a node cannot store its records, and writes took its reserve before the node could know of its full disk.
+    pub(crate) fn has_lost_reserve(&self, node: usize) -> bool {
+        let Log { reserve, syncs, .. } = &self.nodes[node].log;
+        let waits = |engine: &Engine| engine.journal().1 > engine.journal_durable();
+        reserve.is_reached() && syncs.is_empty() && self.nodes[node].engine().is_some_and(waits)
     }
 
     fn look_at_op(&mut self, node: usize, op: OpId, what: &DiskOp, last: u64) {

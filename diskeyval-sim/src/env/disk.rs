@@ -287,6 +287,10 @@ impl Disk {
         self.slower = slower;
     }
 
+    pub(crate) fn is_full(&self) -> bool {
+        self.trouble.full
+    }
+
     /// Makes the disk full, so that there is no space for new files, or ends that.
     pub(crate) fn set_full(&mut self, full: bool) {
         self.trouble.full = full;

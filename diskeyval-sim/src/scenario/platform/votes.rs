@@ -172,9 +172,15 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
     }
     let unfit: Vec<usize> =
         bad.iter().copied().filter(|replica| hangs || is_full(platform, replica)).collect();
+    // A majority has to store the replacement. If that majority is full and a reserve is lost, the cluster may wait for room.
+    let (began, mut waits_for_room) = (platform.world.now, false);
     let are_replaced = |platform: &mut Platform<'_, '_>| {
-        let voters = platform.in_role(Part::Voter);
-        Ok(!goes_on(platform) || voters.len() == VOTERS && !voters.iter().any(|voter| unfit.contains(voter)))
+        let (voters, world) = (platform.in_role(Part::Voter), &platform.world);
+        waits_for_room = platform.is_late(began, limit)
+            && unfit.len() > VOTERS / 2
+            && unfit.iter().any(|replica| world.has_lost_reserve(world.node_of(*replica)));
+        let are_fit = voters.len() == VOTERS && !voters.iter().any(|voter| unfit.contains(voter));
+        Ok(!goes_on(platform) || are_fit || waits_for_room)
     };
     platform.wait_by(
         "A7",
@@ -183,7 +189,7 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
         "voters with a full or hung disk are replaced",
         are_replaced,
     )?;
-    if goes_on(platform) && unfit == bad {
+    if goes_on(platform) && unfit == bad && !waits_for_room {
         let mut fit = platform.world.running(0);
         fit.retain(|replica| !bad.contains(replica) && *replica != voters[2]);
         let processes: Vec<_> = fit.iter().map(|replica| platform.world.process_of(*replica)).collect();
