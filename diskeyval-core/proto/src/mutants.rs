@@ -361,6 +361,7 @@ mutants! {
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";
     ReleaseOvertakes, "release-overtakes", "58b", "The release of a lock passes the earlier writes of its holder.";
     DroppedWritesSwap, "dropped-writes-swap", "58b", "A dropped write can take effect after a later one that was dropped, too.";
+    LateVoterCompetes, "late-voter-competes", "F1", "A voter that has refused a pre-vote just before its release asks for its own at once.";
     GivesWayForAHeartbeat, "gives-way-for-a-heartbeat", "F1", "A voter that has granted a pre-vote asks for its own again before a round trip is over.";
     TrafficIsNoContact, "traffic-is-no-contact", "F2", "Only whole messages of consensus count as contact between a leader and a follower.";
     TurnUnbounded, "turn-unbounded", "80e", "A turn applies all committed entries, however many bytes they touch.";

@@ -7,7 +7,8 @@
 //! 2. A follower is *released* when the link to its leader breaks and no promise binds it, until it hears a leader again.
 //! 3. A released node grants pre-votes and votes although its last contact with a leader is recent.
 //! 4. Released voters ask for pre-votes in turn, again and again: others may see the close later, or have longer logs. A new term
-//!    or the election timer ends the turns. Granting a pre-vote pauses them.
+//!    or the election timer ends the turns. Granting a pre-vote pauses them, and so does a pre-vote that came just before the
+//!    release.
 //!
 //! A released node stays a follower of its leader until a majority is released, too. So a single broken link changes nothing else.
 
@@ -30,6 +31,8 @@ pub(super) struct Failover {
     /// The last contact on which a lease may rely.
     pub(super) promised_at: Option<Instant>,
     pub(super) is_released: bool,
+    /// When loyalty alone last made this node refuse a pre-vote. The other node may win without it, or asks again.
+    pub(super) refused_at: Option<Instant>,
 }
 
 /// The turns of a released voter.
@@ -54,6 +57,12 @@ impl Common {
         if !has_declared {
             self.election.failover.promised_at = Some(self.now);
         }
+    }
+
+    /// Returns how long a voter leaves the election to another node. The vote request of that node takes a round trip. Only the
+    /// election timeout is known to be longer than that.
+    fn pause_for_other(&self) -> Duration {
+        self.settings.election_timeout / 3
     }
 
     /// Returns the place of a voter in the order of turns: preferred leaders come first.
@@ -101,8 +110,9 @@ impl Raft {
             let (before, all) =
                 others.fold((0, 1), |(before, all), id| (before + u32::from(common.rank(id) < own), all + 1));
             let turn = common.settings.heartbeat / TURNS_PER_HEARTBEAT;
-            self.turns =
-                Some(Turns { next_at: common.now + turn * before, period: turn * all, pre_vote: None });
+            let refused_at = common.election.failover.refused_at.filter(|_| !is(Mutant::LateVoterCompetes));
+            let begin = refused_at.map_or(common.now, |at| common.now.max(at + common.pause_for_other()));
+            self.turns = Some(Turns { next_at: begin + turn * before, period: turn * all, pre_vote: None });
         }
     }
 
@@ -137,12 +147,8 @@ impl Raft {
         if request.last != common.log.last() || common.rank(to) < common.rank(&common.id) {
             turns.pre_vote = None;
         }
-        // The vote request of the other node takes a round trip. Only the election timeout is known to be longer than that.
-        let pause = if turns.pre_vote.is_some() {
-            common.settings.heartbeat
-        } else {
-            common.settings.election_timeout / 3
-        };
+        let pause =
+            if turns.pre_vote.is_some() { common.settings.heartbeat } else { common.pause_for_other() };
         mutate!(pause, GivesWayForAHeartbeat => common.settings.heartbeat);
         turns.next_at = common.now + pause;
     }

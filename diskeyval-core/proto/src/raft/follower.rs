@@ -240,7 +240,11 @@ pub(super) fn hear_candidate(
     let has_living_leader = leads || follows;
     mutate!(has_living_leader, LeaderIsNotSticky => follows, FollowersAreNotSticky => leads);
     let is_loyal = has_living_leader && !request.handed_over;
-    if is_past || is_loyal || (request.pre && !may_pre_vote(common, from, incarnation, request)) {
+    let is_unfit = is_past || (request.pre && !may_pre_vote(common, from, incarnation, request));
+    if is_unfit || is_loyal {
+        if !is_unfit && request.pre && is_eligible(common, request) {
+            common.election.failover.refused_at = Some(common.now);
+        }
         reply(common, from, request, false);
         return Hearing::Refused;
     }
