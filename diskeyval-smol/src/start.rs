@@ -38,6 +38,8 @@ async fn start_with<P: DiskBackend>(
 ) -> Result<(Node, Driver), StartError> {
     // Resolving names and opening directories may block.
     let (listener, config, ground, control, monitor, redis, recorders) = unblock(move || {
+        #[cfg(windows)]
+        let bind = bind_when_free;
         let listener = listener.map_or_else(|| bind(&config), Ok)?;
         let ground = prepare(&listener, &mut config)?;
         let (control, monitor) = (Control::bind(&config)?, Monitor::bind(&config)?);
@@ -121,4 +123,21 @@ async fn watch_files(handle: Handle, span: Duration) {
         let link = handle.link().clone();
         unblock(move || link.look_at_files(span)).await;
     }
+}
+
+/// Binds the configured address, and waits up to a second while the address is in use.
+///
+/// A closed listener can keep its port until the thread of smol's reactor has seen the cancellation of its poll. Without
+/// the wait, a node could fail to start directly after another has ended.
+#[cfg(windows)]
+fn bind_when_free(config: &Config) -> Result<TcpListener, StartError> {
+    for _ in 0..50 {
+        match bind(config) {
+            Err(StartError::Bind { source, .. }) if source.kind() == std::io::ErrorKind::AddrInUse => {
+                std::thread::sleep(std::time::Duration::from_millis(20));
+            }
+            result => return result,
+        }
+    }
+    bind(config)
 }
