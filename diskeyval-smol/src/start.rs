@@ -36,10 +36,13 @@ async fn start_with<P: DiskBackend>(
     mut config: Config,
     on: impl FnOnce(Directory) -> P,
 ) -> Result<(Node, Driver), StartError> {
+    #[cfg(windows)]
+    let listener = match listener {
+        None => Some(bind_when_free(&config).await?),
+        given => given,
+    };
     // Resolving names and opening directories may block.
     let (listener, config, ground, control, monitor, redis, recorders) = unblock(move || {
-        #[cfg(windows)]
-        let bind = bind_when_free;
         let listener = listener.map_or_else(|| bind(&config), Ok)?;
         let ground = prepare(&listener, &mut config)?;
         let (control, monitor) = (Control::bind(&config)?, Monitor::bind(&config)?);
@@ -127,17 +130,20 @@ async fn watch_files(handle: Handle, span: Duration) {
 
 /// Binds the configured address, and waits up to a second while the address is in use.
 ///
-/// A closed listener can keep its port until the thread of smol's reactor has seen the cancellation of its poll. Without
-/// the wait, a node could fail to start directly after another has ended.
+/// A closed listener can keep its port until smol's reactor has seen the cancellation of its poll. Without the wait, a node
+/// could fail to start directly after another has ended.
 #[cfg(windows)]
-fn bind_when_free(config: &Config) -> Result<TcpListener, StartError> {
+async fn bind_when_free(config: &Config) -> Result<TcpListener, StartError> {
+    let attempt = || {
+        let config = config.clone();
+        unblock(move || bind(&config))
+    };
     for _ in 0..50 {
-        match bind(config) {
-            Err(StartError::Bind { source, .. }) if source.kind() == std::io::ErrorKind::AddrInUse => {
-                std::thread::sleep(std::time::Duration::from_millis(20));
-            }
+        match attempt().await {
+            Err(StartError::Bind { source, .. }) if source.kind() == std::io::ErrorKind::AddrInUse => {}
             result => return result,
         }
+        Timers.sleep(Duration::from_millis(20)).await;
     }
-    bind(config)
+    attempt().await
 }
