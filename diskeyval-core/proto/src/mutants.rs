@@ -296,7 +296,9 @@ mutants! {
     QueueIsIgnored, "queue-is-ignored", "90b", "A process takes a lock though others are before it in the queue.";
     DeletedLockIsKept, "deleted-lock-is-kept", "90h", "The holder of a lock does not notice that its key was deleted.";
     LinkFollowsAnyWriter, "link-follows-any-writer", "90l", "A leader lets a chained update follow one of another process.";
-    StaleResultIsReturned, "stale-result-is-returned", "90m", "A transaction without changes returns the result of its first, local read.";
+    FirstReadIsLocal, "first-read-is-local", "90m", "The function of a transaction first sees the state of its own node, however old.";
+    LinkJoinsOlderChain, "link-joins-older-chain", "90m", "A transaction joins a chain that began before a write that it must see.";
+    ChainForgetsEarlierLinks, "chain-forgets-earlier-links", "90o", "A chained transaction sees the changes of its predecessor, but not those of earlier links.";
     UnknownEntryStays, "unknown-entry-stays", "90n", "A process that does not learn in time whether it has entered the queue of a lock leaves its key there.";
     UpdateOverwrites, "update-overwrites", "90c", "An update or transaction replaces what others have written since it has read the keys.";
     GapKeepsCopy, "gap-keeps-copy", "90d", "A watch with the present keys does not report them again after a gap.";

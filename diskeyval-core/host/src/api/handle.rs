@@ -26,7 +26,6 @@ mod subscription;
 #[cfg(test)]
 mod tests;
 mod transaction;
-mod update_queues;
 mod watcher;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,7 +50,7 @@ pub use pending::{Pending, Promise, ReadAnswer};
 pub use published::Published;
 pub use subscription::{Subscribers, Subscription};
 pub use transaction::Transaction;
-use update_queues::UpdateQueues;
+use transaction::TransactionQueues;
 pub use watcher::Watcher;
 
 use crate::sync::lock;
@@ -122,7 +121,7 @@ pub struct Link {
     /// The numbers of the leases that the program has, by themselves or with a lock. Those of waiting processes are not here.
     held_leases: Mutex<BTreeSet<u64>>,
     key_watches: KeyWatches,
-    update_queues: UpdateQueues,
+    transaction_queues: TransactionQueues,
     flight: Option<FlightHandle>,
     /// What stands for the operating system in a simulation.
     #[cfg(feature = "inspect")]
@@ -185,7 +184,7 @@ impl Link {
             locks: Mutex::default(),
             held_leases: Mutex::default(),
             key_watches: KeyWatches::default(),
-            update_queues: UpdateQueues::default(),
+            transaction_queues: TransactionQueues::default(),
             flight: None,
             #[cfg(feature = "inspect")]
             simulated: None,

@@ -1,6 +1,7 @@
 //! What the programs do.
 
 use core::future::poll_fn;
+use core::pin::Pin;
 use core::task::Poll;
 use core::time::Duration;
 use std::cell::RefCell;
@@ -108,7 +109,7 @@ async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
     }
 }
 
-/// Counts by updates, often several at once, so that they travel as a chain. Some are dropped, and some only look at the number.
+/// Counts by updates, often several at once, so that they travel as a chain. Some are late, some are dropped, and some only look at the number.
 async fn count(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     loop {
         let at_once = *choices.pick(&[1, 1, 2, 5]);
@@ -116,27 +117,55 @@ async fn count(handle: Handle, place: Place, mut choices: Choices<'static>, book
             let (handle, book, kind) = (&handle, &book, choices.below(8));
             let mut choices = Choices::from_seed(choices.below(u64::MAX));
             Box::pin(async move {
+                if choices.chance(1, 3) {
+                    handle.sleep(span(&mut choices, 60)).await;
+                }
                 match kind {
-                    0 => drop(interrupt(handle, &mut choices, count_once(handle, book)).await),
-                    1 => look_at_count(handle, place, choices.chance(1, 2), book).await,
-                    _ => count_once(handle, book).await,
+                    0 => drop(interrupt(handle, &mut choices, count_once(handle, place, book)).await),
+                    1 => {
+                        let read = count_reader(place, book);
+                        _ = handle
+                            .transaction(|keys| keys.get("count").map(|found| read(found.as_deref())))
+                            .await;
+                    }
+                    2 | 3 => count_with_id(handle, place, book).await,
+                    _ => count_once(handle, place, book).await,
                 }
             })
         };
-        let mut updates: Vec<_> = (0..at_once).map(update).collect();
-        poll_fn(|context| {
-            updates.retain_mut(|update| update.as_mut().poll(context).is_pending());
-            if updates.is_empty() { Poll::Ready(()) } else { Poll::Pending }
-        })
-        .await;
+        join((0..at_once).map(update).collect()).await;
         handle.sleep(span(&mut choices, 600)).await;
     }
 }
 
-async fn count_once(handle: &Handle, book: &Shared) {
-    let mut next = 0;
+/// Runs futures at the same time.
+pub(super) async fn join(mut futures: Vec<Pin<Box<impl Future<Output = ()>>>>) {
+    let all = poll_fn(|context| {
+        futures.retain_mut(|future| future.as_mut().poll(context).is_pending());
+        if futures.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+    });
+    all.await;
+}
+
+/// Returns a function that reads the count in a call that begins now, and checks that it has all updates that are acknowledged.
+fn count_reader(place: Place, book: &Shared) -> impl Fn(Option<&[u8]>) -> u64 {
+    let acknowledged = book.borrow().highest("update");
+    move |found| {
+        let seen = number(found.unwrap_or_default());
+        if seen < acknowledged {
+            let what = format!(
+                "a transaction of {place} sees the number {seen}, after {acknowledged} was acknowledged"
+            );
+            book.borrow_mut().blame("H3", what);
+        }
+        seen
+    }
+}
+
+async fn count_once(handle: &Handle, place: Place, book: &Shared) {
+    let (read, mut next) = (count_reader(place, book), 0);
     let counted = handle.update("count", |found| {
-        next = number(found.unwrap_or_default()) + 1;
+        next = read(found) + 1;
         format!("{next} {}", book.borrow_mut().unique())
     });
     if counted.await.is_ok() {
@@ -144,32 +173,21 @@ async fn count_once(handle: &Handle, book: &Shared) {
     }
 }
 
-/// Reads the number by an update that fails, or by a transaction without changes. It has all updates that were acknowledged before.
-async fn look_at_count(handle: &Handle, place: Place, by_update: bool, book: &Shared) {
-    /// The error of the update: the number, or `None` if the call has failed.
-    struct Seen(Option<u64>);
-    impl From<Error> for Seen {
-        fn from(_: Error) -> Seen {
-            Seen(None)
+/// Counts by a transaction with a request id, as a sale does.
+async fn count_with_id(handle: &Handle, place: Place, book: &Shared) {
+    let (read, id) = (count_reader(place, book), format!("request/{}", book.borrow_mut().unique()));
+    let counted = handle.transaction(|keys| {
+        if keys.get(&id)?.is_some() {
+            book.borrow_mut().blame("H3", format!("a transaction of {place} runs again after its commit"));
         }
-    }
-    let acknowledged = book.borrow().highest("update");
-    let seen = if by_update {
-        let refuse =
-            |found: Option<&[u8]>| Err::<(String, ()), _>(Seen(Some(number(found.unwrap_or_default()))));
-        handle.try_update("count", refuse).await.err().and_then(|Seen(number)| number)
-    } else {
-        handle
-            .transaction(|keys| keys.get("count"))
-            .await
-            .ok()
-            .map(|found| number(&found.unwrap_or_default()))
-    };
-    if let Some(seen) = seen.filter(|seen| *seen < acknowledged) {
-        let what = format!(
-            "a transaction of {place} returns the number {seen}, after {acknowledged} was acknowledged"
-        );
-        book.borrow_mut().blame("H3", what);
+        let next = read(keys.get("count")?.as_deref()) + 1;
+        ["count", &id]
+            .into_iter()
+            .for_each(|key| keys.set(key, format!("{next} {}", book.borrow_mut().unique())));
+        Ok::<_, Error>(next)
+    });
+    if let Ok(next) = counted.await {
+        book.borrow_mut().counted("update", next);
     }
 }
 

@@ -7,7 +7,7 @@ use diskeyval_core::host::{Handle, Transaction, WatchEvent};
 use diskeyval_core::{Error, Read, Refusal};
 
 use super::dropping::interrupt;
-use super::programs::{PAUSE, Shared, number, span};
+use super::programs::{PAUSE, Shared, join, number, span};
 use crate::schedule::choice::Choices;
 use crate::workload::tasks::{Place, Process};
 
@@ -48,32 +48,40 @@ fn check_sum(book: &Shared, rule: &'static str, who: &str, balances: &[u64]) {
     }
 }
 
+/// Makes transfers, often several at once, so that they travel as a chain.
 async fn transfer(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     let who = format!("a transaction of {place}");
     loop {
-        let (from, amount) = (choices.below(ACCOUNTS), choices.between(1, 20));
-        let body = |tx: &mut Transaction| {
-            let balances = (from..from + ACCOUNTS).map(|account| tx.get(key(account)).map(balance));
-            let balances = balances.collect::<Result<Vec<u64>, Error>>()?;
-            check_sum(&book, "H10", &who, &balances);
-            let Some(left) = balances[0].checked_sub(amount) else { return Ok(()) };
-            for (account, balance) in [(from, left), (from + 1, balances[1] + amount)] {
-                tx.set(key(account), format!("{balance} {}", book.borrow_mut().unique()));
-            }
-            Ok(())
-        };
-        let result = match choices.chance(1, 4) {
-            true => interrupt(&handle, &mut choices, handle.transaction(body)).await,
-            false => Some(handle.transaction(body).await),
-        };
-        if let Some(Ok(()) | Err(Error::Refused(Refusal::NotYet { .. }))) = result {
-            book.borrow_mut().complete("transfer");
-        }
-        if let Ok(Some(found)) = handle.get_with(key(from), Read::Local).await {
-            let book = &mut *book.borrow_mut();
-            book.accounts_changed = book.accounts_changed.max(found.revision);
-        }
+        let at_once = *choices.pick(&[1, 1, 1, 3]);
+        let one =
+            |_| Box::pin(transfer_once(&handle, &who, Choices::from_seed(choices.below(u64::MAX)), &book));
+        join((0..at_once).map(one).collect()).await;
         handle.sleep(span(&mut choices, 600)).await;
+    }
+}
+
+async fn transfer_once(handle: &Handle, who: &str, mut choices: Choices<'static>, book: &Shared) {
+    let (from, amount) = (choices.below(ACCOUNTS), choices.between(1, 20));
+    let body = |tx: &mut Transaction| {
+        let balances = (from..from + ACCOUNTS).map(|account| tx.get(key(account)).map(balance));
+        let balances = balances.collect::<Result<Vec<u64>, Error>>()?;
+        check_sum(book, "H10", who, &balances);
+        let Some(left) = balances[0].checked_sub(amount) else { return Ok(()) };
+        for (account, balance) in [(from, left), (from + 1, balances[1] + amount)] {
+            tx.set(key(account), format!("{balance} {}", book.borrow_mut().unique()));
+        }
+        Ok(())
+    };
+    let result = match choices.chance(1, 4) {
+        true => interrupt(handle, &mut choices, handle.transaction(body)).await,
+        false => Some(handle.transaction(body).await),
+    };
+    if let Some(Ok(()) | Err(Error::Refused(Refusal::NotYet { .. }))) = result {
+        book.borrow_mut().complete("transfer");
+    }
+    if let Ok(Some(found)) = handle.get_with(key(from), Read::Local).await {
+        let book = &mut *book.borrow_mut();
+        book.accounts_changed = book.accounts_changed.max(found.revision);
     }
 }
 

@@ -2,25 +2,28 @@
 //!
 //! 1. The function sees one state of the store, with its own changes on top. It never waits, so it is the same in both adapters.
 //! 2. Its changes are one batch, which expects the revisions of all keys that it has read. After a conflict, the function runs again.
-//! 3. So a node reads its own state first, however old that is. An error, or a result without changes, has no commit that would check
-//!    the reads: it counts only once a linearizable read has confirmed them.
-//! 4. An update may start from the value of the one before it in this process, while that is still on its way (`update_queues.rs`).
+//! 3. The first read is linearizable, so every state has the writes that were acknowledged before the call.
+//! 4. A transaction may start from the commit of the one before it in this process, while that is still on its way (`queues.rs`).
+//!    Only its own commit can confirm such a state. After any other result, it waits for the end of the chain, and runs again.
 
+mod pauses;
+mod queues;
 mod state;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Access, Change, Mutant, contended, is, whole};
-use diskeyval_proto::{Command, Error, Expect, Expiry, Instant, IntoBytes, Op, OpResult, Refusal, Versioned};
+use diskeyval_proto::{Command, Error, Expect, Expiry, IntoBytes, Op, OpResult, Refusal, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Handle;
 use super::keys::with_lease;
-use super::update_queues::Places;
 use crate::{Commit, Encoding, Swap};
+pub(super) use queues::TransactionQueues;
+use queues::{Failure, Places, Turn};
 use state::{Reader, State};
 
 type Accesses = BTreeMap<Bytes, Access>;
@@ -114,18 +117,11 @@ impl Encoding {
 /// How one call of the function has ended.
 enum Attempt<T> {
     Fetch(State, Vec<Bytes>),
-    Commit(T, Accesses),
+    Commit(T, State, Accesses),
     /// It has changed nothing.
-    Done(T, Accesses),
-    /// It has failed, in a state that may be outdated or may never exist.
+    Done(T),
+    /// It has seen a state that may never exist, and no commit can confirm that state.
     Repeat,
-}
-
-/// How a commit has ended.
-enum Committed {
-    At(u64),
-    /// With the revision that the first key without a match had.
-    Conflict(Option<u64>),
 }
 
 /// # Transactions
@@ -135,7 +131,7 @@ impl Handle {
         &self,
         body: impl FnMut(&mut Transaction) -> Result<T, E>,
     ) -> Result<T, E> {
-        let (value, _) = self.run(Reader::of_any_keys(self), body).await?;
+        let (value, _) = self.run(Reader::new(self, None), body).await?;
         Ok(value)
     }
 
@@ -196,7 +192,7 @@ impl Handle {
         key: Bytes,
         mut change: impl FnMut(&mut Transaction, Bytes) -> Result<(V, T), E>,
     ) -> Result<(T, u64), E> {
-        let reader = Reader::of_one_key(self, key.clone());
+        let reader = Reader::new(self, Some(key.clone()));
         let body = move |transaction: &mut Transaction| {
             let (next, value) = change(transaction, key.clone())?;
             transaction.set_with(key.clone(), next, self.expiry.unwrap_or(Expiry::Keep));
@@ -215,83 +211,67 @@ impl Handle {
         // A commit that begins later would too often end as unknown.
         let last_commit = self.now() + (self.budget - self.budget / 4);
         let (mut places, mut conflicts) = (None::<Places<'_>>, 0);
-        let mut state = reader.read(self, end).await?;
+        let mut state = reader.read(self, BTreeSet::new, end).await?;
         loop {
-            let is_chained = places.as_ref().is_some_and(Places::has_predecessor);
-            let is_final = !is_chained && (reader.is_current() || is(Mutant::StaleResultIsReturned));
-            let attempt = attempt(state, self.expiry.unwrap_or(Expiry::Never), &mut body, is_final)?;
-            let (value, accesses) = match attempt {
-                Attempt::Commit(value, accesses) => (value, accesses),
+            let attempt = attempt(state, self.expiry.unwrap_or(Expiry::Never), &mut body)?;
+            match attempt {
+                Attempt::Done(value) => return Ok((value, 0)),
                 Attempt::Fetch(known, missing) => {
                     state = reader.extend(self, known, missing, end).await?;
                     continue;
                 }
-                Attempt::Done(value, _) if is_final => return Ok((value, 0)),
-                Attempt::Done(value, accesses) => {
-                    state = reader.read_current(self, end).await?;
-                    if state.agrees_with(&accesses) {
-                        return Ok((value, 0));
+                Attempt::Repeat => {}
+                Attempt::Commit(value, state, accesses) => {
+                    let (updated, has_turn) = (queues::updated(&accesses), places.is_some());
+                    let places = places.get_or_insert_with(|| Places::enter(self, &updated, &state));
+                    if has_turn || places.may_commit_at_once() {
+                        let began = self.now();
+                        let failure = match self.until(end).commit(state, accesses, places).await {
+                            Ok(Ok(revision)) => {
+                                places.committed(&updated, revision, began, conflicts > 0);
+                                return Ok((value, revision));
+                            }
+                            Ok(Err(conflict)) => conflict,
+                            // The refusal may concern a value that the function would never have made of a stored state.
+                            Err(Error::Refused(_))
+                                if places.has_predecessor() && self.now() < last_commit =>
+                            {
+                                Failure::Refused
+                            }
+                            Err(error) => return Err(error.into()),
+                        };
+                        conflicts += u32::from(matches!(failure, Failure::Conflict(_)));
+                        places.failed(failure);
+                        if self.now() >= last_commit {
+                            return Err(contended(conflicts).into());
+                        }
                     }
-                    continue;
                 }
-                Attempt::Repeat => {
-                    // Its turn passes on: the caller may not need it any more.
-                    places = None;
-                    state = reader.read_current(self, end).await?;
-                    continue;
-                }
-            };
-            let updated = accesses.iter().filter(|(_, access)| access.change.is_some());
-            let updated: Vec<_> =
-                updated.filter_map(|(key, access)| Some((key.clone(), access.read?))).collect();
-            let is_first = places.is_none();
-            let places = match &mut places {
-                Some(places) => places,
-                None => {
-                    let queued = self.queue_up(&updated, reader.only_key().cloned(), last_commit).await;
-                    places.insert(queued.ok_or_else(|| contended(conflicts))?)
-                }
-            };
-            if !(is_first && places.is_stale(&updated)) {
-                let began = self.now();
-                match self.until(end).commit(accesses, places).await {
-                    Ok(Committed::At(revision)) => {
-                        places.committed(&updated, revision, began, conflicts > 0);
-                        return Ok((value, revision));
-                    }
-                    Ok(Committed::Conflict(actual)) => {
-                        conflicts += 1;
-                        reader.note_conflict();
-                        places.failed(actual);
-                    }
-                    // The refusal may concern a value that the update would never have made by itself.
-                    Err(Error::Refused(_)) if is_chained && self.now() < last_commit => places.failed(None),
-                    Err(error) => return Err(error.into()),
-                }
-                self.check_time(last_commit, conflicts)?;
-                places.wait_again(last_commit).await.ok_or_else(|| contended(conflicts))?;
             }
-            state = match places.expected() {
-                Some((key, value)) => State::of_one_key(key, Some(Versioned { value, revision: 0 })),
-                None => reader.read(self, end).await?,
+            let places = places.as_mut().expect("only a transaction in a queue runs again");
+            let turn = places.wait_for_turn(last_commit).await.ok_or_else(|| contended(conflicts))?;
+            state = match turn {
+                Turn::Chained(state) => state,
+                Turn::First => reader.read(self, || places.keys_of_successors(), end).await?,
             };
         }
     }
 
-    fn check_time(&self, last_commit: Instant, conflicts: u32) -> Result<(), Error> {
-        if self.now() < last_commit { Ok(()) } else { Err(contended(conflicts)) }
-    }
-
-    async fn commit(&self, mut accesses: Accesses, places: &mut Places<'_>) -> Result<Committed, Error> {
+    /// Sends the changes that were made in a state. Returns their revision, or the conflict.
+    async fn commit(
+        &self,
+        state: State,
+        mut accesses: Accesses,
+        places: &mut Places<'_>,
+    ) -> Result<Result<u64, Failure>, Error> {
         if is(Mutant::UpdateOverwrites) {
             accesses.retain(|_, access| access.change.is_some());
             accesses.values_mut().for_each(|access| access.read = None);
         }
-        let (swap, end) = (as_swap(&accesses), self.deadline());
+        let (swap, after, end) = (as_swap(&accesses), state.after(&accesses), self.deadline());
         let operations: Vec<Op> =
             accesses.into_iter().map(|(key, access)| access.into_operation(key)).collect();
-        let value = swap.as_ref().map(|(.., value)| value);
-        let written = places.send(operations.into(), value, |batch| self.batch(batch)).await;
+        let written = places.send(operations.into(), after, |batch| self.batch(batch)).await;
         let result = match (written, swap) {
             // Before all members are upgraded to batches, no key expires.
             (Err(Error::Refused(Refusal::NotYet { .. })), Some((key, expect, Expiry::Keep, value)))
@@ -299,16 +279,16 @@ impl Handle {
             {
                 let swap = self.until(end).submit(Command::compare_and_set(key, expect, value)).await?;
                 return Ok(match Swap::from(swap) {
-                    Swap::Swapped { revision } => Committed::At(revision),
-                    _ => Committed::Conflict(None),
+                    Swap::Swapped { revision } => Ok(revision),
+                    _ => Err(Failure::Conflict(None)),
                 });
             }
             (written, _) => with_lease(written)?,
         };
         match result.results.iter().find(|result| !result.is_applied() && **result != OpResult::Skipped) {
-            None => Ok(Committed::At(result.revision)),
-            Some(OpResult::Mismatch { actual }) => Ok(Committed::Conflict(*actual)),
-            Some(_) => Ok(Committed::Conflict(None)),
+            None => Ok(Ok(result.revision)),
+            Some(OpResult::Mismatch { actual }) => Ok(Err(Failure::Conflict(*actual))),
+            Some(_) => Ok(Err(Failure::Conflict(None))),
         }
     }
 }
@@ -320,25 +300,24 @@ fn as_swap(accesses: &Accesses) -> Option<(Bytes, Expect, Expiry, Bytes)> {
     Some((key.clone(), access.expect()?, *expiry, value.clone()))
 }
 
-/// Calls the function once. If it has missed a key, its result does not count. An error counts only if the state `is_final`.
+/// Calls the function once. If it has missed a key, its result does not count.
 fn attempt<T, E: From<Error>>(
     state: State,
     expiry: Expiry,
     body: &mut impl FnMut(&mut Transaction) -> Result<T, E>,
-    is_final: bool,
 ) -> Result<Attempt<T>, E> {
     let mut transaction =
         Transaction { state, accesses: Accesses::new(), missing: Vec::new(), mistake: None, expiry };
     let result = body(&mut transaction);
     let Transaction { state, accesses, missing, mistake, .. } = transaction;
+    let has_changes = accesses.values().any(|access| access.change.is_some());
     match (result, mistake) {
-        _ if !missing.is_empty() => Ok(Attempt::Fetch(state, missing)),
-        (Ok(value), None) if accesses.values().any(|access| access.change.is_some()) => {
-            Ok(Attempt::Commit(value, accesses))
+        (Ok(value), None) if has_changes && missing.is_empty() && state.can_check(&accesses) => {
+            Ok(Attempt::Commit(value, state, accesses))
         }
-        (Ok(value), None) => Ok(Attempt::Done(value, accesses)),
-        // An error of the program need not be `Send`, so none is kept across a read.
-        _ if !is_final => Ok(Attempt::Repeat),
+        _ if state.is_tentative() => Ok(Attempt::Repeat),
+        _ if !missing.is_empty() => Ok(Attempt::Fetch(state, missing)),
+        (Ok(value), None) => Ok(Attempt::Done(value)),
         (Ok(_), Some(mistake)) => Err(Error::from(mistake).into()),
         (Err(error), _) => Err(error),
     }

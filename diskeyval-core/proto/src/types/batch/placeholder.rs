@@ -21,7 +21,7 @@ pub(crate) enum Placeholder {
     Predecessor(ChainLink),
 }
 
-/// The place of an update in a chain, in which each update was computed from the value of the one before.
+/// The place of a transaction in a chain, in which each was computed from the changes of the one before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ChainLink {
     /// A number above 0 and below 2^56, which the process uses for no other chain.

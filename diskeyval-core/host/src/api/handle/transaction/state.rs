@@ -8,54 +8,102 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Access, Lookup, Mutant, is};
+use diskeyval_proto::internal::{Change, Lookup, Mutant, is};
 use diskeyval_proto::{Error, Instant, KeyRange, Read, Refusal, Request, Versioned, View};
 
+use super::Accesses;
 use crate::api::handle::{Handle, answered};
 
-/// Keys of one revision.
-pub(super) enum State {
+/// Keys of one revision, with the changes of a chain on top.
+pub(super) struct State {
+    stored: Stored,
+    /// The changes whose commits are on their way, each with the number of its commit. A value has the revision 0, which the leader
+    /// replaces by that of the last commit.
+    sent: BTreeMap<Bytes, (Option<Versioned>, usize)>,
+    commits: usize,
+}
+
+enum Stored {
     All(View),
     Some(Fetched),
 }
 
 impl State {
-    pub(super) fn of_one_key(key: Bytes, found: Option<Versioned>) -> State {
-        State::Some(Fetched::new([(key, found)].into()))
+    fn of(stored: Stored) -> State {
+        State { stored, sent: BTreeMap::new(), commits: 0 }
     }
 
-    /// Returns `true` if the keys that were read still have the same revisions.
-    pub(super) fn agrees_with(&self, accesses: &BTreeMap<Bytes, Access>) -> bool {
-        let revision = |key| self.get(key).map(|found| found.revision);
-        accesses.iter().all(|(key, access)| self.has(key) && access.read == Some(revision(key)))
+    /// Returns the revision of the stored keys.
+    pub(super) fn revision(&self) -> u64 {
+        match &self.stored {
+            Stored::All(view) => view.revision(),
+            Stored::Some(fetched) => fetched.valid_to,
+        }
+    }
+
+    /// Returns `true` if this state has changes that may never be committed.
+    pub(super) fn is_tentative(&self) -> bool {
+        self.commits > 0
     }
 
     /// Returns `true` if it is known whether this key exists.
     pub(super) fn has(&self, key: &[u8]) -> bool {
-        match self {
-            State::All(_) => true,
-            State::Some(fetched) => fetched.keys.contains_key(key),
+        match &self.stored {
+            Stored::All(_) => true,
+            Stored::Some(fetched) => fetched.keys.contains_key(key) || self.sent.contains_key(key),
         }
     }
 
     pub(super) fn get(&self, key: &[u8]) -> Option<&Versioned> {
-        match self {
-            State::All(view) => view.get(key),
-            State::Some(fetched) => fetched.keys.get(key)?.as_ref(),
+        match (self.sent.get(key), &self.stored) {
+            (Some((sent, _)), _) => sent.as_ref(),
+            (None, Stored::All(view)) => view.get(key),
+            (None, Stored::Some(fetched)) => fetched.keys.get(key)?.as_ref(),
         }
+    }
+
+    /// Returns the keys that a client has fetched.
+    pub(super) fn fetched_keys(&self) -> Vec<Bytes> {
+        match &self.stored {
+            Stored::All(_) => Vec::new(),
+            Stored::Some(fetched) => fetched.keys.keys().cloned().collect(),
+        }
+    }
+
+    /// Returns `true` if a commit can check all these reads. It cannot name the revision of any sent commit but the last.
+    pub(super) fn can_check(&self, accesses: &Accesses) -> bool {
+        let mut read = accesses.iter().filter(|(_, access)| access.read.flatten().is_some());
+        read.all(|(key, _)| self.sent.get(key).is_none_or(|(_, commit)| *commit == self.commits))
+    }
+
+    /// Returns the state after the commit of these accesses.
+    pub(super) fn after(mut self, accesses: &Accesses) -> State {
+        if self.is_tentative() && is(Mutant::ChainForgetsEarlierLinks) {
+            self.sent.clear();
+        }
+        self.commits += 1;
+        for (key, access) in accesses {
+            let sent = match &access.change {
+                Some(Change::Set(value, _)) => Some(Versioned { value: value.clone(), revision: 0 }),
+                Some(Change::Deleted) => None,
+                None => continue,
+            };
+            self.sent.insert(key.clone(), (sent, self.commits));
+        }
+        self
     }
 }
 
 /// Keys, and the revisions at which all of them were like this. There may be none.
-pub(super) struct Fetched {
+struct Fetched {
     keys: BTreeMap<Bytes, Option<Versioned>>,
     valid_from: u64,
     valid_to: u64,
 }
 
 impl Fetched {
-    fn new(keys: BTreeMap<Bytes, Option<Versioned>>) -> Fetched {
-        Fetched { keys, valid_from: 0, valid_to: u64::MAX }
+    fn new() -> Fetched {
+        Fetched { keys: BTreeMap::new(), valid_from: 0, valid_to: u64::MAX }
     }
 
     fn add(&mut self, key: Bytes, found: Option<Versioned>, revision: u64) {
@@ -72,79 +120,42 @@ impl Fetched {
 
 /// Reads the states of one transaction.
 pub(super) struct Reader {
-    scope: Scope,
-    /// At most one read is linearizable. Local ones never go back, and include the write that has caused a conflict.
+    /// The keys that the transaction of a client has asked for so far. `None` at a node.
+    asked: Option<BTreeSet<Bytes>>,
+    /// The first read is linearizable. Local ones never go back, and include the write that has caused a conflict.
     read: Read,
-    /// Whether the next state has all writes that were acknowledged before the transaction began.
-    is_current: bool,
-}
-
-enum Scope {
-    OneKey(Bytes),
-    AllKeys,
-    /// The keys that the transaction of a client has asked for so far.
-    Asked(BTreeSet<Bytes>),
 }
 
 impl Reader {
-    pub(super) fn of_one_key(handle: &Handle, key: Bytes) -> Reader {
-        Reader::of(handle, Scope::OneKey(key))
-    }
-
-    pub(super) fn of_any_keys(handle: &Handle) -> Reader {
-        Reader::of(handle, if handle.is_client() { Scope::Asked(BTreeSet::new()) } else { Scope::AllKeys })
-    }
-
-    /// A client has to ask its node anyway, so its first read is linearizable.
-    fn of(handle: &Handle, scope: Scope) -> Reader {
-        let is_current = handle.is_client();
-        Reader { scope, read: if is_current { Read::Linearizable } else { Read::Local }, is_current }
-    }
-
-    /// Returns the key of an update.
-    pub(super) fn only_key(&self) -> Option<&Bytes> {
-        if let Scope::OneKey(key) = &self.scope { Some(key) } else { None }
-    }
-
-    pub(super) fn is_current(&self) -> bool {
-        self.is_current
-    }
-
-    /// Notes that a commit has had a conflict. Its entry is after the beginning of the transaction.
-    pub(super) fn note_conflict(&mut self) {
-        self.is_current = true;
-    }
-
-    /// Returns a state that has all writes that were acknowledged before the transaction began.
-    pub(super) async fn read_current(&mut self, handle: &Handle, end: Instant) -> Result<State, Error> {
-        if !mem::replace(&mut self.is_current, true) {
-            self.read = Read::Linearizable;
+    /// `key` is one that the transaction is known to read.
+    pub(super) fn new(handle: &Handle, key: Option<Bytes>) -> Reader {
+        Reader {
+            asked: handle.is_client().then(|| key.into_iter().collect()),
+            read: if is(Mutant::FirstReadIsLocal) { Read::Local } else { Read::Linearizable },
         }
-        self.read(handle, end).await
     }
 
     fn next_read(&mut self) -> Read {
         mem::replace(&mut self.read, Read::Local)
     }
 
-    /// Returns a new state.
-    pub(super) async fn read(&mut self, handle: &Handle, end: Instant) -> Result<State, Error> {
-        match &self.scope {
-            Scope::AllKeys => handle.until(end).view_with(self.next_read()).await.map(State::All),
-            Scope::OneKey(key) => {
-                let key = key.clone();
-                let found = handle.until(end).get_with(key.clone(), self.next_read()).await?;
-                Ok(State::of_one_key(key, found))
-            }
-            Scope::Asked(keys) => {
-                let keys: Vec<Bytes> = keys.iter().cloned().collect();
-                loop {
-                    let mut fetched = Fetched::new(BTreeMap::new());
-                    self.fetch(&handle.until(end), &keys, &mut fetched).await?;
-                    if fetched.is_of_one_state() {
-                        return Ok(State::Some(fetched));
-                    }
-                }
+    /// Returns a new state. A client also fetches the `optional` keys, as far as they fit into its first request.
+    pub(super) async fn read(
+        &mut self,
+        handle: &Handle,
+        optional: impl FnOnce() -> BTreeSet<Bytes>,
+        end: Instant,
+    ) -> Result<State, Error> {
+        let Some(asked) = &self.asked else {
+            return Ok(State::of(Stored::All(handle.until(end).view_with(self.next_read()).await?)));
+        };
+        let keys: Vec<Bytes> = asked.iter().cloned().collect();
+        let mut optional = optional().difference(asked).cloned().collect();
+        loop {
+            let mut fetched = Fetched::new();
+            self.fetch(&handle.until(end), keys.clone(), mem::take(&mut optional), &mut fetched).await?;
+            if fetched.is_of_one_state() {
+                return Ok(State::of(Stored::Some(fetched)));
             }
         }
     }
@@ -157,32 +168,38 @@ impl Reader {
         missing: Vec<Bytes>,
         end: Instant,
     ) -> Result<State, Error> {
-        if let (Scope::Asked(keys), State::Some(mut fetched)) = (&mut self.scope, state) {
-            keys.extend(missing.iter().cloned());
-            self.fetch(&handle.until(end), &missing, &mut fetched).await?;
+        if let (Some(asked), Stored::Some(mut fetched)) = (&mut self.asked, state.stored) {
+            asked.extend(missing.iter().cloned());
+            self.fetch(&handle.until(end), missing, Vec::new(), &mut fetched).await?;
             if fetched.is_of_one_state() {
-                return Ok(State::Some(fetched));
+                return Ok(State::of(Stored::Some(fetched)));
             }
         }
-        self.read(handle, end).await
+        self.read(handle, BTreeSet::new, end).await
     }
 
-    async fn fetch(&mut self, handle: &Handle, keys: &[Bytes], fetched: &mut Fetched) -> Result<(), Error> {
-        let mut left = keys.to_vec();
+    async fn fetch(
+        &mut self,
+        handle: &Handle,
+        mut left: Vec<Bytes>,
+        mut optional: Vec<Bytes>,
+        fetched: &mut Fetched,
+    ) -> Result<(), Error> {
         while !left.is_empty() {
-            let read = self.next_read();
+            let (read, needed) = (self.next_read(), left.len());
+            left.append(&mut optional);
             let answer = match handle.ask(Request::LookUp(left.clone(), read), answered!(LookedUp)).await {
                 Err(Error::Refused(Refusal::NotYet { .. })) => {
-                    return fetch_each(handle, &left, read, fetched).await;
+                    return fetch_each(handle, &left[..needed], read, fetched).await;
                 }
                 answer => answer?,
             };
             let mut lookups = answer.keys.into_iter();
-            for key in mem::take(&mut left) {
+            for (place, key) in mem::take(&mut left).into_iter().enumerate() {
                 match lookups.next() {
                     Some(Lookup::Absent) => fetched.add(key, None, answer.revision),
                     Some(Lookup::Found(found)) => fetched.add(key, Some(found), answer.revision),
-                    Some(Lookup::LeftOut) | None => left.push(key),
+                    Some(Lookup::LeftOut) | None => left.extend((place < needed).then_some(key)),
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! Keeps the processes that update one key from starving each other. A chain of updates counts as one commit.
+//! Keeps the processes that update one key from starving each other. A chain counts as one commit.
 //!
 //! 1. The process nearest to the leader would win every race. So a process that has updated a key several times in a row
 //!    pauses, and the others, which retry at once, get their turn.
@@ -29,7 +29,7 @@ const MAX_DOUBLINGS: u32 = 2;
 pub(super) struct Run {
     /// The revision of the last commit, or 0.
     pub(super) revision: u64,
-    /// The revision of the last update that has followed another in a chain.
+    /// The revision of the last commit that has followed another in a chain.
     pub(super) last_link: u64,
     began: Instant,
     commits: u32,
