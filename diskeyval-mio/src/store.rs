@@ -352,6 +352,8 @@ impl<K> Store<K> {
     /// directory is free for another node. A node with [`Discovery`](crate::Discovery) first hands its role over to another replica,
     /// which adds at most [`handover`](crate::Discovery::handover), 10 s by default.
     ///
+    /// **All locks and leases are released at once**, also those that are not dropped yet. So first stop the work that they protect.
+    ///
     /// Blocks for two election timeouts and 2 s at most, and until running callbacks have returned. If the disk does
     /// not respond, it blocks for 5 s more, and the directory stays locked until the disk responds. You can call it
     /// more than once, from several threads, and in a callback. A node of [`with_driver`](Node::with_driver) stops only
@@ -376,7 +378,7 @@ impl<K> Store<K> {
 
     /// Stops the node, as [`end`](Node::end) does, but returns at once.
     pub fn stop(&self) {
-        self.inner.shared.link.stop();
+        diskeyval_host::release_and_stop(&self.handle);
     }
 }
 

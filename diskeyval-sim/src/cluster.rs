@@ -152,7 +152,11 @@ impl<G: Guests> State<G> {
             cue: Cue::NotYet,
             disturbed_until: Unhashed::default(),
             aims: Vec::new(),
-            conditions: Conditions { seed: plan.setting.noise, ..Conditions::default() },
+            conditions: Conditions {
+                seed: plan.setting.noise,
+                has_even_clocks: plan.has_even_clocks(),
+                ..Conditions::default()
+            },
             asked_for: Vec::new(),
             has_forgotten: false,
             program_has_ended: false,

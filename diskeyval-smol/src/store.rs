@@ -384,6 +384,8 @@ impl<K> Store<K> {
     /// connections. Afterwards its directory is free for another node. A node with [`Discovery`](crate::Discovery) first hands its role over to another replica,
     /// which adds at most [`handover`](crate::Discovery::handover), 10 s by default.
     ///
+    /// **All locks and leases are released at once**, also those that are not dropped yet. So first stop the work that they protect.
+    ///
     /// This takes two election timeouts and 2 s at most. If the disk does not respond, it takes 5 s more, and the
     /// directory stays locked until the disk responds. You can call it more than once, from several tasks. A node of
     /// [`with_driver`](Node::with_driver) stops only while its [`Driver`] is polled, or when that is dropped.
@@ -408,7 +410,7 @@ impl<K> Store<K> {
 
     /// Stops the node, as [`end`](Node::end) does, but returns at once.
     pub fn stop(&self) {
-        self.inner.shared.link.stop();
+        diskeyval_host::release_and_stop(&self.handle);
     }
 }
 

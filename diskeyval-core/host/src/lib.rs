@@ -18,12 +18,12 @@ mod sync;
 pub use api::handle::{
     Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView,
     NodeInfo, Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription,
-    Transaction, Watcher, wait, within, without_waiting,
+    Transaction, Watcher, release_and_stop, shut_down, wait, within, without_waiting,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
 pub use api::results::{Added, Commit, Deleted, Swap, decode, decode_found, encode};
-pub use api::signals::SignalGuard;
+pub use api::signals::{SignalGuard, exit_at_second_interrupt};
 pub use api::store_config::StoreConfig;
 pub use api::typed::{Codec, Encoding, TypedPage, TypedUpdate};
 pub use api::watch::{Watch, WatchEvent, WatchState};

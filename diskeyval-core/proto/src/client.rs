@@ -153,6 +153,7 @@ impl ClientEngine {
             Request::Unlock(handle, key, revision) => {
                 self.requests.end_lease(ticket, handle, Some((key, revision)), deadline);
             }
+            Request::SpareLeases(handles) => self.requests.spare_leases(ticket, handles),
             Request::RenewLinks => {
                 self.uplink.renew(&mut self.requests);
                 self.requests.answer(ticket, Answer::LinksRenewed);

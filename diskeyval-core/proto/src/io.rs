@@ -245,6 +245,10 @@ pub enum Request {
     /// As [`Request::EndLease`] with this number. It also reports a loss if the key no longer has the revision.
     #[doc(hidden)]
     Unlock(u64, Bytes, u64),
+    /// Prepares a stop while the program still runs: ends all leases except those with these numbers. The stop then leaves them alone,
+    /// so each lasts until [`Request::EndLease`], or for its time to live. Answered by [`Answer::LeasesSpared`].
+    #[doc(hidden)]
+    SpareLeases(Vec<u64>),
 }
 
 /// What a request needs. A node that no longer has it refuses the request.
@@ -496,6 +500,9 @@ pub enum Answer {
     /// Several keys of one state.
     #[doc(hidden)]
     LookedUp(Result<Lookups, Error>),
+    /// `false` if no lease is spared: the node is stopping already, or no other process could take a lock before it has stopped.
+    #[doc(hidden)]
+    LeasesSpared(bool),
 }
 
 /// What a [`Request::Watch`] has found.

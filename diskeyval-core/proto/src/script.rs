@@ -198,6 +198,7 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         ["unlock", node, number, token] => {
             world.unlock(node, number.parse().expect("a number"), token.parse().expect("a revision"));
         }
+        ["spare", node, number] => world.spare(node, number.parse().expect("a number")),
         // Sends an update at a position of a chain. The first one expects its key to be absent.
         ["chain", node, chain, position, key, value] => {
             let (chain, position) = (chain.parse().expect("a number"), position.parse().expect("a number"));

@@ -132,6 +132,7 @@ impl Program for Test {
         if let Some(panic) = cfg!(feature = "tokio").then(caught::swallowed).flatten() {
             return Err(Violation::new("assert", panic));
         }
+        self.processes.check()?;
         self.shared.executor.escape.get().map_or(Ok(()), |(place, what)| Err(not_simulated(place, what)))
     }
 

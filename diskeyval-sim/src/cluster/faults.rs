@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use diskeyval_core::{Request, RoleName};
 use diskeyval_host::Driven;
-use diskeyval_host::simulation::Driver;
+use diskeyval_host::simulation::{Context, Driver};
 
 use super::aims::Aim;
 use super::load::Load;
@@ -373,15 +373,35 @@ impl World<'_> {
         self.ask_to_stop(node, Request::Stop, lasting);
     }
 
-    /// Sends a node that is up a request to stop or to leave.
+    /// Asks a node that is up to stop or to leave. The tasks of a program first get the time to release their locks.
     pub(super) fn ask_to_stop(&mut self, node: usize, request: Request, lasting: Duration) {
         let leaves = matches!(request, Request::Leave);
         self.say(&[node], || format!("{} is asked to {}", name(node), if leaves { "leave" } else { "stop" }));
         if leaves || self.stops_for_good() {
             self.conduct.replicas.is_asked_to_leave();
         }
+        let this = &mut self.nodes[node];
+        this.stopping = true;
+        let context = this.driver.as_ref().filter(|driver| !driver.has_ended()).map(Driver::context);
+        let runs_on = |it: &&Context| it.system().runs_tasks && !it.handle().link().inbox.is_stopping();
+        let Some(context) = context.filter(runs_on).filter(|_| !self.program_has_ended) else {
+            return self.send_stop(node, request, lasting);
+        };
+        context.system().shut_down();
+        this.delayed_stop = Some((request, lasting));
+        let life = this.life;
+        self.schedule(self.now, Due::ProgramOf { node, life, tag: 0 });
+    }
+
+    /// Gives a node the request that has waited for its program, if there is one.
+    pub(super) fn send_delayed_stop(&mut self, node: usize) {
+        if let Some((request, lasting)) = self.nodes[node].delayed_stop.take() {
+            self.send_stop(node, request, lasting);
+        }
+    }
+
+    fn send_stop(&mut self, node: usize, request: Request, lasting: Duration) {
         let handover = options::handover(&self.variants);
-        self.nodes[node].stopping = true;
         self.nodes[node].stopped = self.nodes[node].driver.as_ref().is_some_and(Driver::has_ended);
         self.conduct.stops.is_asked(node, self.nodes[node].clock.reckon(self.now));
         self.ask(node, request, handover + STOP_WITHIN);
@@ -417,7 +437,12 @@ impl World<'_> {
     /// Looks whether a node that was asked to stop still runs.
     fn look_at_stop(&mut self, node: usize) {
         let this = &self.nodes[node];
-        if this.stopping && !this.stopped && self.is_awake(node) && this.thawed_at < self.now {
+        if this.stopping
+            && this.delayed_stop.is_none()
+            && !this.stopped
+            && self.is_awake(node)
+            && this.thawed_at < self.now
+        {
             self.judge(self.conduct.stops.still_runs(node, this.clock.reckon(self.now)));
         }
     }

@@ -1,8 +1,10 @@
 //! A node: its process, which may be down, its disk and its clock.
 
+use core::time::Duration;
 use diskeyval_core::host::NodeInfo;
+
 use diskeyval_core::inspect::{Members, Vitals};
-use diskeyval_core::{Engine, EntryId, Incarnation, Input, Settings};
+use diskeyval_core::{Engine, EntryId, Incarnation, Input, Request, Settings};
 use diskeyval_host::Driven;
 use diskeyval_host::simulation::Driver;
 
@@ -36,6 +38,8 @@ pub(super) struct Node {
     pub(super) opened: bool,
     /// It was asked to stop.
     pub(super) stopping: bool,
+    /// That request and the time until the next start, while the program may release its locks.
+    pub(super) delayed_stop: Option<(Request, Duration)>,
     /// It has stopped, but its process still runs.
     pub(super) stopped: bool,
     pub(super) last: Option<Vitals>,
@@ -93,6 +97,7 @@ impl Node {
             wakes_at: None,
             opened: false,
             stopping: false,
+            delayed_stop: None,
             stopped: false,
             last: None,
             durable: 0,

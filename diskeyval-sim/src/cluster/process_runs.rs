@@ -103,7 +103,7 @@ impl World<'_> {
         this.opened = false;
         this.frozen = false;
         this.silent = is_silent;
-        this.stopping = false;
+        (this.stopping, this.delayed_stop) = (false, None);
         this.inbox.clear();
         this.wakes_at = None;
         self.ready.retain(|other| *other != node);

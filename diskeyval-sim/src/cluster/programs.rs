@@ -45,6 +45,7 @@ impl World<'_> {
     /// idle, too.
     pub(crate) fn end_program(&mut self) {
         self.program_has_ended = true;
+        (0..self.nodes.len()).for_each(|node| self.send_delayed_stop(node));
         self.stop_clients();
     }
 
@@ -62,7 +63,10 @@ impl World<'_> {
                 }
                 Wish::Say { node, text } => self.note(What::Event { node, text }),
                 Wish::AddClient(client) => self.add_client(client),
-                Wish::Stop(node) => self.stop_for_program(node),
+                Wish::Stop(node) => {
+                    self.send_delayed_stop(node);
+                    self.stop_for_program(node);
+                }
                 Wish::HasVersions => self.conditions.has_versions = true,
                 Wish::Holds { place, ttl, step } => {
                     self.count_during_change([None, Some("during a replacement: a lock or lease is held")]);

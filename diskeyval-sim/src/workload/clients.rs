@@ -461,6 +461,7 @@ pub(crate) fn describe(request: &Request) -> String {
         Request::Lock(entry) => {
             format!("enter {} with lease {} for {:?}", entry.queue.escape_ascii(), entry.handle, entry.ttl)
         }
+        Request::SpareLeases(handles) => format!("end all leases but {handles:?}"),
         Request::Unlock(handle, key, _) => format!("leave {} and end lease {handle}", key.escape_ascii()),
         Request::Get { key, read: Read::Lease } => format!("get {} by lease", text(key)),
         Request::Get { key, read: Read::Local } => format!("get {} locally", text(key)),
@@ -506,6 +507,7 @@ pub(crate) fn tell(answer: &Answer) -> String {
             format!("{} updates up to {position}", updates.len())
         }
         Answer::Watched(Ok(Watched::Gap { view })) => format!("a gap up to {}", view.position()),
+        Answer::LeasesSpared(are_spared) => if *are_spared { "spared" } else { "not spared" }.into(),
         Answer::LookedUp(Ok(found)) => format!("{} keys at revision {}", found.keys.len(), found.revision),
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),
         Answer::Scanned(Ok(page)) => {

@@ -42,8 +42,6 @@ pub(crate) struct Procedures {
 struct Book {
     /// Whether clocks differ by no more than locks allow.
     has_even_clocks: bool,
-    /// The locks that processes hold, or believe to hold.
-    held: Vec<(Place, Rc<Lock>)>,
     /// The highest token of any lock.
     token: u64,
     /// The numbers that updates and transactions have got.
@@ -99,14 +97,9 @@ impl Book {
     }
 
     /// A process has got the lock.
-    fn acquired(&mut self, place: Place, lock: &Rc<Lock>) {
+    fn acquired(&mut self, place: Place, lock: &Lock) {
         if lock.lease().is_lost() {
             self.blame("H1", format!("{place} gets a lock that it has lost already"));
-        }
-        let others = self.held.iter().filter(|(_, other)| !other.lease().is_lost());
-        if let (Some((other, _)), true) = (others.into_iter().next(), self.has_even_clocks) {
-            let what = format!("{place} gets the lock, and {other} holds it, too");
-            self.blame("H1", what);
         }
         // A process whose clock stood still may learn of its turn after its lease has ended. Its token is then rejected.
         if lock.token() <= self.token && self.has_even_clocks {
@@ -114,12 +107,7 @@ impl Book {
             self.blame("H2", what);
         }
         self.token = self.token.max(lock.token());
-        self.held.push((place, lock.clone()));
         self.complete("lock");
-    }
-
-    fn releases(&mut self, lock: &Rc<Lock>) {
-        self.held.retain(|(_, other)| !Rc::ptr_eq(other, lock));
     }
 
     /// A program has replaced a number by the next one.
@@ -172,11 +160,6 @@ impl Procedures {
         }
         self.processes.schedule_woken(hands);
     }
-
-    fn end_process(&mut self, place: Place) {
-        self.book.borrow_mut().held.retain(|(other, _)| *other != place);
-        self.processes.end(place);
-    }
 }
 
 impl Program for Procedures {
@@ -197,11 +180,11 @@ impl Program for Procedures {
     }
 
     fn down(&mut self, _: &mut Hands<'_, '_>, node: usize) {
-        self.end_process(Place::Node(node));
+        self.processes.end(Place::Node(node));
     }
 
     fn client_down(&mut self, hands: &mut Hands<'_, '_>, client: u64) {
-        self.end_process(Place::Client(client));
+        self.processes.end(Place::Client(client));
         self.begin_process(hands, Place::Client(client));
     }
 
@@ -229,6 +212,7 @@ impl Program for Procedures {
     }
 
     fn check(&self) -> Result<(), Violation> {
+        self.processes.check()?;
         self.book.borrow().violation.clone().map_or(Ok(()), Err)
     }
 

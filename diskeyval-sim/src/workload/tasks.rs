@@ -1,6 +1,7 @@
 //! Runs async functions on simulated time, in the processes of nodes and clients.
 
 mod conditions;
+mod holders;
 mod process;
 mod runtime;
 
@@ -19,9 +20,10 @@ use diskeyval_core::{Answer, Expiry, Request, Ticket};
 use diskeyval_host::simulation::Context;
 
 use crate::trace::notes::name;
-use crate::trace::observe::Time;
+use crate::trace::observe::{Time, Violation};
 use crate::workload::program::Hands;
 pub(crate) use conditions::Conditions;
+use holders::Holders;
 pub(crate) use process::Process;
 pub(crate) use runtime::TOKIO_REMEDY;
 
@@ -108,6 +110,7 @@ pub(crate) struct Executor {
     pub(crate) escape: Cell<Option<(Place, &'static str)>>,
     /// While the clients of the service leave, the context of the process that runs.
     pub(crate) dropping: RefCell<Option<Context>>,
+    pub(crate) holders: RefCell<Holders>,
 }
 
 /// The processes that are up.
@@ -142,6 +145,11 @@ impl Processes {
         // A test may keep a node, whose timers then hold wakers, too.
         let are_nodes_gone = links.iter().all(|link| link.strong_count() == 0);
         remains.into_iter().find(|(_, is_held)| are_nodes_gone && is_held()).map(|(place, _)| place)
+    }
+
+    /// Checks that each lock has had one holder at a time.
+    pub(crate) fn check(&self) -> Result<(), Violation> {
+        self.executor.holders.borrow().check()
     }
 
     pub(crate) fn get(&mut self, place: Place) -> Option<&mut Process> {

@@ -10,6 +10,7 @@
 mod block_on;
 mod certificates;
 mod for_ports;
+mod held_leases;
 mod holders;
 mod key_watches;
 mod keys;
@@ -22,13 +23,14 @@ mod predecessor;
 mod published;
 mod ranges;
 mod service;
+mod shutdown;
 mod subscription;
 #[cfg(test)]
 mod tests;
 mod transaction;
 mod watcher;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
@@ -39,6 +41,7 @@ use std::time::Duration;
 use diskeyval_proto::internal::{Caller, RequestExt};
 
 pub use block_on::{Blocking, wait, without_waiting};
+use held_leases::HeldLeases;
 pub use holders::{Holder, HolderWatcher};
 use key_watches::KeyWatches;
 pub use leases::{Fence, Lease, Lock};
@@ -48,6 +51,7 @@ pub use mirror::{Mirror, MirrorView};
 pub(crate) use pending::simulated::{DropWatch, reset_yields};
 pub use pending::{Pending, Promise, ReadAnswer};
 pub use published::Published;
+pub use shutdown::{release_and_stop, shut_down};
 pub use subscription::{Subscribers, Subscription};
 pub use transaction::Transaction;
 use transaction::TransactionQueues;
@@ -113,13 +117,12 @@ pub struct Link {
     pub(crate) redis_writers: OnceLock<Box<dyn Fn() -> Vec<Caller> + Send + Sync>>,
     about: NodeInfo,
     clock: TimeSource,
-    runtime: Box<dyn Runtime>,
+    pub(crate) runtime: Box<dyn Runtime>,
     /// The certificates in use, and their files.
     renewal: Option<Mutex<Renewal>>,
     /// The locks that commands have taken.
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
-    /// The numbers of the leases that the program has, by themselves or with a lock. Those of waiting processes are not here.
-    held_leases: Mutex<BTreeSet<u64>>,
+    pub(crate) held_leases: HeldLeases,
     key_watches: KeyWatches,
     transaction_queues: TransactionQueues,
     flight: Option<FlightHandle>,
@@ -182,7 +185,7 @@ impl Link {
             runtime: Box::new(runtime),
             renewal: renewal.map(Mutex::new),
             locks: Mutex::default(),
-            held_leases: Mutex::default(),
+            held_leases: HeldLeases::default(),
             key_watches: KeyWatches::default(),
             transaction_queues: TransactionQueues::default(),
             flight: None,
@@ -244,10 +247,6 @@ impl Link {
 
     pub(crate) fn simulated(&self) -> Option<std::sync::MutexGuard<'_, crate::simulation::System>> {
         self.simulated.as_ref().map(lock)
-    }
-
-    pub(crate) fn held_leases(&self) -> Vec<u64> {
-        lock(&self.held_leases).iter().copied().collect()
     }
 }
 

@@ -7,10 +7,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::{Instant, Limits, Read, Request, Ticket, Versioned};
 
+use super::system::Ending;
 use super::timers::{Simulated, Timers};
 use super::{Signalled, System};
 use crate::api::handle::{DropWatch, reset_yields};
-use crate::{Answered, Handle, InboxMessage, Link, NodeInfo, Promise, TimeSource};
+use crate::api::signals::EndedBy;
+use crate::{Answered, Handle, InboxMessage, Link, NodeInfo, Promise, TimeSource, shut_down};
 
 /// The handle, the clock and the timers of one process.
 #[derive(Clone)]
@@ -69,11 +71,25 @@ impl Context {
 
     /// Sends SIGTERM to the process.
     pub fn signal(&self) -> Signalled {
-        let signalled = self.system().signal();
-        if signalled == Signalled::Program {
-            self.handle.link().published.change(|_| true);
+        let Some(receiver) = self.system().signals.clone() else { return Signalled::Nobody };
+        match receiver.receive() {
+            Some(EndedBy::Library) => return Signalled::Library,
+            Some(EndedBy::Program) => {}
+            None => _ = self.system().ending.get_or_insert(Ending::KeepSignal(receiver)),
         }
-        signalled
+        Signalled::Program
+    }
+
+    /// Takes the task by which the library ends the node, if one is due.
+    pub fn take_ending(&self) -> Option<impl Future<Output = ()> + use<>> {
+        let (ending, link) = (self.system().ending.take()?, self.handle.link().clone());
+        Some(async move {
+            match ending {
+                Ending::KeepSignal(receiver)
+                    if receiver.ended_by(&*link.runtime).await == EndedBy::Program => {}
+                Ending::KeepSignal(_) | Ending::ShutDown => shut_down(link).await,
+            }
+        })
     }
 
     /// Gives an answer to its task, now or after a delay.
@@ -157,8 +173,21 @@ impl Context {
     /// Returns the numbers of the valid leases that the program has, by themselves or with a lock.
     pub fn held_leases(&self) -> Vec<u64> {
         let link = self.handle.link();
-        let mut held = link.held_leases();
+        let mut held = link.held_leases.numbers();
         held.retain(|number| link.published.read(|state| !state.lease_left(*number).is_zero()));
         held
+    }
+
+    /// Returns the keys of the locks that the program has neither dropped nor ended with its node, each with its `remaining()`.
+    pub fn held_locks(&self) -> Vec<(Bytes, Duration)> {
+        let link = self.handle.link();
+        let are_recalled = link.held_leases.are_recalled();
+        let remaining = |number| match are_recalled {
+            true => Duration::ZERO,
+            false => link.published.read(|state| state.lease_left(number)),
+        };
+        let locks =
+            link.held_leases.locks().into_iter().filter(|_| are_recalled || !link.inbox.is_stopping());
+        locks.map(|(number, key)| (key, remaining(number))).collect()
     }
 }

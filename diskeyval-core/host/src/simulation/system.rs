@@ -1,12 +1,13 @@
 //! What a simulated process gets from its operating system: the time of day, random numbers, signals, and a scheduler that may be slow.
 
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_proto::Instant;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::LocalRead;
+use crate::api::signals::Receiver;
 use crate::{Answered, Promise};
 
 /// The operating system of one process. The simulator sets the public fields.
@@ -22,10 +23,18 @@ pub struct System {
     pub(super) delayed: Vec<(Instant, Answered<Promise>)>,
     /// The reads that needed no message.
     pub(crate) local_reads: Vec<LocalRead>,
-    pub(crate) has_signal_handler: bool,
-    pub(crate) has_signal: bool,
-    /// Shared by the futures that wait for a signal.
-    signal_waiters: Weak<()>,
+    /// Whether the simulator runs tasks in this process, and so also those of [`Context::take_ending`](super::Context::take_ending).
+    pub runs_tasks: bool,
+    /// `None`: the process has no handler.
+    pub(crate) signals: Option<Arc<Receiver>>,
+    /// What the library has to begin.
+    pub(super) ending: Option<Ending>,
+}
+
+/// Work that a real process does on the thread for signals, or on that of its control socket.
+pub(super) enum Ending {
+    KeepSignal(Arc<Receiver>),
+    ShutDown,
 }
 
 /// Who takes a signal.
@@ -33,9 +42,9 @@ pub struct System {
 pub enum Signalled {
     /// The process dies.
     Nobody,
-    /// The node has to be stopped.
+    /// The node has to be shut down.
     Library,
-    /// The program stops its node.
+    /// The process stops its node by itself.
     Program,
 }
 
@@ -52,19 +61,8 @@ impl System {
         (chance % 3 == 0).then(|| self.longest_delay * u32::from(share) / 255)
     }
 
-    /// Notes that the program waits for a signal, until the result is dropped.
-    pub(crate) fn wait_for_signal(&mut self) -> Arc<()> {
-        let waiter = self.signal_waiters.upgrade().unwrap_or_default();
-        self.signal_waiters = Arc::downgrade(&waiter);
-        waiter
-    }
-
-    pub(super) fn signal(&mut self) -> Signalled {
-        self.has_signal = self.signal_waiters.strong_count() > 0;
-        match (self.has_signal, self.has_signal_handler) {
-            (true, _) => Signalled::Program,
-            (false, true) => Signalled::Library,
-            (false, false) => Signalled::Nobody,
-        }
+    /// Lets the library stop the node, as the command `shutdown` does.
+    pub fn shut_down(&mut self) {
+        self.ending = Some(Ending::ShutDown);
     }
 }

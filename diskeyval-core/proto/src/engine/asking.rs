@@ -79,6 +79,7 @@ impl Engine {
                 self.transport.discovered(addresses, trouble);
                 self.requests.answer(ticket, Answer::Discovered);
             }
+            Request::SpareLeases(handles) => self.prepare_end(ticket, handles),
             Request::Stop => self.end(ticket, Departure::End),
             Request::Leave => self.end(ticket, Departure::Leave),
         }
@@ -88,7 +89,11 @@ impl Engine {
     pub(super) fn check_request(&self, request: &Request, is_of_client: bool) -> Result<(), Error> {
         match (&self.phase, request.needs()) {
             // The observers of a member stay until it stops: all other members may be ending, too.
-            (Phase::Running, Needs::Cluster) if self.autopilot.handover.is_some() && !is_of_client => {
+            (Phase::Running, Needs::Cluster)
+                if self.autopilot.handover.is_some()
+                    && !is_of_client
+                    && !self.requests.ends_spared_lease(request) =>
+            {
                 return Err(Refusal::Stopped.into());
             }
             (Phase::Running, _) | (_, Needs::Nothing) | (Phase::Stopping { .. }, Needs::Node) => {}

@@ -53,6 +53,8 @@ pub(super) struct Autopilot {
     /// The linked members that are ending, and since when.
     pub(super) departures: BTreeMap<NodeId, (Departure, Instant)>,
     pub(super) handover: Option<Handover>,
+    /// Since when the program is asked to release its locks. That wait is a part of the time for the handover.
+    pub(super) ending_since: Option<Instant>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
     pub(super) has_settled: bool,
     decisions: VecDeque<String>,
@@ -73,6 +75,7 @@ impl Autopilot {
             host_names: BTreeMap::new(),
             departures: BTreeMap::new(),
             handover: None,
+            ending_since: None,
             has_settled: settings.discovery.is_none(),
             decisions: VecDeque::new(),
             obstacles: Vec::new(),

@@ -10,10 +10,11 @@ use core::time::Duration;
 
 use super::Engine;
 use super::lifecycle::Phase;
+use crate::io::Answer;
 use crate::mutants::{Mutant, is};
 use crate::roles::Departure;
 use crate::transport::Service;
-use crate::types::{Asker, Instant, NodeId, StorageKind, default_handover};
+use crate::types::{Asker, Configuration, Instant, NodeId, StorageKind, default_handover};
 
 /// The longest time that a node waits for its removal, unless its discovery sets another one.
 pub const HANDOVER_LIMIT: Duration = default_handover();
@@ -43,6 +44,17 @@ impl Handover {
 }
 
 impl Engine {
+    /// Lets the locks that the program still holds outlast the stop that follows, unless no other process could take them.
+    pub(super) fn prepare_end(&mut self, asker: Asker, locks: Vec<u64>) {
+        let is_sole_member = matches!(self.raft.configuration(), Configuration::Seats(_, members)
+            if members.members().all(|seat| seat.id == self.own.id));
+        if is_sole_member && self.transport.clients.is_empty() && !self.is_needed() {
+            return self.requests.answer(asker, Answer::LeasesSpared(false));
+        }
+        self.autopilot.ending_since.get_or_insert(self.now);
+        self.requests.spare_leases(asker, locks);
+    }
+
     /// Stops the node. It hands its role over first if it leaves, or uses discovery.
     pub(super) fn end(&mut self, asker: Asker, departure: Departure) {
         if let Some(handover) = &mut self.autopilot.handover {
@@ -141,7 +153,7 @@ impl Engine {
             "stops as a member, since the leader runs an older version"
         } else if self.now.since(handover.last_leader) >= timeout * WITHOUT_LEADER {
             "stops as a member, since there is no leader"
-        } else if self.now.since(handover.began) >= limit {
+        } else if self.now.since(self.autopilot.ending_since.unwrap_or(handover.began)) >= limit {
             "stops as a member, since it was not replaced in time"
         } else {
             return;

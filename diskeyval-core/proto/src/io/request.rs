@@ -68,6 +68,7 @@ impl Request {
             | Request::EndLease { .. }
             | Request::Lock(_)
             | Request::Unlock(..)
+            | Request::SpareLeases(_)
             | Request::Get { .. }
             | Request::ViewWith { .. }
             | Request::ViewOf { .. }
@@ -93,6 +94,7 @@ impl Request {
             | Request::EndLease { .. }
             | Request::Lock(_)
             | Request::Unlock(..)
+            | Request::SpareLeases(_)
             | Request::TransferLeadership { .. }
             | Request::ChangeMembers { .. }
             | Request::Recover
@@ -123,6 +125,7 @@ impl Request {
             Request::Batch(_) | Request::Lock(_) => Answer::Batched(Err(why)),
             Request::Lease { .. } => Answer::Leased(Err(why)),
             Request::EndLease { .. } | Request::Unlock(..) => Answer::LeaseEnded(Err(why)),
+            Request::SpareLeases(_) => Answer::LeasesSpared(false),
             Request::Get { .. } => Answer::Read(Err(why)),
             Request::View => Answer::View(View::of([], 0.into())),
             Request::ViewWith { .. } | Request::ViewOf { .. } => Answer::Viewed(Err(why)),

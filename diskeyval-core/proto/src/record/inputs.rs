@@ -84,6 +84,8 @@ pub(super) enum RecordedRequest<'i> {
         u64,
         u8,
     ),
+    /// Since version 4.
+    SpareLeases(Vec<u64>),
 }
 
 fn write_batch<S: Serializer>(batch: &Batch, serializer: S) -> Result<S::Ok, S::Error> {
@@ -173,6 +175,7 @@ impl<'i> RecordedRequest<'i> {
             Request::Journal(scope) => RecordedRequest::Journal(scope.clone()),
             Request::Stop => RecordedRequest::Stop,
             Request::LookUp(keys, read) => RecordedRequest::LookUp(keys.clone(), *read),
+            Request::SpareLeases(handles) => RecordedRequest::SpareLeases(handles.clone()),
             Request::Leave => RecordedRequest::Leave,
             Request::Discovered { addresses, trouble } => {
                 RecordedRequest::Discovered(addresses.clone(), trouble.clone())
@@ -221,6 +224,7 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::Journal(scope) => Request::Journal(scope),
             RecordedRequest::Stop => Request::Stop,
             RecordedRequest::LookUp(keys, read) => Request::LookUp(keys, read),
+            RecordedRequest::SpareLeases(handles) => Request::SpareLeases(handles),
             RecordedRequest::Leave => Request::Leave,
             RecordedRequest::Discovered(addresses, trouble) => Request::Discovered { addresses, trouble },
         })

@@ -4,7 +4,8 @@
 //!    renewal that was answered. Every third of its time to live, it is renewed.
 //! 2. A lease that is no longer valid is lost, and stays lost: the node ends it, in case the cluster still has it.
 //! 3. The end of a lease is repeated until the cluster has answered it. An outage hardly ages a lease, so its time to live is no limit.
-//! 4. A node that stops ends the leases of its program, as far as it can in its last moments.
+//! 4. A node that stops ends the leases of its program, as far as it can in its last moments. It renews those that it was asked to
+//!    spare until it has stopped.
 //! 5. While the end of a lease waits for unsettled writes, the lease is renewed. Otherwise it could expire before them.
 //! 6. The release of a lock checks its key by the same write. If the key has changed, another write ends the lease.
 
@@ -19,7 +20,7 @@ use bytes::Bytes;
 use super::kept_results::{FOR_LEASES, window};
 use super::locks::Entering;
 use super::{PendingRequests, PendingWrite, Purpose};
-use crate::io::Answer;
+use crate::io::{Answer, Request};
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Asker, Batch, BatchResult, Content, Doubt, Error, Expect, Instant, LeaseAction, LeaseId, MAX_OPERATIONS,
@@ -41,6 +42,8 @@ pub(super) struct Leases {
     releasing: BTreeSet<u64>,
     /// Leases that have to be ended as soon as there is a number for that write.
     ended: Vec<Ended>,
+    /// The leases that a stop does not end.
+    spared: BTreeSet<u64>,
     /// The program ends by this time, so nothing is repeated any more.
     stops_at: Option<Instant>,
     /// Until when leases are valid, as far as the program does not know it yet.
@@ -288,11 +291,26 @@ impl PendingRequests {
         self.writes.len() < window(&self.limits) + FOR_LEASES
     }
 
-    /// Ends all leases, since the program ends, and those that it has ended itself, until this time. Returns `false` if there
-    /// are none.
-    pub(crate) fn end_leases(&mut self, until: Instant) -> bool {
-        self.leases.stops_at = Some(until);
-        let handles: Vec<u64> = self.leases.kept.keys().copied().collect();
+    /// Ends all leases but these, which [`end_leases`](Self::end_leases) leaves alone from now on.
+    pub(crate) fn spare_leases(&mut self, ticket: impl Into<Asker>, handles: Vec<u64>) {
+        // The end of a lease that waits for dropped writes still needs its renewals.
+        self.leases.spared = handles.into_iter().chain(self.leases.releasing.iter().copied()).collect();
+        self.end_unspared(self.now + ONE_ATTEMPT);
+        self.answer(ticket, Answer::LeasesSpared(true));
+    }
+
+    /// Returns `true` if a request ends a lease that was spared. A node that hands its role over still takes such a request.
+    pub(crate) fn ends_spared_lease(&self, request: &Request) -> bool {
+        matches!(request, Request::EndLease { handle } | Request::Unlock(handle, ..) if self.leases.spared.contains(handle))
+    }
+
+    fn end_unspared(&mut self, until: Instant) {
+        let is_spared = |handle: &u64| {
+            self.leases.spared.contains(handle)
+                && !(self.leases.is_stopping() && is(Mutant::StopReleasesHeldLocks))
+        };
+        let handles: Vec<u64> =
+            self.leases.kept.keys().copied().filter(|handle| !is_spared(handle)).collect();
         for handle in handles {
             // One that is still being granted is ended when it is granted.
             if let Some(id) = self.leases.remove(handle)
@@ -302,6 +320,13 @@ impl PendingRequests {
             }
         }
         self.revoke([]);
+    }
+
+    /// Ends all leases that are not spared, since the program ends, and those that it has ended itself, until this time. Returns
+    /// `false` if there are none.
+    pub(crate) fn end_leases(&mut self, until: Instant) -> bool {
+        self.leases.stops_at = Some(until);
+        self.end_unspared(until);
         let mut are_ending = false;
         for write in self.writes.iter_mut().flatten().filter(|write| write.delays_stop()) {
             write.deadline = write.deadline.min(until);

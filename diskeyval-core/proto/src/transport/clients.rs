@@ -138,6 +138,10 @@ impl ClientLinks {
         self.redirect.is_some()
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.links.is_empty()
+    }
+
     /// Returns the name and the key of a client.
     pub(crate) fn client(&self, conn: ConnId) -> Option<(&str, ClientKey)> {
         let link = self.links.get(&conn)?;

@@ -123,7 +123,7 @@ Exit codes:
   4  `recover` changed nothing, because --accept-data-loss is missing
   5, 6, 8  see `diskeyval client --help`
   7  the node has halted, and a restart does not help
-  A second signal ends a command at once, with 128 + its number.
+  A second Ctrl-C ends a command at once, with 130.
 
 Errors are one line on stderr: `error: …`.";
 

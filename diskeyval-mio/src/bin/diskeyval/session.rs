@@ -79,7 +79,7 @@ impl Drop for Busy<'_> {
     }
 }
 
-/// From now on, SIGINT and SIGTERM request an orderly end. The second signal ends the process at once.
+/// From now on, SIGINT and SIGTERM request an orderly end. A second SIGINT ends the process at once.
 #[cfg(unix)]
 pub(crate) fn heed_signals(session: &Arc<Session>) -> std::io::Result<()> {
     end_on(&[signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM], session)
@@ -99,8 +99,10 @@ fn end_on(signals: &[i32], session: &Arc<Session>) -> std::io::Result<()> {
     let mut signals = signal_hook::iterator::Signals::new(signals)?;
     let session = session.clone();
     std::thread::Builder::new().name("signals".to_owned()).spawn(move || {
+        let mut was_interrupted = false;
         for signal in signals.forever() {
-            if session.end(Ending::Signal) {
+            session.end(Ending::Signal);
+            if signal == signal_hook::consts::SIGINT && std::mem::replace(&mut was_interrupted, true) {
                 terminal::restore();
                 process::exit(128 + signal);
             }

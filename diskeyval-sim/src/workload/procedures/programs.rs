@@ -46,6 +46,7 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     process.spawn(keep_copy(handle.clone(), place, book.clone()));
     process.spawn(write(handle.clone(), choices(3), book.clone()));
     process.spawn(lose_locks(handle.clone(), place, choices(5), book.clone()));
+    process.spawn(work_unaware(handle.clone(), choices(6)));
 }
 
 /// Returns a pause up to a number of milliseconds.
@@ -68,18 +69,22 @@ async fn take_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
             book.borrow_mut().complete("lock");
         }
         if let Ok(Some(lock)) = taken {
-            let lock = Rc::new(lock);
             book.borrow_mut().acquired(place, &lock);
             lock.lease().wait_lost(span(&mut choices, 400)).await;
-            book.borrow_mut().releases(&lock);
-            if let Some(lock) = Rc::into_inner(lock)
-                && choices.chance(1, 2)
-            {
+            if choices.chance(1, 2) {
                 // Whether it was lost before does not matter.
                 let _ = lock.unlock().await;
             }
         }
         handle.sleep(span(&mut choices, 300)).await;
+    }
+}
+
+/// Works under a lock in long steps, and does not look whether the lock is lost.
+async fn work_unaware(handle: Handle, mut choices: Choices<'static>) {
+    loop {
+        let _lock = handle.lock("long", Duration::from_secs(8)).await;
+        handle.sleep(span(&mut choices, 6_000)).await;
     }
 }
 

@@ -14,6 +14,8 @@ const BEGINNING: u64 = 1_893_456_000;
 pub(crate) struct Conditions {
     /// The random numbers of all processes follow from this.
     pub(crate) seed: u64,
+    /// Whether clocks differ by no more than locks allow.
+    pub(crate) has_even_clocks: bool,
     pub(crate) slow_tasks: Option<(Time, Duration)>,
     pub(crate) drops_requests: Option<Time>,
     /// By how many seconds a time of day is ahead.

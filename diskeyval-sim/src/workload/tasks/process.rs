@@ -47,6 +47,7 @@ pub(crate) struct Process {
 
 impl Process {
     pub(super) fn new(place: Place, context: Context, executor: Rc<Executor>) -> Process {
+        context.system().runs_tasks = true;
         Process {
             place,
             handle: context.handle().clone(),
@@ -135,6 +136,7 @@ impl Process {
         loop {
             self.context.fire_timers();
             let has_polled = self.poll();
+            self.context.take_ending().into_iter().for_each(|ending| self.spawn(ending));
             self.report_calls(hands);
             if !has_polled && !self.has_woken_tasks() {
                 break;
@@ -142,6 +144,10 @@ impl Process {
             has_stepped = true;
         }
         self.executor.dropping.take();
+        if hands.conditions.has_even_clocks && !hands.at_rest {
+            let clock = |place| hands.machines.process_clock(place, hands.now).0;
+            self.executor.holders.borrow_mut().see_process(self.place, &self.context, clock);
+        }
         if let Some(what) = self.tokio.as_ref().and_then(Runtime::escape) {
             self.executor.escape.set(Some((self.place, what)));
         }
@@ -231,6 +237,7 @@ impl Process {
         if let Some(log) = &self.executor.log {
             log.borrow_mut().asked(hands.now, place, ticket, &request);
         }
+        self.executor.holders.borrow_mut().see_request(&request);
         let (is_write, is_dropped) = (is_write(&request), call.is_dropped());
         hands.wishes.push(Wish::HasSent { place, ticket, request, budget: call.budget });
         if is_write && is_dropped {
@@ -283,6 +290,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
+        self.executor.holders.borrow_mut().forget(self.place);
         // A destructor may spawn a task.
         let _entered = self.tokio.as_ref().map(Runtime::enter);
         self.tasks.clear();

@@ -12,7 +12,7 @@ use diskeyval_proto::{
     Outcome, Page, Peer, Position, Read, Request, Scan, Status, Versioned, View, Watched,
 };
 
-use super::{Handle, Lock, Pending, answered, lock, wait};
+use super::{Handle, Lock, Pending, answered, lock, shut_down, wait};
 use crate::command::{Awaited, COMMAND_GRACE, Held, Operate, not_for_clients};
 use crate::{Observe, RenewalError, ServeRedis};
 
@@ -230,11 +230,15 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn is_stopping(&self) -> bool {
-        self.as_ref().link.inbox.is_stopping()
+        let link = &self.as_ref().link;
+        link.inbox.is_stopping() || link.held_leases.are_recalled()
     }
 
     fn quit(&self) {
-        self.as_ref().link.stop();
+        let link = &self.as_ref().link;
+        // The locks of `lock NAME` belong to the commands, which end here.
+        drop(std::mem::take(&mut *lock(&link.locks)));
+        wait(shut_down(link.clone()));
         wait(self.as_ref().wait_end());
     }
 }

@@ -254,6 +254,10 @@ impl Actions {
             let Some(number) = lease else { continue };
             // Wakes `wait_lost`.
             link.published.change(|state| !state.lease_left(number).is_zero());
+            // The key may still hold the lock, so only the program releases it.
+            if matches!(change, KeyChange::Unknown(_)) {
+                continue;
+            }
             // The answers are not needed: a lease that is not renewed expires.
             let handle = Handle::new(link.clone(), REQUEST_TIMEOUT);
             drop(handle.end_lease(number));

@@ -8,7 +8,7 @@ use diskeyval_proto::internal::{LockEntry, Mutant, is};
 use diskeyval_proto::{Error, Expect, Expiry, LeaseId, Op, OpResult, Refusal, Request};
 
 use super::key_watches::KeyWatch;
-use super::{Handle, Pending, Transaction, answered, lock};
+use super::{Handle, Pending, Transaction, answered};
 use crate::LockPlace;
 use crate::api::lock_queue::queue_prefix;
 
@@ -40,25 +40,30 @@ struct Guard {
 
 impl Drop for Guard {
     fn drop(&mut self) {
-        let was_held = lock(&self.handle.link.held_leases).remove(&self.number);
-        if !was_held && is(Mutant::DroppedLockIsKept) {
+        let held = &self.handle.link.held_leases;
+        if is(Mutant::DroppedLockIsKept) && !held.contains(self.number) {
             return;
         }
         // The answer is not needed: the engine repeats this until the lease has ended.
         drop(self.handle.end_lease(self.number));
+        // A shutdown may stop the node as soon as this is done.
+        held.remove(self.number);
     }
 }
 
 impl Handle {
     /// Grants a lease that lives for `ttl`, and keeps it alive until it is dropped.
     pub async fn lease(&self, ttl: Duration) -> Result<Lease, Error> {
-        let guard = self.next_guard();
+        let guard = self.next_guard()?;
         let id = self.ask(Request::Lease { handle: guard.number, ttl }, answered!(Leased)).await?;
-        Ok(Lease { guard, id, key: None }.held())
+        Lease { guard, id, key: None }.held()
     }
 
-    fn next_guard(&self) -> Guard {
-        Guard { handle: self.clone(), number: self.link.inbox.next_lease() }
+    fn next_guard(&self) -> Result<Guard, Refusal> {
+        if self.link.held_leases.are_recalled() {
+            return Err(Refusal::Stopped);
+        }
+        Ok(Guard { handle: self.clone(), number: self.link.inbox.next_lease() })
     }
 
     /// Enters the queue of a lock with a new lease, which the program does not have yet. Returns the revision of the key, too, or
@@ -69,7 +74,7 @@ impl Handle {
         ttl: Duration,
         only_if_free: bool,
     ) -> Result<Option<(Lease, LockPlace, u64)>, Error> {
-        let (guard, end) = (self.next_guard(), self.deadline());
+        let (guard, end) = (self.next_guard()?, self.deadline());
         let (queue, own_name) = (queue_prefix(name).into(), self.id().as_str().to_owned().into());
         let entry = LockEntry { handle: guard.number, ttl, queue, name: own_name, only_if_free };
         let mut written = self.ask(Request::Lock(Box::new(entry)), answered!(Batched)).await?;
@@ -94,9 +99,10 @@ impl Handle {
 
 impl Lease {
     /// Notes that the program gets this lease.
-    fn held(self) -> Lease {
-        lock(&self.guard.handle.link.held_leases).insert(self.guard.number);
-        self
+    fn held(self) -> Result<Lease, Error> {
+        let key = self.key.as_ref().map(|key| key.key.clone());
+        self.guard.handle.link.held_leases.add(self.guard.number, key)?;
+        Ok(self)
     }
 
     /// Returns the id of the lease.
@@ -106,7 +112,7 @@ impl Lease {
 
     /// Returns how long the lease is valid at least, if it is not renewed any more. Does not wait.
     pub fn remaining(&self) -> Duration {
-        if self.has_lost_key() {
+        if self.is_withdrawn() {
             return Duration::ZERO;
         }
         self.guard.handle.link.published.read(|state| state.lease_left(self.guard.number))
@@ -129,7 +135,7 @@ impl Lease {
             }
             // The node reports only that a lease has ended, not that its time passes without a renewal.
             let lost = handle.link.published.wait(|state| {
-                (self.has_lost_key() || state.lease_left(self.guard.number).is_zero()).then_some(())
+                (self.is_withdrawn() || state.lease_left(self.guard.number).is_zero()).then_some(())
             });
             handle.within(left.min(remaining), lost).await;
         }
@@ -145,7 +151,9 @@ impl Lease {
         let Guard { handle, number } = &self.guard;
         let Some(QueueKey { key, revision, .. }) = &self.key else { return handle.end_lease(*number).await };
         // The watch may not have reported a deletion yet, and cannot tell one from the deletion by this call.
-        handle.ask(Request::Unlock(*number, key.clone(), *revision), answered!(LeaseEnded)).await
+        let released = handle.ask(Request::Unlock(*number, key.clone(), *revision), answered!(LeaseEnded));
+        handle.link.held_leases.remove(*number);
+        released.await
     }
 
     /// Marks the lease as lost as soon as this key is deleted or overwritten. The key has just been set with the lease.
@@ -159,8 +167,10 @@ impl Lease {
         watch
     }
 
-    fn has_lost_key(&self) -> bool {
-        self.key.as_ref().is_some_and(|key| key.watch.has_ended())
+    /// Returns `true` if the lease counts as lost, whatever time it has left.
+    fn is_withdrawn(&self) -> bool {
+        self.guard.handle.link.held_leases.are_recalled()
+            || self.key.as_ref().is_some_and(|key| key.watch.has_ended())
     }
 }
 
@@ -179,8 +189,8 @@ pub struct Lock {
 }
 
 impl Lock {
-    pub(super) fn new(lease: Lease, token: u64) -> Lock {
-        Lock { lease: lease.held(), token }
+    pub(super) fn new(lease: Lease, token: u64) -> Result<Lock, Error> {
+        Ok(Lock { lease: lease.held()?, token })
     }
 
     /// Returns the lease and the fencing token. The lock is held until the lease is dropped.

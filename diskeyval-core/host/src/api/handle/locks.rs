@@ -82,7 +82,7 @@ impl Handle {
             return Err(Refusal::LeaseEnded.into());
         }
         lease.depend_on(place.key(), revision);
-        Ok(Some(Lock::new(lease, revision)))
+        Lock::new(lease, revision).map(Some)
     }
 
     /// Waits for a lock until `end`. If the caller has left by its turn, the lock passes to the next process.
@@ -104,7 +104,7 @@ impl Handle {
                 continue;
             };
             match self.wait_in_queue(&mut lease, &place, revision, limit).await {
-                Ok(holds) => return Ok(holds.then(|| Lock::new(lease, revision))),
+                Ok(holds) => return holds.then(|| Lock::new(lease, revision)).transpose(),
                 Err(Error::Refused(Refusal::LeaseEnded)) => {}
                 Err(error) => return Err(error),
             }

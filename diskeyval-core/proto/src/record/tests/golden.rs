@@ -92,6 +92,7 @@ fn inputs(version: u16) -> Vec<Input> {
         .chain((1..).zip(requests).map(ask))
         .chain(dropped)
         .chain(third.into_iter().filter(|_| version >= 3))
+        .chain((version >= 4).then(|| ask((103, Request::SpareLeases(vec![5, 6])))))
         .collect()
 }
 

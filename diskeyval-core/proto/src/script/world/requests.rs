@@ -108,6 +108,10 @@ impl World {
         self.ask(name, Request::Unlock(handle, key_in_queue(QUEUE.as_bytes(), LeaseId(token)), token));
     }
 
+    pub(crate) fn spare(&mut self, name: &str, handle: u64) {
+        self.ask(name, Request::SpareLeases([handle].into()));
+    }
+
     pub(crate) fn chain(&mut self, name: &str, link: ChainLink, key: &str, value: &str) {
         let expect = if link.position == 0 { Expect::Absent } else { Expect::Revision(0) };
         let batch = Batch::from(Op::set(key, value).only_if(expect));

@@ -10,7 +10,7 @@ Each option has a variable: DISKEYVAL_DATA for --data. A SIZE is bytes or like 5
 milliseconds or like 10s.
 
 The node prints `ready HOST:PORT` on stderr. It takes the commands of `diskeyval ctl --help` at a
-prompt, or one a line on stdin. `quit`, SIGINT and SIGTERM stop it in order, a second signal at
+prompt, or one a line on stdin. `quit`, SIGINT and SIGTERM stop it in order, a second Ctrl-C at
 once. SIGHUP reloads secrets and certificates. `diskeyval --help` lists the exit codes.
 
 Examples:

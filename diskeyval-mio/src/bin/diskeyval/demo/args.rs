@@ -39,7 +39,7 @@ Exit codes:
   0  no violation found
   1  a violation or an error: the report describes it
   2  invalid arguments
-SIGINT or SIGTERM ends the run early and prints the report so far. A second signal ends the process at once."
+SIGINT or SIGTERM ends the run early and prints the report so far. A second Ctrl-C ends the process at once."
 )]
 pub(crate) struct DemoArgs {
     /// Number of nodes (3 to 7). Three is the least that tolerates the loss of one

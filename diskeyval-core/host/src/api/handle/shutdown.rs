@@ -1,0 +1,52 @@
+//! Stops a node or client whose program has not asked for that: at a signal, or at the command of an operator.
+//!
+//! The program may still work under its locks, so only the program releases them.
+//!
+//! 1. All leases count as lost, and the program gets no new one. Plain leases and the places in queues end.
+//! 2. The node serves and renews on until the locks are dropped, for a quarter of the handover at most. A node that was removed
+//!    could release nothing.
+//! 3. The node stops. A lock that is not dropped by the end of the handover expires.
+
+use std::sync::Arc;
+
+use diskeyval_proto::Request;
+use diskeyval_proto::internal::HANDOVER_LIMIT;
+use tracing::warn;
+
+use super::{Handle, Link, answered};
+use crate::log;
+
+/// Asks a node or client to stop, once its program has had time to release its locks. Does not wait for the end.
+pub async fn shut_down(link: Arc<Link>) {
+    let patience = link.handover.get().copied().unwrap_or(HANDOVER_LIMIT) / 4;
+    let (handle, held) = (Handle::new(link.clone(), patience), &link.held_leases);
+    held.recall();
+    let spared =
+        handle.ask(Request::SpareLeases(held.locks().into_keys().collect()), answered!(LeasesSpared, Ok));
+    // Wakes `wait_lost`.
+    link.published.change(|_| true);
+    let released = async {
+        if !held.locks().is_empty() && spared.await == Ok(true) {
+            held.wait_released().await;
+        }
+    };
+    if handle.within(patience, released).await.is_none() {
+        warn!(
+            target: log::HANDLE, node = %handle.id(), locks = held.locks().len(),
+            "the node stops while its program holds locks, so the next holders may wait for the TTL: drop a lock as soon as it is lost"
+        );
+    }
+    link.stop();
+}
+
+/// Asks a node or client to stop because its program says so. That releases all locks, also during a [`shut_down`].
+pub fn release_and_stop(handle: &Handle) {
+    let held = &handle.link.held_leases;
+    if held.are_recalled() {
+        for number in held.locks().into_keys() {
+            drop(handle.end_lease(number));
+            held.remove(number);
+        }
+    }
+    handle.link.stop();
+}
