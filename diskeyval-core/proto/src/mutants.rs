@@ -332,6 +332,7 @@ mutants! {
     SilenceShrinks, "silence-shrinks", "A5", "A silent voter is removed without a successor.";
     PromotesCopy, "promotes-copy", "A4", "An id that two processes have is admitted and promoted.";
     EndsWithoutHandover, "ends-without-handover", "A2", "A replica stops without handing its role over.";
+    AdmitsAtLevelOne, "admits-at-level-one", "A2", "A new cluster with discovery admits replicas before it takes locks.";
     ReadyBeforeRepair, "ready-before-repair", "A2", "A new learner is ready although a voter is missing.";
     ReleasesWhileVoterLags, "releases-while-voter-lags", "A2", "A voter that leaves stops before its removal, because another one lags for a moment.";
     FastestGetsTheVote, "fastest-gets-the-vote", "A6", "The best successor is passed over because it lags for a moment.";

@@ -42,12 +42,12 @@ pub(crate) struct Conduct {
 }
 
 impl Conduct {
-    /// A node that is asked to stop may take `handover` to find a successor first.
+    /// A node that is asked to stop may take `handover` to find a successor first. That is zero without discovery.
     pub(crate) fn new(election_timeout: Duration, handover: Duration) -> Conduct {
         Conduct {
             pace: Pace::default(),
             votes: Votes::default(),
-            upgrades: Upgrades::new(election_timeout),
+            upgrades: Upgrades::new(election_timeout, !handover.is_zero()),
             leaders: Leaders::new(election_timeout),
             stops: Stops::new(handover + election_timeout * 3 / 2),
             intruders: Intruders::default(),

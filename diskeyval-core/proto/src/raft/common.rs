@@ -13,6 +13,7 @@ use crate::raft::failover::Failover;
 use crate::raft::log::Log;
 use crate::raft::message::{Directive, Outgoing, Pledge};
 use crate::raft::read_index::Requester;
+use crate::raft::settings::RaftSettings;
 use crate::raft::snapshot::{Base, SnapshotMessage};
 use crate::raft::state_hash::Checkpoints;
 use crate::raft::transfer::{Preference, TransferError};
@@ -29,7 +30,7 @@ use crate::types::{
 pub(super) struct Common {
     pub(super) id: NodeId,
     pub(super) own: Incarnation,
-    pub(super) settings: Timing,
+    pub(super) settings: RaftSettings,
     pub(super) now: Instant,
     pub(super) prng: Prng,
     pub(super) term: Term,
@@ -47,17 +48,6 @@ pub(super) struct Common {
     pub(super) checkpoints: Checkpoints,
     pub(super) metrics: Metrics,
     pub(super) fault: Option<Fault>,
-}
-
-/// The options that consensus uses.
-#[derive(Clone, Debug, Hash)]
-pub(super) struct Timing {
-    pub(super) election_timeout: Duration,
-    pub(super) heartbeat: Duration,
-    pub(super) append_window: usize,
-    pub(super) log_bytes: usize,
-    /// How long a leader may rely on a confirmed round of heartbeats; `None` without leases.
-    pub(super) lease: Option<Duration>,
 }
 
 /// The vote in the current term, and the receipt for storing term and vote.
@@ -182,13 +172,7 @@ impl Common {
         let mut common = Common {
             id: settings.node_id.clone(),
             own,
-            settings: Timing {
-                election_timeout: settings.election_timeout,
-                heartbeat: settings.heartbeat,
-                append_window: settings.limits.append_window,
-                log_bytes: settings.limits.log_bytes,
-                lease: settings.lease,
-            },
+            settings: RaftSettings::new(settings),
             now: Instant::ZERO,
             prng,
             term: Term(0),

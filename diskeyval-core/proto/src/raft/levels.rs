@@ -7,6 +7,8 @@
 //!    their votes. Otherwise they could elect a node that can never commit its log. It still follows an older leader, which
 //!    has no such entry and replaces it.
 //! 3. Once the entry is applied, older programs are refused in the handshake.
+//! 4. The gate is closed while the members change, and with discovery they change at any time. So such a leader raises the level to 2
+//!    before its first change. All programs with discovery understand that level.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -15,7 +17,7 @@ use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::{Raft, Role};
-use crate::types::{Configuration, Level, NodeId, Seat};
+use crate::types::{Configuration, Level, NodeId, Payload, Seat};
 
 /// Why the log cannot have entries of a higher level yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,6 +61,19 @@ impl Common {
 }
 
 impl Leader {
+    /// Appends an entry of level 2 that changes nothing, if the cluster uses discovery and has none yet.
+    pub(super) fn raise_level(&mut self, common: &mut Common) {
+        if common.settings.raises_level
+            && common.log.level() == Level::One
+            && self.may_append(common)
+            && self.check_level(common, Level::Two).is_ok()
+            && !is(Mutant::AdmitsAtLevelOne)
+        {
+            // Only entries of level 2 advance the time.
+            self.append(common, Payload::Tick(0));
+        }
+    }
+
     fn check_level(&self, common: &Common, level: Level) -> Result<(), LevelError> {
         if !self.is_established(common) {
             return Err(LevelError::NotEstablished);

@@ -30,6 +30,7 @@ mod reset_permission;
 mod room;
 mod seats;
 mod segments;
+mod settings;
 mod snapshot;
 mod state_hash;
 #[cfg(test)]

@@ -36,8 +36,9 @@ impl Leader {
         }
         if !common.log.is_bootstrapped() {
             self.append(common, Payload::Noop);
-            return;
+            return self.raise_level(common);
         }
+        self.raise_level(common);
         if self.end_or_undo(common) {
             return;
         }

@@ -1,8 +1,8 @@
-//! U1 to U3: new kinds of log entries are written only when asked for, and only where they are understood.
+//! U1 to U4: new kinds of log entries are written only when asked for or with discovery, and only where they are understood.
 
 use core::time::Duration;
 
-use diskeyval_core::NodeId;
+use diskeyval_core::{Answer, Error, NodeId, Refusal};
 
 use super::Checked;
 use crate::trace::notes::name;
@@ -13,6 +13,7 @@ pub(crate) struct Upgrades {
     election_timeout: Duration,
     /// Whether there was a request that needs a new kind of log entry.
     was_asked: bool,
+    has_discovery: bool,
     nodes: Vec<Process>,
 }
 
@@ -24,8 +25,8 @@ struct Process {
 }
 
 impl Upgrades {
-    pub(super) fn new(election_timeout: Duration) -> Upgrades {
-        Upgrades { election_timeout, was_asked: false, nodes: Vec::new() }
+    pub(super) fn new(election_timeout: Duration, has_discovery: bool) -> Upgrades {
+        Upgrades { election_timeout, was_asked: false, has_discovery, nodes: Vec::new() }
     }
 
     pub(super) fn add_node(&mut self) {
@@ -44,11 +45,19 @@ impl Upgrades {
     /// Checks that the program of the release before gets no log entry that it does not understand, from its peers or its disk,
     /// and that no node writes one unasked.
     pub(super) fn turn(&mut self, turn: &Turn<'_>, has_led: bool, names: &[NodeId]) -> Checked {
-        // An observer sends each write as a batch.
-        self.was_asked = self.was_asked || turn.engine.served_copy().is_some();
+        let is_too_early = |(_, answer): &(_, Answer)| {
+            matches!(answer, Answer::Leased(Err(Error::Refused(Refusal::NotYet { .. }))))
+        };
+        let has_learners = || turn.engine.members().is_some_and(|members| !members.learners.is_empty());
         let (rule, what) = match () {
+            () if self.has_discovery && turn.answers.iter().any(is_too_early) => ("U4", "takes no lease yet"),
+            () if self.has_discovery && turn.engine.level() < 2 && has_learners() => {
+                ("U4", "knows of learners before it takes locks")
+            }
             () if turn.engine.level() < 2 => return Ok(()),
-            () if !self.was_asked => ("U2", "has a new kind of log entry, but there was no batch"),
+            () if !self.was_asked && !self.has_discovery => {
+                ("U2", "has a new kind of log entry, but there was no batch")
+            }
             () if self.nodes[turn.node].is_old => {
                 ("U1", "has a log entry that its older program does not understand")
             }

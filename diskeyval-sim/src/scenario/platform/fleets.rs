@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Engine, Error, Part, Refusal, Request, Ticket};
+use diskeyval_core::{Answer, Engine, Part, Request, Ticket};
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::{Environment, World};
@@ -138,12 +138,7 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
     for (node, ticket) in nodes.iter().zip(leases) {
         let is_kept = matches!(platform.world.own_answer(ticket), Some(Answer::Leased(Ok(_))))
             && platform.world.engine(*node).is_some_and(|engine| engine.leases().contains(&OWN_LEASE));
-        // The first lease of a cluster is refused while its members change.
-        let is_early = matches!(
-            platform.world.own_answer(ticket),
-            Some(Answer::Leased(Err(Error::Refused(Refusal::NotYet { .. }))))
-        );
-        if !is_kept && !is_early && !platform.world.has_had_faults() {
+        if !is_kept && !platform.world.has_had_faults() {
             let what = format!("{} does not keep a lease while learners end", name(*node));
             return Err(Violation::new("A9", what).into());
         }

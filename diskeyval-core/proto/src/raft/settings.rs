@@ -1,0 +1,30 @@
+//! The options that consensus uses.
+
+use core::time::Duration;
+
+use crate::types::Settings;
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct RaftSettings {
+    pub(super) election_timeout: Duration,
+    pub(super) heartbeat: Duration,
+    pub(super) append_window: usize,
+    pub(super) log_bytes: usize,
+    /// How long a leader may rely on a confirmed round of heartbeats; `None` without leases.
+    pub(super) lease: Option<Duration>,
+    /// Whether a leader raises the level to 2 before any write needs that.
+    pub(super) raises_level: bool,
+}
+
+impl RaftSettings {
+    pub(super) fn new(settings: &Settings) -> RaftSettings {
+        RaftSettings {
+            election_timeout: settings.election_timeout,
+            heartbeat: settings.heartbeat,
+            append_window: settings.limits.append_window,
+            log_bytes: settings.limits.log_bytes,
+            lease: settings.lease,
+            raises_level: settings.discovery.is_some() && !settings.hold_level,
+        }
+    }
+}
