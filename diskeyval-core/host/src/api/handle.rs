@@ -22,6 +22,7 @@ mod pending;
 mod predecessor;
 mod published;
 mod ranges;
+mod registration;
 mod service;
 mod shutdown;
 mod subscription;
@@ -124,6 +125,8 @@ pub struct Link {
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
     pub(crate) held_leases: HeldLeases,
     key_watches: KeyWatches,
+    /// Each registration that watches its key has a clone.
+    watching_registrations: Arc<()>,
     transaction_queues: TransactionQueues,
     flight: Option<FlightHandle>,
     /// What stands for the operating system in a simulation.
@@ -187,6 +190,7 @@ impl Link {
             locks: Mutex::default(),
             held_leases: HeldLeases::default(),
             key_watches: KeyWatches::default(),
+            watching_registrations: Arc::default(),
             transaction_queues: TransactionQueues::default(),
             flight: None,
             #[cfg(feature = "inspect")]

@@ -1,40 +1,16 @@
-//! What a service needs around its keys: registration, probes, metrics, the time of day and random ids.
+//! What a service needs around its keys: probes, metrics, the time of day and random ids.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use diskeyval_proto::{Error, Fault, IntoBytes, Refusal};
+use diskeyval_proto::{Error, Fault};
 
 use super::Handle;
-use super::locks::{RETRY_PAUSE, is_lost_attempt};
 use crate::NodeState;
 use crate::driver::{clock, start};
 use crate::ports::monitor;
 
 /// # Services
 impl Handle {
-    /// Keeps a key in the store until the node ends, by one lease after the other.
-    pub async fn register(
-        &self,
-        key: impl IntoBytes,
-        value: impl IntoBytes,
-        ttl: Duration,
-    ) -> Result<(), Error> {
-        let (key, value) = (key.into_bytes(), value.into_bytes());
-        loop {
-            let attempt = async {
-                let lease = self.lease(ttl).await?;
-                self.set_with(key.clone(), value.clone(), &lease).await?;
-                lease.lost().await;
-                Ok(())
-            };
-            match attempt.await {
-                Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return Ok(()),
-                Err(error) if !error.is_retryable() && !is_lost_attempt(&error) => return Err(error),
-                _ => self.sleep(RETRY_PAUSE).await,
-            }
-        }
-    }
-
     /// Waits until the node has ended.
     ///
     /// # Errors
