@@ -6,8 +6,8 @@ use crate::store::Store;
 
 /// The result of [`end_on_signals`](Store::end_on_signals). Keep it in a variable of `main`.
 ///
-/// Before a signal, dropping it does nothing, and the handlers stay. After a signal, dropping it blocks until the node has ended. So a
-/// `main` that returns because a call was refused does not cut the handover short.
+/// Before a signal, dropping it does nothing, and the handlers stay. After a signal, dropping it ends the node as `end_on_signals`
+/// describes, and blocks until then. So a `main` that returns because a call was refused does not cut the handover short.
 #[must_use = "keep it until `main` returns, as in `let _signals = node.end_on_signals()?;`"]
 #[derive(Debug)]
 pub struct SignalGuard(diskeyval_host::SignalGuard);
@@ -16,7 +16,7 @@ impl SignalGuard {
     /// Blocks until the process gets SIGTERM or SIGINT, for a program with a graceful shutdown of its own.
     ///
     /// A signal that arrives during this call ends neither the node nor the process. The program finishes its work, and calls
-    /// [`end`](Store::end) or drops this guard. A second signal still ends the process at once.
+    /// [`end`](Store::end) or drops this guard. It keeps its locks meanwhile. A second Ctrl-C still ends the process at once.
     ///
     /// ```no_run
     /// # fn example(node: diskeyval_mio::Node) -> Result<(), Box<dyn std::error::Error>> {
@@ -36,9 +36,13 @@ impl SignalGuard {
 impl<K> Store<K> {
     /// Ends this node or client, and then the process, at SIGTERM or SIGINT (Ctrl-C). No handler is installed without this call.
     ///
-    /// The node ends as by [`end`](Store::end): it releases its locks, refuses further calls, and hands its role over. Then the process
-    /// dies of the signal, as it would without a handler. A second signal ends it at once, with the exit code 128 + its number. If
-    /// several nodes of a process have made this call, all end at the same time.
+    /// 1. All locks and leases count as lost, and campaigns and waits for locks end. Reads and writes go on.
+    /// 2. Each lock passes on when the program drops it. The node waits for that for a quarter of
+    ///    [`handover`](crate::Discovery::handover), 2.5 s by default. **A lock that is never dropped passes on after its time to live.**
+    /// 3. The node refuses further calls and hands its role over. Then the process dies of the signal, as it would without a handler.
+    ///
+    /// A node that runs alone waits for no lock. A second Ctrl-C ends the process at once, with the exit code 130; a second SIGTERM
+    /// changes nothing. If several nodes of a process have made this call, all end at the same time.
     ///
     /// ```no_run
     /// # fn example(config: diskeyval_mio::Config) -> Result<(), diskeyval_mio::StartError> {

@@ -9,7 +9,9 @@
 //! ```
 //!
 //! In production, set `DISKEYVAL_DISCOVER`, `DISKEYVAL_SECRET_FILE` and `DISKEYVAL_DATA` instead, and `HTTP=0.0.0.0:3000`.
+//! Let the platform restart a replica whose `/live` does not answer.
 
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::extract::{Path, State};
@@ -34,7 +36,7 @@ async fn main() -> Result<(), AnyError> {
     tracing_subscriber::fmt().with_writer(std::io::stderr).init();
     let address = std::env::var("HTTP").unwrap_or_else(|_| "127.0.0.1:3000".into());
     let listener = TcpListener::bind(&address).await?;
-    let node = Node::start(Config::from_env()?).await?;
+    let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
     run(node, async |routes, signal| axum::serve(listener, routes).with_graceful_shutdown(signal).await).await
 }
 
@@ -46,9 +48,8 @@ async fn run(
     serve: impl AsyncFnOnce(Router, Signal) -> std::io::Result<()>,
 ) -> Result<(), AnyError> {
     let signals = node.end_on_signals()?;
-    // A replica that starts in an outage waits for a majority.
-    let flags = node.with_timeout(Duration::from_secs(3600)).typed_json().mirror("flags/").await?;
-    let shop = Shop { sessions: node.typed_json().with_expiry(SESSION), flags, node: node.clone() };
+    let shop =
+        Shop { sessions: node.typed_json().with_expiry(SESSION), flags: Arc::default(), node: node.clone() };
     let routes = Router::new()
         .route("/login", post(log_in))
         .route("/seats/{seat}", post(buy))
@@ -56,9 +57,17 @@ async fn run(
             "/revenue",
             get(async |shop: State<Shop>| Answer::Ok(shop.node.counter("revenue").await?.to_string())),
         )
-        .route("/ready", get(async |shop: State<Shop>| Answer::Ok(shop.node.readiness().await?)))
+        // The node renews the locks of a hung executor, so only a restart frees them. This needs no majority: a restart brings none back.
+        .route("/live", get(async || ()))
+        .route("/ready", get(async |shop: State<Shop>| shop.flags().and(Ok(shop.node.readiness().await?))))
         .route("/metrics", get(async |shop: State<Shop>| Answer::Ok(shop.node.prometheus().await?)))
-        .with_state(shop);
+        .with_state(shop.clone());
+    let work = async {
+        // A replica that starts in an outage waits for a majority.
+        let flags = node.with_timeout(Duration::from_secs(3600)).typed_json().mirror("flags/").await?;
+        shop.flags.get_or_init(|| flags);
+        keep_books(&node).await
+    };
     let drained = async {
         signals.wait().await;
         time::sleep(DRAIN).await;
@@ -68,9 +77,9 @@ async fn run(
         ended = node.ended() => ended?,
         served = serve(routes, Box::pin(signals.wait())) => served?,
         () = drained => {}
-        kept = keep_books(&node) => kept?,
+        worked = work => worked?,
     }
-    // Releases the lock, and hands the vote over.
+    // The work has stopped, and its lock is dropped. This hands the vote over.
     node.end().await;
     Ok(())
 }
@@ -79,7 +88,13 @@ async fn run(
 struct Shop {
     node: Node,
     sessions: Typed<'static, Session>,
-    flags: Mirror<bool>,
+    flags: Arc<OnceLock<Mirror<bool>>>,
+}
+
+impl Shop {
+    fn flags(&self) -> Answer<&Mirror<bool>> {
+        self.flags.get().ok_or(Failure(StatusCode::SERVICE_UNAVAILABLE, "this replica is starting"))
+    }
 }
 
 /// Give a new field `#[serde(default)]`: old and new replicas then share their sessions during a rollout.
@@ -103,7 +118,7 @@ async fn log_in(shop: State<Shop>, user: String) -> Answer<String> {
 /// A client may repeat this after any error.
 async fn buy(shop: State<Shop>, Path(seat): Path<u32>, headers: HeaderMap) -> Answer<String> {
     const LOG_IN: Failure = Failure(StatusCode::UNAUTHORIZED, "log in first");
-    if shop.flags.get("flags/closed")? == Some(true) {
+    if shop.flags()?.get("flags/closed")? == Some(true) {
         return Err(Failure(StatusCode::FORBIDDEN, "the shop is closed"));
     }
     let id = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));

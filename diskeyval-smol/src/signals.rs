@@ -8,8 +8,8 @@ use crate::store::Store;
 
 /// The result of [`end_on_signals`](Store::end_on_signals). Keep it in a variable of `main`.
 ///
-/// Before a signal, dropping it does nothing, and the handlers stay. After a signal, dropping it blocks until the node has ended. So a
-/// `main` that returns because a call was refused does not cut the handover short. If the same thread polls the
+/// Before a signal, dropping it does nothing, and the handlers stay. After a signal, dropping it ends the node as `end_on_signals`
+/// describes, and blocks until then. So a `main` that returns because a call was refused does not cut the handover short. If the same thread polls the
 /// [`Driver`](crate::Driver), await [`end`](Store::end) before.
 #[must_use = "keep it until `main` returns, as in `let _signals = node.end_on_signals()?;`"]
 #[derive(Debug)]
@@ -19,7 +19,7 @@ impl SignalGuard {
     /// Completes when the process gets SIGTERM or SIGINT, for a program with a graceful shutdown of its own.
     ///
     /// A signal that arrives while the future exists ends neither the node nor the process. The program finishes its work, and awaits
-    /// [`end`](Store::end). A second signal still ends the process at once.
+    /// [`end`](Store::end). It keeps its locks meanwhile. A second Ctrl-C still ends the process at once.
     ///
     /// ```no_run
     /// # async fn example(node: diskeyval_smol::Node, listener: tokio::net::TcpListener) -> Result<(), Box<dyn std::error::Error>> {
@@ -31,7 +31,8 @@ impl SignalGuard {
     /// ```
     ///
     /// # Cancellation
-    /// Once the future is dropped, a signal ends the node and the process again.
+    /// While no future exists, a signal is kept for the next one for 5 s, so a loop with `select!` can finish its job. After that, the
+    /// signal ends the node and the process. For longer jobs, pin one future outside the loop.
     pub fn wait(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         self.0.wait()
     }
@@ -40,9 +41,13 @@ impl SignalGuard {
 impl<K> Store<K> {
     /// Ends this node or client, and then the process, at SIGTERM or SIGINT (Ctrl-C). No handler is installed without this call.
     ///
-    /// The node ends as by [`end`](Store::end): it releases its locks, refuses further calls, and hands its role over. Then the process
-    /// dies of the signal, as it would without a handler. A second signal ends it at once, with the exit code 128 + its number. If
-    /// several nodes of a process have made this call, all end at the same time.
+    /// 1. All locks and leases count as lost, and campaigns and waits for locks end. Reads and writes go on.
+    /// 2. Each lock passes on when the program drops it. The node waits for that for a quarter of
+    ///    [`handover`](crate::Discovery::handover), 2.5 s by default. **A lock that is never dropped passes on after its time to live.**
+    /// 3. The node refuses further calls and hands its role over. Then the process dies of the signal, as it would without a handler.
+    ///
+    /// A node that runs alone waits for no lock. A second Ctrl-C ends the process at once, with the exit code 130; a second SIGTERM
+    /// changes nothing. If several nodes of a process have made this call, all end at the same time.
     ///
     /// ```no_run
     /// # async fn example(config: diskeyval_smol::Config) -> Result<(), diskeyval_smol::StartError> {

@@ -96,7 +96,14 @@ spec:
           ports:
             - {name: http, containerPort: 3000}
             - {name: nodes, containerPort: 8050}
-          # No liveness probe: the service ends if its node halts, and a restart brings no majority back.
+          # Restarts a hung executor, whose locks the node would renew for ever. It also passes without a majority.
+          livenessProbe:
+            httpGet: {path: /live, port: http}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 3
+            # A hung executor does not act on SIGTERM.
+            terminationGracePeriodSeconds: 5
           readinessProbe:
             httpGet: {path: /ready, port: http}
             periodSeconds: 3

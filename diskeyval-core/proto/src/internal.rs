@@ -90,6 +90,7 @@ extend!(BatchResultExt for BatchResult {
 
 extend!(ConfigExt for Config {
     fn warnings_mut(&mut self) -> &mut Vec<alloc::string::String> { &mut self.warnings }
+    fn variables(&self) -> &options::variables::Variables { &self.variables }
 });
 
 extend!(EngineExt for Engine {

@@ -12,7 +12,8 @@ impl<K> Store<K> {
     /// Keeps a key in the store for as long as this process runs, as a registry of replicas needs. Returns when the node ends.
     ///
     /// The key has a [lease](Store::lease). It disappears `ttl` after the process has died or was cut off, and returns when the process
-    /// has contact again. If another writer deletes the key, it returns only with the next lease.
+    /// has contact again. If the key is deleted, it is set again. Of two processes that register one key, the newer one has it, and
+    /// the other takes over when that one ends.
     ///
     /// ```no_run
     /// # fn example(node: diskeyval_mio::Node) {

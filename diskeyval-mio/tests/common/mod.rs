@@ -151,6 +151,11 @@ impl Node {
         self.answers.recv_timeout(PATIENCE).expect("an answer")
     }
 
+    /// The next line on stdout, if there is one already.
+    pub(crate) fn try_answer(&self) -> Option<String> {
+        self.answers.try_recv().ok()
+    }
+
     pub(crate) fn json(&mut self, line: &str) -> Value {
         let answer = self.ask(line);
         serde_json::from_str(&answer).unwrap_or_else(|error| panic!("{line}: {error}: {answer}"))

@@ -435,7 +435,16 @@ fn a_node_that_waits_for_its_peers_ends_on_a_signal_and_on_quit() {
 }
 
 #[test]
-fn a_second_signal_ends_a_node_at_once() {
+fn a_second_ctrl_c_ends_a_node_at_once() {
+    assert_eq!(exit_code_after_repeated(Signal::INT), Some(130));
+}
+
+#[test]
+fn a_second_sigterm_lets_a_node_end_in_order() {
+    assert_eq!(exit_code_after_repeated(Signal::TERM), Some(0));
+}
+
+fn exit_code_after_repeated(signal: Signal) -> Option<i32> {
     let dir = Scratch::with_certs(&NAMES);
     let (mut leader, others) = split_leader(three(&dir, &["--election-timeout-ms", "1500"]));
     // Nobody is there to hand leadership to, so that the end in order takes its time.
@@ -446,11 +455,11 @@ fn a_second_signal_ends_a_node_at_once() {
     until("the process ends", || {
         status = leader.child.try_wait().expect("a child");
         if status.is_none() {
-            leader.signal(Signal::TERM);
+            leader.signal(signal);
         }
         status.is_some()
     });
-    assert_eq!(status.and_then(|status| status.code()), Some(143));
+    status?.code()
 }
 
 #[test]

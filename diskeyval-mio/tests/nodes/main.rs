@@ -23,6 +23,7 @@ mod names;
 mod operating;
 mod own_loop;
 mod problems;
+mod readme;
 mod redis;
 mod released;
 mod replicas;

@@ -6,7 +6,7 @@ use std::process::{self, Command};
 use std::time::Duration;
 use std::{env, thread};
 
-use diskeyval_mio::{Config, Node};
+use diskeyval_mio::{Client, ClientConfig, Config, Lease, Lock, Node, Op, Store};
 use rustix::process::Signal;
 use smol::block_on;
 
@@ -126,7 +126,7 @@ fn a_program_that_waits_for_the_signal_uses_its_node_until_it_drops_the_guard() 
 }
 
 #[test]
-fn a_second_signal_ends_a_program_whose_shutdown_hangs() {
+fn only_a_second_ctrl_c_ends_a_program_whose_shutdown_hangs() {
     let program = |config| {
         let (_node, signals) = blocking(config);
         // A blocking call cannot say that it has begun, so a second node stands in for it.
@@ -140,5 +140,128 @@ fn a_second_signal_ends_a_program_whose_shutdown_hangs() {
     let mut fleet = Fleet::with(program);
     fleet.program.signal(Signal::TERM);
     fleet.program.error("serves");
-    assert_eq!(fleet.program.ends_on(Signal::TERM), Some(143));
+    fleet.program.signal(Signal::TERM);
+    until("the process ends", || {
+        fleet.program.signal(Signal::INT);
+        fleet.program.child.try_wait().expect("a child").is_some()
+    });
+    assert_eq!(fleet.program.ended().code(), Some(130));
+}
+
+/// No test waits for so long.
+const TTL: Duration = Duration::from_secs(3600);
+
+/// Takes the lock `job`, and sets the key `alive` with a plain lease. Returns once the lock counts as lost.
+fn hold_until_told<K>(store: &Store<K>) -> (Lock, Lease) {
+    let store = store.with_timeout(PATIENCE);
+    let (lock, lease) = (store.lock("job", TTL).expect("it is free"), store.lease(TTL).expect("a lease"));
+    store.set_with("alive", "yes", &lease).expect("written");
+    say("serves");
+    lock.lost();
+    (lock, lease)
+}
+
+impl Fleet {
+    /// Sends SIGTERM, and returns whether the lock `job` has outlived the program.
+    fn keeps_its_lock(mut self) -> bool {
+        self.program.ends_on(Signal::TERM);
+        let other = self.nodes[0].with_timeout(PATIENCE);
+        assert_eq!(other.get("alive"), Ok(None), "a plain lease ends at once");
+        other.holder("job").expect("it serves").is_some()
+    }
+}
+
+#[test]
+fn a_lock_that_is_not_dropped_outlives_its_process() {
+    let program = |config| {
+        let (node, _signals) = blocking(config);
+        let _held = hold_until_told(&node);
+        serve_for_ever()
+    };
+    assert!(Fleet::with(program).keeps_its_lock());
+}
+
+#[test]
+fn so_does_that_of_a_remote_client() {
+    let program = |config: Config| {
+        let mut of_client = ClientConfig::new("app").expect("a name");
+        of_client.nodes.clone_from(&config.discovery.as_ref().expect("it has one").names);
+        of_client.tls_from.clone_from(&config.tls_from);
+        let _running = blocking(config);
+        let client = Client::connect(of_client).expect("it starts");
+        let _signals = client.end_on_signals().expect("handlers");
+        let _held = hold_until_told(&client);
+        serve_for_ever()
+    };
+    assert!(Fleet::with(program).keeps_its_lock());
+}
+
+#[test]
+fn a_holder_that_is_told_writes_on_and_hands_over_by_a_drop() {
+    let program = |mut config: Config| {
+        config.discovery.as_mut().expect("it has one").handover = TTL;
+        let (node, _signals) = blocking(config);
+        let (lock, _lease) = hold_until_told(&node);
+        let has_written = node
+            .with_timeout(PATIENCE)
+            .batch([lock.check(), Op::set("last", "words")])
+            .is_ok_and(|it| it.applied);
+        if has_written && node.campaign("other", TTL).next().is_none() {
+            drop(lock);
+        }
+        serve_for_ever()
+    };
+    assert!(!Fleet::with(program).keeps_its_lock());
+}
+
+#[test]
+fn an_explicit_end_releases_a_lock_that_is_not_dropped() {
+    let program = |mut config: Config| {
+        config.discovery.as_mut().expect("it has one").handover = TTL;
+        let (node, _signals) = blocking(config);
+        let _held = hold_until_told(&node);
+        node.end();
+        serve_for_ever()
+    };
+    assert!(!Fleet::with(program).keeps_its_lock());
+}
+
+#[test]
+fn a_dropped_guard_does_not_release_the_lock_of_another_task() {
+    let program = |config| {
+        let (node, signals) = asynchronous(config);
+        let lock = block_on(node.with_timeout(PATIENCE).lock("job", TTL)).expect("it is free");
+        let received = signals.wait();
+        say("serves");
+        block_on(received);
+        assert!(!lock.is_lost(), "a program that waits keeps its locks while it drains");
+        drop(signals);
+    };
+    assert!(Fleet::with(program).keeps_its_lock());
+}
+
+#[test]
+fn a_signal_between_two_waits_is_kept_for_the_next() {
+    let program = |config| {
+        let (node, signals) = asynchronous(config);
+        drop(signals.wait());
+        let mut own = signal_hook::iterator::Signals::new([Signal::TERM.as_raw()]).expect("a handler");
+        say("serves");
+        own.forever().next();
+        let set = |key| block_on(node.with_timeout(PATIENCE).set(key, "words")).expect("the node runs");
+        set("job");
+        block_on(signals.wait());
+        set("last");
+    };
+    Fleet::with(program).finishes_its_work();
+}
+
+#[test]
+fn a_program_that_never_waits_again_is_ended_by_the_library() {
+    let program = |config| {
+        let (_node, signals) = asynchronous(config);
+        drop(signals.wait());
+        serve_for_ever()
+    };
+    Fleet::with(program).dies_of(Signal::TERM);
 }

@@ -11,8 +11,8 @@ impl<K> Store<K> {
     /// `body` sees one state of the store. If it returns `Ok`, its changes are committed, provided that no key that it has read has
     /// changed meanwhile. Otherwise it is called again, so it must have no other effects. If it returns `Err`, nothing is written.
     ///
-    /// **The first call may see an outdated state**, so `body` must not panic on a missing key. Its result counts only once the commit, or a
-    /// linearizable read, has confirmed what it has read.
+    /// That state has every write that was acknowledged before this call. The transactions that wait for one key in this process travel
+    /// together, so `body` may also see their changes before they are committed. Its result counts only if they are.
     ///
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {

@@ -145,6 +145,16 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     let _ = rustix::net::listen(listener, PEER_BACKLOG);
     let local_addr =
         listener.local_addr().map_err(|source| StartError::io("ask for the address of a socket", source))?;
+    for name in super::overrides::overridden_variables(config) {
+        let remedy = if name == "DISKEYVAL_DATA" {
+            "call `persist_by_default` in place of `persist`"
+        } else {
+            "remove one of the two"
+        };
+        config
+            .warnings_mut()
+            .push(format!("{name} has no effect, since the program sets another value: {remedy}"));
+    }
     if config.alone {
         super::alone::isolate(config, local_addr)?;
     }

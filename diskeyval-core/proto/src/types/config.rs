@@ -171,6 +171,9 @@ pub struct Config {
     /// What is doubtful about the variables that the configuration was read from. The node logs that at its start.
     #[serde(skip)]
     pub(crate) warnings: Vec<String>,
+    /// The variables that were read. The node warns of those that the program has overridden since.
+    #[serde(skip)]
+    pub(crate) variables: options::variables::Variables,
 }
 
 /// Older versions refuse options that they do not know: only another value than the default is written.
@@ -293,14 +296,33 @@ impl Config {
             record: None,
             limits: Limits::default(),
             warnings: Vec::new(),
+            variables: Default::default(),
         })
     }
 
     /// Stores the data of the node in this directory ([`Persistence`]).
+    ///
+    /// This overrides `DISKEYVAL_DATA`, with a warning. After `from_env`, use [`persist_by_default`](Config::persist_by_default).
     #[must_use]
     pub fn persist(mut self, dir: &str) -> Config {
         self.persistence = Some(Persistence::in_dir(dir));
         self
+    }
+
+    /// Stores the data of the node in this directory, unless the configuration has one already, as from `DISKEYVAL_DATA`.
+    ///
+    /// ```
+    /// use diskeyval_core::Config;
+    ///
+    /// for (variable, dir) in [("/volume", "/volume"), ("", "data")] {
+    ///     let config = Config::from_variables([("DISKEYVAL_ALONE", "true"), ("DISKEYVAL_DATA", variable)])?;
+    ///     assert_eq!(config.persist_by_default("data").persistence.unwrap().dir, dir);
+    /// }
+    /// # Ok::<(), diskeyval_core::ConfigError>(())
+    /// ```
+    #[must_use]
+    pub fn persist_by_default(self, dir: &str) -> Config {
+        if self.persistence.is_some() { self } else { self.persist(dir) }
     }
 
     /// Accepts commands on a Unix socket at this path ([`control`](Config::control)).

@@ -1,6 +1,7 @@
 //! Procedures of many handles against one engine, on simulated time, with their costs counted.
 
 mod locks;
+mod registrations;
 mod updates;
 
 use std::cell::RefCell;
@@ -93,7 +94,11 @@ impl World {
     }
 
     fn process(&mut self) -> Handle {
-        let about = NodeInfo::client(NodeId::new("web").expect("a good name"));
+        self.process_as(true)
+    }
+
+    fn process_as(&mut self, is_client: bool) -> Handle {
+        let about = NodeInfo { is_client, ..NodeInfo::client(NodeId::new("web").expect("a good name")) };
         let runtime = Simulated(TimeSource::Simulated(self.time.clone()));
         let handle =
             Handle::new(Arc::new(Link::new(about, &Limits::default(), None, runtime, || ())), BUDGET);

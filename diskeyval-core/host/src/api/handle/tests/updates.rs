@@ -1,4 +1,4 @@
-//! Updates that wait for one key.
+//! Updates and transactions that wait for one key.
 
 use diskeyval_proto::{Error, Refusal};
 
@@ -105,4 +105,82 @@ fn a_dropped_update_holds_up_no_other() {
         assert!(results.iter().all(Result::is_ok) && results[0] != results[1], "{results:?}");
         assert_eq!(world.now(), Instant::ZERO);
     }
+}
+
+/// Begins a sale with a request id, under a lock. It returns its number, which it also keeps under that id.
+fn sell(world: &mut World, handle: &Handle, lock: &Rc<Lock>, id: usize) -> Output<Result<usize, Error>> {
+    let (handle, lock, id) = (handle.clone(), lock.clone(), format!("request/{id}"));
+    let body = move |keys: &mut Transaction| {
+        lock.check_in(keys)?;
+        if let Some(done) = keys.get(&id)? {
+            return Ok(number(Some(&done)));
+        }
+        let next = number(keys.get("n")?.as_deref()) + 1;
+        ["n", &id, &format!("order/{next}")].into_iter().for_each(|key| keys.set(key, next.to_string()));
+        Ok(next)
+    };
+    world.spawn(async move { handle.transaction(body).await })
+}
+
+fn shop(is_client: bool) -> (World, Handle, Rc<Lock>) {
+    let mut world = World::new(|_| ());
+    let handle = world.process_as(is_client);
+    let lock = world.run_alone(handle.lock("shop", Duration::from_secs(3600))).expect("it is free");
+    (world, handle, Rc::new(lock))
+}
+
+#[test]
+fn sales_with_request_ids_and_a_lock_travel_together() {
+    // The first sale of a client has not fetched the ids of the others.
+    for (is_client, chains) in [(false, 1), (true, 2)] {
+        let (mut world, handle, lock) = shop(is_client);
+        let begun = (0..64).map(|id| sell(&mut world, &handle, &lock, id)).collect();
+        assert_eq!(finish(&mut world, begun), (all_in_order(64), chains, 64));
+    }
+}
+
+#[test]
+fn updates_and_sales_share_a_chain() {
+    let (mut world, handle, lock) = shop(false);
+    let both = |id| [count(&mut world, &handle, |_| Ok(0)), sell(&mut world, &handle, &lock, id)];
+    let begun = (0..32).flat_map(both).collect();
+    assert_eq!(finish(&mut world, begun), (all_in_order(64), 1, 64));
+}
+
+#[test]
+fn a_repeated_request_gets_only_a_result_that_is_committed() {
+    let (mut world, handle, lock) = shop(false);
+    let begun = [1, 1, 2, 1].map(|id| sell(&mut world, &handle, &lock, id)).into();
+    world.poll();
+    world.turn();
+    // The first chain fails.
+    world.run_alone(handle.set("n", "10")).expect("written");
+    assert_eq!(finish(&mut world, begun).0, [11, 11, 12, 11].map(Ok));
+}
+
+#[test]
+fn no_function_sees_a_chain_that_lacks_an_acknowledged_write() {
+    for is_client in [false, true] {
+        let (mut world, handle, _lock) = shop(is_client);
+        let first = count(&mut world, &handle, |_| Ok(0));
+        world.poll();
+        world.turn();
+        world.poll();
+        // Its commit is sent, and its task is slow to notice the result.
+        let slow = world.tasks.remove(0);
+        world.run_alone(handle.set("n", "10")).expect("written");
+        let second = count(&mut world, &handle, |next| Ok(next.checked_sub(11).expect("it sees the write")));
+        world.settle();
+        world.tasks.push(slow);
+        assert_eq!(finish(&mut world, vec![first, second]).0, [Ok(1), Ok(11)]);
+    }
+}
+
+#[test]
+fn refusals_do_not_repeat_a_whole_chain_for_each_link() {
+    let mut world = World::new(|limits| limits.max_value = 100);
+    let handle = world.process();
+    let begun = (0..200).map(|_| count(&mut world, &handle, |_| Ok(101))).collect();
+    assert!(finish(&mut world, begun).0.iter().all(Result::is_err));
+    assert!(world.cost.requests <= 5 * 200, "{:?}", world.cost);
 }

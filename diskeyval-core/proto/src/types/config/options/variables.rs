@@ -44,7 +44,15 @@ pub fn name_of(option: &str) -> String {
 }
 
 /// The variables that begin with `DISKEYVAL_` and are not empty.
+#[derive(Clone, Default)]
 pub struct Variables(BTreeMap<String, String>);
+
+impl core::fmt::Debug for Variables {
+    /// Never shows a value, which may be a secret.
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.write_str("Variables(..)")
+    }
+}
 
 impl Variables {
     /// Selects them among names and values.
@@ -129,6 +137,8 @@ impl Config {
     /// `--secret-file`, and so on. Sizes and times may have units, as `512Mi` and `10s`. Empty variables are ignored, and so are those
     /// that Kubernetes makes of a service called `diskeyval`. The node logs a warning for any other `DISKEYVAL_` variable that has no effect.
     ///
+    /// What the program sets afterwards overrides a variable, and the node logs a warning for that, too.
+    ///
     /// # Errors
     /// [`ConfigError::BadVariable`], which names the variable.
     #[cfg(feature = "paths")]
@@ -177,7 +187,7 @@ impl Config {
             let why = [&[why.into()], &variables.warnings()[..]].concat().join(". ");
             return Err(ConfigError::BadVariable { name: name_of("discover"), why });
         }
-        Ok(config)
+        Ok(Config { variables, ..config })
     }
 }
 

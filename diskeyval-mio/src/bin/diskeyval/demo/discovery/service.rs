@@ -28,7 +28,7 @@ pub(crate) fn run(client: Option<u64>) -> Result<(), Failure> {
 }
 
 fn serve(client: Option<u64>) -> Result<(), Box<dyn Error>> {
-    let node = Node::start(Config::from_env()?.persist("data"))?;
+    let node = Node::start(Config::from_env()?.persist_by_default("data"))?;
     let _signals = node.end_on_signals()?;
     node.wait_serving(Duration::from_secs(60))?;
 

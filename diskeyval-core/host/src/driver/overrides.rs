@@ -1,0 +1,67 @@
+//! Finds the variables that a program has read, and has then overridden in its code.
+
+use std::collections::BTreeSet;
+use std::slice;
+
+use diskeyval_proto::internal::ConfigExt;
+use diskeyval_proto::internal::options::{Given, apply, variables::name_of};
+use diskeyval_proto::{Config, Discovery};
+use serde_json::Value;
+
+/// Returns the names of the variables that had an effect when they were read, and no longer have it.
+pub(super) fn overridden_variables(config: &Config) -> BTreeSet<String> {
+    let given = config.variables().given();
+    let mut as_read = Config::new(Discovery::DRAWN_ID).expect("the id is valid");
+    apply(&mut as_read, &given);
+    let overridden = given.iter().filter(|one| is_in_force(one, &as_read) && !is_in_force(one, config));
+    overridden.map(|one| name_of(one.option.name())).collect()
+}
+
+/// Returns `true` if applying an option again adds nothing to a configuration.
+fn is_in_force(option: &Given, config: &Config) -> bool {
+    let (mut again, json) =
+        (config.clone(), |config: &Config| serde_json::to_value(config).unwrap_or_default());
+    apply(&mut again, slice::from_ref(option)).is_empty() && contains(&json(config), &json(&again))
+}
+
+fn contains(whole: &Value, part: &Value) -> bool {
+    match (whole, part) {
+        (Value::Object(_), Value::Object(fields)) => {
+            fields.iter().all(|(name, field)| contains(&whole[name], field))
+        }
+        (Value::Array(all), Value::Array(items)) => items.iter().all(|item| all.contains(item)),
+        _ => whole == part,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_variable_that_the_code_contradicts_is_named() {
+        let overridden = |code: fn(Config) -> Config| {
+            let variables = [
+                ("DISKEYVAL_DISCOVER", "app:8050"),
+                ("DISKEYVAL_DATA", "/volume"),
+                ("DISKEYVAL_SECRET", "one"),
+                ("DISKEYVAL_ALLOW_CLIENT", "web,jobs"),
+                ("DISKEYVAL_HEARTBEAT_MS", "50"),
+                ("DISKEYVAL_REDIS_TLS", "true"),
+            ];
+            Vec::from_iter(overridden_variables(&code(Config::from_variables(variables).expect("valid"))))
+        };
+        assert_eq!(overridden(|config| config.persist_by_default("data").control("socket")), [""; 0]);
+        assert_eq!(overridden(|config| config.persist("/volume")), [""; 0]);
+        assert_eq!(
+            overridden(|config| config.persist("data").secret("two")),
+            ["DISKEYVAL_DATA", "DISKEYVAL_SECRET"]
+        );
+        let by_fields = |mut config: Config| {
+            config.heartbeat *= 2;
+            config.clients.pop();
+            config
+        };
+        assert_eq!(overridden(by_fields), ["DISKEYVAL_ALLOW_CLIENT", "DISKEYVAL_HEARTBEAT_MS"]);
+    }
+}
