@@ -207,6 +207,11 @@ fn from_0_1_3_a_cluster_is_upgraded_under_load_and_can_go_back() {
     upgrade_and_go_back();
 }
 
+#[test]
+fn from_0_1_4_a_cluster_is_upgraded_under_load_and_can_go_back() {
+    upgrade_and_go_back();
+}
+
 /// The steps of the manual. The ten old replicas have the first ports, and the ten new ones the others.
 #[test]
 fn from_0_1_3_ten_replicas_are_upgraded_in_a_rollout() {

@@ -19,19 +19,19 @@ impl Sent {
         Sent::Batch { batch: batch.clone(), id: WriteId::of_batch(batch) }
     }
 
-    /// Returns `true` if the write of an entry is this one. The leader chooses the revision that a chained update expects.
+    /// Returns `true` if the write of an entry is this one. In a chained transaction, the leader fills in each revision 0.
     pub(crate) fn is_logged_as(&self, logged: &Sent) -> bool {
         let (Sent::Batch { batch: sent, .. }, Sent::Batch { batch: logged, .. }) = (self, logged) else {
             return self == logged;
         };
-        let as_sent = |op: Operation| match op.needs {
-            Needs::Like(Expect::Revision(_)) if has_predecessor(sent) => {
-                Operation { needs: Needs::Like(Expect::Revision(0)), ..op }
+        let is_same = |(op, logged): (Operation, Operation)| match (&op.needs, &logged.needs) {
+            (Needs::Like(Expect::Revision(0)), Needs::Like(Expect::Revision(_))) if has_predecessor(sent) => {
+                op == Operation { needs: Needs::Like(Expect::Revision(0)), ..logged }
             }
-            _ => op,
+            _ => op == logged,
         };
         sent.is_independent() == logged.is_independent()
-            && operations(sent).eq(operations(logged).map(as_sent))
+            && operations(sent).zip(operations(logged)).all(is_same)
             && level_three(sent).eq(level_three(logged))
     }
 }
