@@ -276,6 +276,49 @@ fn from_0_1_3_ten_replicas_are_upgraded_in_a_rollout() {
     assert!(nodes[11].ask("unlock job").starts_with("ok "), "the lock was held through the admission");
 }
 
+#[test]
+fn from_0_1_4_thirteen_replicas_are_upgraded_under_load_and_go_back() {
+    let (dir, ports, old) = (Scratch::new(), ports::<13>(), Cluster::new(true).old);
+    std::fs::write(dir.file("secret"), run(&["secret"]).stdout).expect("a file");
+    let names = ports.map(|port| format!("127.0.0.1:{port}"));
+    let start = |program: &str, which: usize| {
+        let mut command = Command::new(program);
+        command.args(["node", "--discover", &names.join(","), "--listen", &names[which]]);
+        command.args(["--founding-grace-ms", "300", "--secret-file", &dir.file("secret")]);
+        Node::of(command.args(["--data", &dir.file(&which.to_string())]))
+    };
+    let serves = |node: &mut Node| until("it serves", || node.ask("get k") == "value v");
+    let nodes: Vec<Mutex<Node>> = (0..13).map(|which| Mutex::new(start(&old, which))).collect();
+    let node = |which: usize| nodes[which].lock().expect("no panic");
+    node(0).set("k", "v");
+    (0..13).for_each(|which| serves(&mut node(which)));
+
+    let (mut applied, mut unknown) = (0_u64, 0);
+    thread::scope(|scope| {
+        let rollouts = scope.spawn(|| {
+            for (program, which) in
+                [NEW, &old].into_iter().flat_map(|program| (0..13).map(move |which| (program, which)))
+            {
+                let mut node = node(which);
+                node.quits();
+                *node = start(program, which);
+                serves(&mut node);
+            }
+        });
+        let running = nodes.iter().cycle().take_while(|_| !rollouts.is_finished());
+        for answer in running.filter_map(|node| Some(node.try_lock().ok()?.ask(ADD))) {
+            applied += u64::from(answer.contains(r#""applied":true"#));
+            unknown += u64::from(answer.starts_with("unknown: "));
+        }
+    });
+    assert!(applied > 100 + 20 * unknown, "{applied} writes were applied, and {unknown} are unknown");
+    for which in 0..13 {
+        let answer = node(which).ask("get batches");
+        let count = answer.strip_prefix("value ").and_then(|count| count.parse().ok()).expect(&answer);
+        assert!((applied..=applied + unknown).contains(&count), "{count} after {applied} writes");
+    }
+}
+
 fn upgrade_and_go_back() {
     let cluster = Cluster::new(true);
     // What the old nodes store is there afterwards, and clients of both versions are served by nodes of both.

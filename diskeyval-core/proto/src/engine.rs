@@ -115,7 +115,7 @@ pub struct Engine {
     requests: PendingRequests,
     bootstrap: Bootstrap,
     autopilot: Autopilot,
-    /// While the program sees a copy of the state of another node.
+    /// Set while this replica asks a member for the log, since no leader calls it.
     observer: Option<Box<observer::Observer>>,
     feeds: observer::Feeds,
     snapshots: Snapshots,
@@ -173,10 +173,10 @@ impl Engine {
         self.requests.wake(self.now);
         self.admin.wake(self.now);
         self.snapshots.wake(self.now);
-        self.state.clock.advance(self.now, self.settings.election_timeout, self.state.kv.expiries());
         if self.observer.is_some() {
             self.wake_observer();
         }
+        self.state.clock.advance(self.now, self.settings.election_timeout, self.state.kv.expiries());
         if let Some(opener) = &mut self.disk.opening {
             self.has_begun = true;
             opener.opening.wake(self.now);
@@ -202,7 +202,10 @@ impl Engine {
             return Some(Deadline { at: Instant::ZERO, why: Timer::Dial });
         }
         if self.is_damaged() {
-            return self.transport.deadline().into_iter().chain(self.recovery.deadline()).min();
+            return [self.transport.deadline(), self.recovery.deadline(), self.observer_deadline()]
+                .into_iter()
+                .flatten()
+                .min();
         }
         let request =
             earlier(earlier(self.requests.deadline(), self.admin.deadline()), self.state.deadline());
@@ -239,10 +242,7 @@ impl Engine {
 
     #[inline]
     fn leader_and_term(&self) -> (Option<&NodeId>, Term) {
-        match self.uplink() {
-            None => (self.raft.leader(), self.raft.term()),
-            Some(_) => self.observed_leader().unwrap_or((None, self.raft.term())),
-        }
+        self.observed_leader().unwrap_or((self.raft.leader(), self.raft.term()))
     }
 
     /// Returns `true` if this node is the leader, as far as it knows. Another node may have replaced it
@@ -267,7 +267,8 @@ impl Engine {
         let is_replaying = self.state.kv.applied() < self.raft.recalled().min(self.raft.commit());
         if self.autopilot.discovery.is_some() {
             return self.autopilot.has_settled
-                && (self.is_member() && !is_replaying || self.observer.is_some());
+                && (self.is_member() || self.uplink().is_some() && self.serves_its_state())
+                && !is_replaying;
         }
         self.is_member()
             && !is_replaying
@@ -359,12 +360,7 @@ impl Engine {
         let most_pinned = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
         self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
-            Phase::Running
-                if self.disk.opening.is_none()
-                    && self.is_member()
-                    && has_leader
-                    && self.observer.is_none() =>
-            {
+            Phase::Running if self.disk.opening.is_none() && self.is_member() && self.observer.is_none() => {
                 None
             }
             Phase::Running => Some(CloseReason::NotServing),
@@ -373,12 +369,16 @@ impl Engine {
             }
         };
         if self.autopilot.discovery.is_some() {
-            self.transport.serve_observers(refusal.clone());
+            let lags = self.peer_facts.is_lagging(&self.own.id, &self.raft);
+            let is_fit = self.feeds.is_fit(lags, self.now, self.settings.election_timeout);
+            self.transport.serve_observers(refusal.clone().or((!is_fit).then_some(CloseReason::NotServing)));
         }
         self.transport.serve_clients(if self.autopilot.handover.is_some() {
             Some(CloseReason::Stopping)
-        } else {
+        } else if has_leader {
             refusal
+        } else {
+            refusal.or(Some(CloseReason::NotServing))
         });
     }
 
@@ -395,6 +395,9 @@ impl Engine {
     }
 
     fn finish(&mut self) {
+        if self.must_reset() {
+            self.reset_outsider();
+        }
         self.admit_clients();
         if self.disk.opening.is_some() {
             self.state.answer_watches(self.now, &mut self.requests);
@@ -405,6 +408,8 @@ impl Engine {
             self.transport.tick();
             // A tick brings up no link, so these are not messages.
             while self.transport.next_delivery().is_some() {}
+            self.check_observing();
+            self.follow_member();
             self.recovery.expire(self.now, &mut self.requests);
             self.take_disk_ops();
         } else if !self.is_over() {
@@ -428,10 +433,7 @@ impl Engine {
             debug_assert!(last == Pass::Idle || !self.finds_more(), "another pass finds something to do");
             // Before the log releases entries.
             if self.transport.clients.has_observers() {
-                self.feed_observers();
-            }
-            if self.observer.is_some() {
-                self.settle_observer();
+                self.feeds.send(&self.raft, &self.state.kv, &mut self.transport, &self.settings.limits);
             }
             self.write_snapshots();
             self.state.memory.tick(self.now, &mut self.state.kv);
@@ -475,7 +477,7 @@ impl Engine {
         let moved = self.raft.settle();
         let applied = self.apply_committed();
         self.snapshots.send(&mut self.raft, &self.state.kv);
-        let answered = self.send_outgoing();
+        let answered = self.send_outgoing() || self.observer.is_some() && self.feed_can_advance();
         // Removed members have been notified by now. Members in the log are linked before their entry is
         // committed, because they may have to elect a leader.
         if let Configuration::Seats(entry, members) = self.raft.configuration() {
@@ -551,7 +553,7 @@ impl Engine {
             // Entries of an earlier run were already reported as events. Entries before the admission of
             // this node are no changes for the program.
             let is_reported = index <= self.raft.recalled();
-            let is_silent = is_reported || !self.seat.admitted || self.observer.is_some();
+            let is_silent = is_reported || !self.serves_its_state();
             self.reported.resync_pending |= is_reported || (is_silent && payload.is_write());
             if let Payload::Write(write) = &mut payload
                 && !self.raft.is_leader()
@@ -597,7 +599,7 @@ impl Engine {
         }
         self.note_cluster();
         if self.state.quota.is_open()
-            && self.seat.admitted
+            && self.serves_its_state()
             && let Some(raised) =
                 self.state.quota.choose(self.own.incarnation, &self.raft, &self.state.kv, &mut self.transport)
         {
@@ -615,15 +617,11 @@ impl Engine {
         self.state.watches.history.push(update);
     }
 
-    /// Reports one `Resync` in place of all changes before, once this node is admitted and has applied
+    /// Reports one `Resync` in place of all changes before, once this node serves and has applied
     /// everything that an earlier run has stored.
     fn report_resync(&mut self) {
         let applied = self.state.kv.applied();
-        if self.reported.resync_pending
-            && self.seat.admitted
-            && applied >= self.raft.recalled()
-            && self.observer.is_none()
-        {
+        if self.reported.resync_pending && self.serves_its_state() && applied >= self.raft.recalled() {
             self.effects.extend(self.reported.resync(applied).map(Effect::Event));
         }
     }

@@ -615,7 +615,7 @@ pub enum Event {
         /// `true` if the disk is full now.
         is_full: bool,
     },
-    /// This corrupted node was permitted to reset: it has quarantined its files and joins again with a new
+    /// This node was corrupted, or an observer whose cluster is gone: it has quarantined its files and joins again with a new
     /// incarnation and an empty log. If the reset is interrupted, each start that continues it reports this.
     #[doc(alias = "reset")]
     BegunAnew {

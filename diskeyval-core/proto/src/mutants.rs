@@ -356,10 +356,15 @@ mutants! {
     JoinsUnlistedCluster, "joins-unlisted-cluster", "A4", "A replica links to a node that the name does not list, while the listed ones are another cluster.";
     EverybodyProbesAll, "everybody-probes-all", "A3", "Every replica probes every address once a second.";
     AdmittedObserverRepeats, "admitted-observer-repeats", "A7", "An observer that is admitted sends its writes again, as if they had not been sent through a member.";
-    ObserverReadsLocally, "observer-reads-locally", "A7", "An observer answers a linearizable read from its copy, without asking its member.";
-    ObserverSkipsResync, "observer-skips-resync", "A7", "An observer that gets a snapshot reports no `Resync`.";
+    ObserverReadsLocally, "observer-reads-locally", "A7", "An observer answers a linearizable read from its own state, without asking its member.";
     ObserverReadyBeforeRepair, "observer-ready-before-repair", "A7", "A new observer is ready although a voter is missing.";
-    ObserverDropsNewerCopy, "observer-drops-newer-copy", "A7", "An observer that is admitted serves its own state before that has caught up with the copy.";
+    AnswerOvertakesEntries, "answer-overtakes-entries", "A7", "An observer passes an answer on before it has applied the entries before that answer.";
+    ObserverKeepsItsTerm, "observer-keeps-its-term", "A7", "An observer stores entries of a term that it has not entered.";
+    ObserverGetsLogAgain, "observer-gets-log-again", "A7", "A leader sends an observer that it admits all entries of its term, or a snapshot.";
+    RestartedObserverForgetsLog, "restarted-observer-forgets-log", "A7", "An observer that restarts asks for all that follows its snapshot.";
+    LeaseNeedsItsPlace, "lease-needs-its-place", "A7", "A member that goes on as an observer cannot renew its leases.";
+    LaggingMemberKeepsObservers, "lagging-member-keeps-observers", "A7", "A member that cannot follow its leader does not send its observers away.";
+    SearchNeverSlows, "search-never-slows", "A7", "Replicas probe and dial as often in a long outage as at its beginning.";
     NobodyObserves, "nobody-observes", "A7", "A replica for which there is no place serves nothing.";
     RemovedFounderWaits, "removed-founder-waits", "A7", "A first voter that was replaced before it saw the founding succeed does not observe a full cluster.";
     RedisChecksNothing, "redis-checks-nothing", "90e", "A Redis transaction does not check what it has read.";

@@ -50,6 +50,8 @@ pub(crate) struct PendingRequests {
     route: Option<Route>,
     session: Session,
     former: Option<observers::FormerSession>,
+    /// This node may go on as an observer.
+    is_replica: bool,
     /// The largest distance between the numbers of pending writes.
     span: usize,
     /// Writes in the order of their numbers. The first one has the number `floor` and is pending.
@@ -141,6 +143,7 @@ impl PendingRequests {
     pub(crate) fn new(settings: &Settings) -> PendingRequests {
         PendingRequests {
             window: SendWindow::new(&settings.limits, settings.election_timeout),
+            is_replica: settings.discovery.is_some(),
             ..PendingRequests::with(settings.limits.clone(), settings.heartbeat, settings.node_id.clone())
         }
     }
@@ -150,6 +153,7 @@ impl PendingRequests {
         PendingRequests {
             span: window(&limits),
             former: None,
+            is_replica: false,
             limits,
             route: None,
             session: Session::Closed,

@@ -31,6 +31,8 @@ pub(crate) struct Snapshots {
     incoming: Option<Incoming>,
     /// A verified snapshot that is not durable yet.
     installing: Option<Snapshot>,
+    /// No leader waits for that snapshot: it comes from the member of an observer.
+    is_fed: bool,
 }
 
 /// Returns a snapshot of the current state; `None` before the first ordinary entry.
@@ -56,6 +58,7 @@ impl Snapshots {
             catch_ups: CatchUps::new(settings),
             incoming: None,
             installing: None,
+            is_fed: false,
         }
     }
 
@@ -113,6 +116,11 @@ impl Snapshots {
         self.installing.is_some()
     }
 
+    /// Returns `true` if the disk had no room for the last snapshot.
+    pub(crate) fn lacks_room(&self) -> bool {
+        self.compaction.again_at().is_some()
+    }
+
     /// Cancels the installation of a snapshot.
     pub(crate) fn cancel_install(&mut self) {
         self.installing = None;
@@ -143,11 +151,30 @@ impl Snapshots {
                 };
                 // A new leader may know less of the log as committed than the one that has sent the
                 // snapshot in progress. That one is committed all the same.
-                let has_newer =
-                    self.installing.as_ref().is_some_and(|kept| kept.last.index >= snapshot.last.index);
-                Ok(!has_newer && self.install(snapshot, raft, kv, requests))
+                self.is_fed = false;
+                Ok(!self.has_newer_than(&snapshot) && self.install(snapshot, raft, kv, requests))
             }
         }
+    }
+
+    fn has_newer_than(&self, snapshot: &Snapshot) -> bool {
+        self.installing.as_ref().is_some_and(|kept| kept.last.index >= snapshot.last.index)
+    }
+
+    /// Installs the snapshot that an observer has got from a member, unless it has nothing new. Returns `true` if that has already
+    /// replaced the state.
+    pub(crate) fn install_fed(
+        &mut self,
+        snapshot: Snapshot,
+        raft: &mut Raft,
+        kv: &mut Machine,
+        requests: &mut PendingRequests,
+    ) -> bool {
+        if self.has_newer_than(&snapshot) || raft.commit_if_held(snapshot.last) {
+            return false;
+        }
+        self.is_fed |= self.installing.is_none();
+        self.install(snapshot, raft, kv, requests)
     }
 
     /// Installs a snapshot of a leader or of this node itself, once it is durable. Returns `true` if that
@@ -210,6 +237,7 @@ impl Snapshots {
             return false;
         };
         self.incoming = None;
+        let is_fed = core::mem::take(&mut self.is_fed);
         if raft.has_all_of(snapshot.last) {
             return false;
         }
@@ -218,6 +246,9 @@ impl Snapshots {
         let checkpoint = machine.checkpoint();
         let level = machine.level();
         raft.install(Base { last, level, genesis, configuration, members }, checkpoint);
+        if is_fed {
+            raft.drop_acknowledgement();
+        }
         kv.replace_by(machine);
         true
     }

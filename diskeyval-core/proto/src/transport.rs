@@ -90,6 +90,8 @@ pub(crate) struct Transport {
     next_dial: u64,
     /// The reason why this node neither dials nor accepts connections yet.
     not_ready: Option<CloseReason>,
+    /// This node is an observer that its log does not name. It dials no members: they dial it if it becomes one.
+    is_outside: bool,
     /// The leader reports that this node lost entries that it had acknowledged.
     pub(crate) has_lost_entries: bool,
     leadership: Leadership,
@@ -97,7 +99,7 @@ pub(crate) struct Transport {
     /// The result of the last [`Transport::tick`], valid until a dial, a link or a peer changes. Consensus
     /// messages and sent bytes can only postpone timers.
     idle: Option<Idle>,
-    /// When a damaged node last had a link to a member.
+    /// When this node last had a link to a member.
     last_member_link: Instant,
     /// Refused connections that were already reported, and why.
     reported_refusals: Vec<(Identity, CloseReason)>,
@@ -232,6 +234,7 @@ impl Transport {
             effects: VecDeque::new(),
             next_dial: 0,
             not_ready: None,
+            is_outside: false,
             has_lost_entries: false,
             leadership: Leadership { is_known: false, followers_answer_from: Instant::ZERO },
             now: Instant::ZERO,

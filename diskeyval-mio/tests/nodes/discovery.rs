@@ -105,7 +105,7 @@ fn a_replica_beyond_the_members_serves_all_calls_and_inherits_a_place() {
     assert_eq!((redis(observer, "INCR k"), redis(learner, "INCR k")), (":1".into(), ":2".into()));
     assert_eq!(observer.add("k", 1).expect("it is written").value(), Some(3));
     until("the mirror follows", || mirror.get("k").is_ok_and(|value| value.as_deref() == Some(b"3")));
-    assert!(observer.backup(Read::Linearizable).is_ok() && observer.snapshot().is_err());
+    assert!(observer.backup(Read::Linearizable).is_ok() && observer.snapshot().is_ok());
     let config =
         ClientConfig::new("app").and_then(|config| config.node("127.0.0.1", observer.local_addr().port()));
     let client = Client::connect(config.expect("valid").secret(&secret)).expect("it starts");

@@ -100,7 +100,7 @@ impl EventLog {
             },
             Event::BegunAnew { set_aside, under } => {
                 let under = format_args!("aside-{under:016x}-");
-                warn!(target: log::EVENTS, %node, files = set_aside, %under, "this node was reset: it has quarantined its corrupted files, and joins again");
+                warn!(target: log::EVENTS, %node, files = set_aside, %under, "this node was reset: it has quarantined its files, and joins again");
             }
             Event::QuotaRaised { used, default, quota, .. } => {
                 warn!(target: log::EVENTS, %node, used, default, quota, "the keys take more than the default quota, which was raised: a snapshot may not fit into memory, so give this node more memory, or delete keys");

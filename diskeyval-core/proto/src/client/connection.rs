@@ -19,6 +19,9 @@ const PATIENCE: [(Duration, Duration); 2] =
 /// A node that answers pings, but has served nothing for this long, may not reach the others. Another one may.
 const SERVES_WITHIN: Duration = Duration::from_secs(2);
 
+/// An observer that waits to be served gives a silent member an election timeout, but at least this long.
+const LEAST_SILENCE: Duration = Duration::from_millis(750);
+
 /// A write may take longer, since it has to cross links of so many bytes a second, which the client cannot see.
 const SLOWEST: u64 = 64 << 10;
 
@@ -49,6 +52,7 @@ pub(super) struct Open {
     last_received: Instant,
     /// When the client last said something.
     last_sent: Instant,
+    last_ping: Instant,
     was_waiting: bool,
     /// Since when the client has waited for reads or writes, or when the node last did one of them.
     unserved_since: Option<Instant>,
@@ -65,12 +69,11 @@ pub(crate) enum Waiting {
     },
 }
 
-impl Waiting {
-    /// Returns for how long a node may serve nothing.
-    fn serves_within(self) -> Duration {
-        let bytes = if let Waiting::ToBeServed { bytes } = self { bytes as u64 } else { 0 };
-        SERVES_WITHIN + Duration::from_secs(bytes / SLOWEST)
-    }
+/// When the node is asked for a word, when it counts as silent, and when as not serving.
+struct Timers {
+    ping: Instant,
+    silent: Instant,
+    unserved: Option<Instant>,
 }
 
 impl Connection {
@@ -100,21 +103,36 @@ impl Open {
             unsent: 0,
             last_received: now,
             last_sent: now,
+            last_ping: now,
             was_waiting: true,
             unserved_since: None,
         }
     }
 
-    fn patience(waiting: Waiting) -> (Duration, Duration) {
-        PATIENCE[usize::from(matches!(waiting, Waiting::ForNothing))]
+    fn timers(&self, waiting: Waiting, election_timeout: Option<Duration>) -> Timers {
+        let (ping, silence) = PATIENCE[usize::from(matches!(waiting, Waiting::ForNothing))];
+        let bytes = if let Waiting::ToBeServed { bytes } = waiting { bytes as u64 } else { 0 };
+        // A failover ends within this time.
+        let failover = election_timeout.unwrap_or_default() * 4;
+        let serves_within = SERVES_WITHIN.max(failover) + Duration::from_secs(bytes / SLOWEST);
+        let mut timers = Timers {
+            ping: self.last_sent.max(self.last_received) + ping,
+            silent: self.last_received + silence.max(failover / 2),
+            unserved: self.unserved_since.map(|since| since + serves_within),
+        };
+        if let (Some(timeout), Some(since)) = (election_timeout, self.unserved_since) {
+            let (quiet_since, silence) = (since.max(self.last_received), timeout.max(LEAST_SILENCE));
+            timers.ping = timers.ping.min(quiet_since.max(self.last_ping) + silence / 4);
+            timers.silent =
+                timers.silent.min(quiet_since + silence + Duration::from_millis(bytes * 1000 / SLOWEST));
+        }
+        timers
     }
 
     /// Returns when the node has to be asked for a word, or is given up.
-    pub(super) fn deadline(&self, waiting: Waiting) -> Instant {
-        let (ping, silence) = Open::patience(waiting);
-        let ping = self.last_sent.max(self.last_received) + ping;
-        let unserved = self.unserved_since.map(|since| since + waiting.serves_within());
-        ping.min(self.last_received + silence).min(unserved.unwrap_or(ping))
+    pub(super) fn deadline(&self, waiting: Waiting, election_timeout: Option<Duration>) -> Instant {
+        let Timers { ping, silent, unserved } = self.timers(waiting, election_timeout);
+        ping.min(silent).min(unserved.unwrap_or(ping))
     }
 
     /// The node has done what the client wanted.
@@ -124,13 +142,15 @@ impl Open {
     }
 
     /// Asks the node for a word if it was silent. Returns an error if it was silent for too long, or does not serve.
-    pub(super) fn tick(&mut self, waiting: Waiting, now: Instant) -> Result<(), CloseReason> {
+    pub(super) fn tick(
+        &mut self,
+        waiting: Waiting,
+        election_timeout: Option<Duration>,
+        now: Instant,
+    ) -> Result<(), CloseReason> {
         match waiting {
             Waiting::ToBeServed { .. } => _ = self.unserved_since.get_or_insert(now),
             Waiting::ForNothing | Waiting::ForNews => self.unserved_since = None,
-        }
-        if self.unserved_since.is_some_and(|since| now.since(since) >= waiting.serves_within()) {
-            return Err(CloseReason::NotServing);
         }
         let is_waiting = !matches!(waiting, Waiting::ForNothing);
         if is_waiting && !self.was_waiting {
@@ -138,12 +158,15 @@ impl Open {
             self.last_received = now;
         }
         self.was_waiting = is_waiting;
-        let (ping, silence) = Open::patience(waiting);
-        if now.since(self.last_received) >= silence {
+        let Timers { ping, silent, unserved } = self.timers(waiting, election_timeout);
+        if unserved.is_some_and(|at| at <= now) {
+            return Err(CloseReason::NotServing);
+        }
+        if silent <= now {
             return Err(CloseReason::Silent);
         }
-        if now.since(self.last_sent.max(self.last_received)) >= ping {
-            self.last_sent = now;
+        if ping <= now {
+            (self.last_sent, self.last_ping) = (now, now);
             write_ping(&mut self.out);
         }
         Ok(())

@@ -12,6 +12,7 @@ use core::time::Duration;
 
 use super::connection::Open;
 use crate::io::Effect;
+use crate::mutants::{Mutant, is};
 use crate::prng::Prng;
 use crate::types::{Address, CloseReason, ConnId, DialId, Instant, Member, NodeId};
 
@@ -24,6 +25,7 @@ const HEAD_START: Duration = Duration::from_millis(300);
 /// The pause after all nodes have failed. It doubles up to the longest one.
 const MIN_PAUSE: Duration = Duration::from_millis(25);
 const MAX_PAUSE: Duration = Duration::from_millis(500);
+const MAX_PAUSE_IN_FLEET: Duration = Duration::from_secs(2);
 
 /// What was wrong with a node longer ago explains nothing now.
 const RECENT: Duration = Duration::from_secs(10);
@@ -41,6 +43,7 @@ pub(super) struct Nodes {
     dials: u64,
     /// How many attempts have failed since a node has said welcome.
     failures: u32,
+    max_pause: Duration,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -83,7 +86,14 @@ impl Nodes {
                 None => {}
             }
         }
-        Nodes { known, attempts: Vec::new(), dial_at: Instant::ZERO, dials: 0, failures: 0 }
+        Nodes {
+            known,
+            attempts: Vec::new(),
+            dial_at: Instant::ZERO,
+            dials: 0,
+            failures: 0,
+            max_pause: MAX_PAUSE,
+        }
     }
 
     /// Lets the dials have numbers above this one.
@@ -91,9 +101,15 @@ impl Nodes {
         Nodes { dials, ..self }
     }
 
+    pub(super) fn of_fleet(self) -> Nodes {
+        Nodes { max_pause: if is(Mutant::SearchNeverSlows) { MAX_PAUSE } else { MAX_PAUSE_IN_FLEET }, ..self }
+    }
+
     /// Replaces the given addresses, if there are others.
     pub(super) fn give(&mut self, mut addresses: Vec<Address>) {
         addresses.truncate(MOST_NODES / 2);
+        addresses.sort();
+        addresses.dedup();
         if addresses.is_empty() {
             return;
         }
@@ -158,7 +174,7 @@ impl Nodes {
         self.known_at(&address).for_each(|known| known.dialled = number);
         let dial = DialId(number);
         self.attempts.push(Attempt { dial, address: address.clone(), open: None });
-        self.dial_at = now + HEAD_START;
+        self.dial_at = now + self.pause().filter(|pause| *pause > MAX_PAUSE).unwrap_or(HEAD_START);
         // Any node will do.
         Some(Effect::Dial { dial, peer: NodeId::nobody(), address, within: DIAL_WITHIN })
     }
@@ -232,12 +248,13 @@ impl Nodes {
     pub(super) fn failed(&mut self, address: &Address, why: String, now: Instant, prng: &mut Prng) {
         self.known_at(address).for_each(|known| known.trouble = Some((now, why.clone())));
         self.failures += 1;
+        self.dial_at = now + self.pause().map_or(Duration::ZERO, |pause| prng.once_to_twice(pause));
+    }
+
+    /// Returns the least pause between two attempts, once all nodes have failed.
+    fn pause(&self) -> Option<Duration> {
         let rounds = self.failures / self.known.iter().map(|known| known.max_attempts).sum::<u32>().max(1);
-        let pause = match rounds.checked_sub(1) {
-            None => Duration::ZERO,
-            Some(more) => prng.once_to_twice((MIN_PAUSE * (1 << more.min(8))).min(MAX_PAUSE)),
-        };
-        self.dial_at = now + pause;
+        Some((MIN_PAUSE * (1 << rounds.checked_sub(1)?.min(8))).min(self.max_pause))
     }
 
     /// Says why there is no progress. `present` is the node that serves the client, and what it cannot do.

@@ -210,13 +210,7 @@ impl What {
                     keys: keys.into_iter().map(Lookup::from).collect(),
                 })))
             }
-            (What::Status, ClientReply::Status(status)) => {
-                Break(Answer::Status(Box::new(status.unpack()?.pop()?.into())))
-            }
-            (What::Status, ClientReply::FullStatus(status)) => {
-                let (supplement, status) = status.unpack()?.pop()?;
-                Break(Answer::Status(Box::new(supplement.add_to(status.into()))))
-            }
+            (What::Status, reply) => Break(Answer::Status(Box::new(reply.status()?))),
             (What::Page(scan, _), reply) => {
                 Break(Answer::Scanned(Ok(Box::new(page(&scan, reply, connection)?))))
             }

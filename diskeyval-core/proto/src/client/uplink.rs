@@ -34,6 +34,8 @@ pub(crate) struct Uplink {
     connection: Connection,
     /// The number of the next connection.
     connections: u64,
+    /// The election timeout of an observer. A client knows none, and has fixed time limits.
+    election_timeout: Option<Duration>,
     pub(super) session_ttl: Duration,
     pub(super) session: Session,
     /// The latest revision that it has seen.
@@ -68,11 +70,17 @@ impl Uplink {
             nodes: Nodes::new(addresses).numbered_from(dials),
             connection: Connection::None,
             connections: 0,
+            election_timeout: None,
             session_ttl,
             session: Session::default(),
             seen: 0,
             effects: VecDeque::new(),
         }
+    }
+
+    /// Lets the patience follow an election timeout, and the attempts to connect slow down further. A whole fleet makes them.
+    pub(crate) fn of_observer(self, election_timeout: Duration) -> Uplink {
+        Uplink { election_timeout: Some(election_timeout), nodes: self.nodes.of_fleet(), ..self }
     }
 
     pub(crate) fn wake(&mut self, now: Instant) {
@@ -88,7 +96,7 @@ impl Uplink {
     pub(crate) fn deadline(&self, waiting: Waiting, requests: &PendingRequests) -> Option<Deadline> {
         let session = self.session.open.filter(|_| self.is_renewable(requests)).map(|open| open.renew_at);
         let link = match &self.connection {
-            Connection::Open(open) => Some(open.deadline(waiting)),
+            Connection::Open(open) => Some(open.deadline(waiting, self.election_timeout)),
             Connection::None => self.nodes.deadline(),
         };
         let deadlines = [(session, Timer::Request), (link, Timer::Link)];
@@ -98,6 +106,15 @@ impl Uplink {
     /// Returns the node that has said welcome.
     pub(crate) fn node(&self) -> Option<&NodeId> {
         if let Connection::Open(open) = &self.connection { Some(&open.node) } else { None }
+    }
+
+    pub(crate) fn conn(&self) -> Option<ConnId> {
+        if let Connection::Open(open) = &self.connection { Some(open.conn) } else { None }
+    }
+
+    /// Returns the way of requests. Each connection counts as another leader: what was sent before is in doubt.
+    pub(crate) fn route(&self) -> Option<Route> {
+        Some(Route::There(self.node()?.clone(), Term(self.connections)))
     }
 
     pub(crate) fn is_connected(&self) -> bool {
@@ -228,11 +245,10 @@ impl Uplink {
         let Some(open) = self.nodes.succeeded(conn) else { return };
         self.effects.extend(self.nodes.end_attempts(&CloseReason::Replaced));
         self.nodes.learn(members);
-        // Each connection counts as another leader: what was sent before is in doubt.
         self.connections += 1;
         let node = open.node.clone();
         self.connection = Connection::Open(open);
-        requests.set_route(Some(Route::There(node.clone(), Term(self.connections))));
+        requests.set_route(self.route());
         self.session.asked = None;
         self.effects.push_back(Effect::Event(Event::LinkUp { peer: node }));
     }
@@ -429,7 +445,7 @@ impl Uplink {
 
     pub(crate) fn keep_connected(&mut self, waiting: Waiting, requests: &mut PendingRequests) {
         if let Connection::Open(open) = &mut self.connection
-            && let Err(why) = open.tick(waiting, self.now)
+            && let Err(why) = open.tick(waiting, self.election_timeout, self.now)
         {
             let conn = open.conn;
             self.disconnect(conn, why, requests);

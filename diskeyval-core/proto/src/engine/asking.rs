@@ -6,11 +6,10 @@ use core::time::Duration;
 use super::Engine;
 use super::lifecycle::Phase;
 use super::standing::refusal;
-use super::state::State;
 use crate::client::Uplink;
 use crate::io::{Answer, Needs, Read, Request};
 use crate::kv::BackupStream;
-use crate::requests::{AdminAction, PendingRequests, PendingWatch, Wanted, check_part};
+use crate::requests::{AdminAction, PendingWatch, Wanted, check_part};
 use crate::roles::Departure;
 use crate::snapshot::freeze;
 use crate::types::{Asker, Error, Instant, Refusal};
@@ -36,7 +35,7 @@ impl Engine {
             }
             Request::Get { key, read } => self.read(ticket, Wanted::Key(key), read, deadline),
             Request::LookUp(keys, read) => self.read(ticket, Wanted::Keys(keys), read, deadline),
-            Request::View => self.requests.answer(ticket, Answer::View(self.served().view())),
+            Request::View => self.requests.answer(ticket, Answer::View(self.state.view())),
             Request::ViewWith { read } | Request::ViewOf { read, .. } => {
                 self.read(ticket, Wanted::View, read, deadline);
             }
@@ -49,14 +48,9 @@ impl Engine {
             Request::Restore { backup, above } => self.restore(ticket, *backup, above, deadline),
             Request::Watch { range, after, .. } => {
                 let watch = PendingWatch { range, after, deadline };
-                let limit = self.settings.limits.max_reads;
-                let (state, requests) = self.served_mut();
-                state.watch(ticket, watch, limit, requests);
+                self.state.watch(ticket, watch, self.settings.limits.max_reads, &mut self.requests);
             }
-            Request::Journal(scope) => {
-                let (state, requests) = self.served_mut();
-                state.read_journal(ticket, scope, deadline, requests);
-            }
+            Request::Journal(scope) => self.state.read_journal(ticket, scope, deadline, &mut self.requests),
             Request::Status => self.requests.answer(ticket, Answer::Status(Box::new(self.status()))),
             Request::Snapshot => {
                 if !self.snapshots.ask(ticket, budget, &self.raft, &self.state.kv) {
@@ -106,8 +100,8 @@ impl Engine {
         match request {
             Request::Get { key, .. } => Ok(check_part("key", key.len(), self.settings.limits.max_key)?),
             Request::Scan { scan, .. } => scan.check(),
-            Request::Snapshot | Request::TransferLeadership { .. } | Request::ChangeMembers { .. }
-                if self.uplink().is_some() =>
+            Request::TransferLeadership { .. } | Request::ChangeMembers { .. }
+                if self.uplink().is_some() && !self.is_member() =>
             {
                 Err(Refusal::NotAdmitted { why: FOR_MEMBERS.into() }.into())
             }
@@ -129,19 +123,14 @@ impl Engine {
 
     /// Returns the result of a read in the present state.
     fn find(&self, what: Wanted) -> Answer {
-        let state = self.served();
+        let state = &self.state;
         match what {
             Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).cloned())),
             Wanted::Keys(keys) => Answer::LookedUp(Ok(state.kv.look_up(&keys))),
             Wanted::View => Answer::Viewed(Ok(state.view())),
             Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_some(&scan)))),
             Wanted::Backup => {
-                let own = || freeze(&self.raft, &self.state.kv);
-                let snapshot = self
-                    .observer
-                    .as_ref()
-                    .map_or_else(own, |observer| observer.copy.freeze())
-                    .ok_or_else(|| refusal(self).into());
+                let snapshot = freeze(&self.raft, &state.kv).ok_or_else(|| refusal(self).into());
                 Answer::Backup(snapshot.map(|frozen| BackupStream::new(frozen).frozen_at(state.clock.time())))
             }
         }
@@ -149,15 +138,9 @@ impl Engine {
 
     #[inline(never)]
     pub(super) fn answer_reads(&mut self) {
-        for (ticket, what) in self.requests.take_granted(self.served().kv.applied()) {
+        for (ticket, what) in self.requests.take_granted(self.state.kv.applied()) {
             let answer = self.find(what);
             self.requests.answer(ticket, answer);
         }
-    }
-
-    /// Returns the state that the program sees, and the requests that it answers.
-    pub(super) fn served_mut(&mut self) -> (&mut State, &mut PendingRequests) {
-        let state = self.observer.as_mut().map_or(&mut self.state, |observer| &mut observer.copy.state);
-        (state, &mut self.requests)
     }
 }

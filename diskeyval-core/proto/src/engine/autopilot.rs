@@ -5,6 +5,7 @@
 mod members;
 mod obstacles;
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
@@ -39,6 +40,8 @@ const PATIENCE: u32 = 3;
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Autopilot {
     pub(super) discovery: Option<Discovery>,
+    /// All options of a replica, for its reset.
+    pub(super) settings: Option<Box<Settings>>,
     /// How long the replicas must stay the same before one founds a cluster.
     grace: Duration,
     /// When the next check is due. `None`: there is nothing to check, without discovery.
@@ -65,6 +68,7 @@ impl Autopilot {
     pub(super) fn new(settings: &Settings) -> Autopilot {
         Autopilot {
             discovery: settings.discovery.clone(),
+            settings: settings.discovery.is_some().then(|| Box::new(settings.clone())),
             grace: settings.founding_grace * SILENT_GRACE_FACTOR,
             check_at: settings.discovery.as_ref().map(|_| Instant::ZERO),
             is_one_address: settings.discovery.as_ref().is_some_and(
@@ -108,9 +112,9 @@ impl Engine {
         self.continue_handover();
         if matches!(self.phase, Phase::Running) {
             self.check_founding();
+            self.check_places();
             self.check_observing();
             self.check_settled();
-            self.check_places();
             let outlook = if self.raft.is_leader() {
                 self.manage_members()
             } else {
@@ -208,7 +212,10 @@ impl Engine {
             self.transport.learn_addresses(&focus);
             return with(Pace::Calm, focus);
         }
-        let Some(replicas) = self.transport.replicas() else { return with(Pace::Calm, Vec::new()) };
+        let in_doubt = self.addresses_in_doubt();
+        let Some(replicas) = self.transport.replicas().filter(|_| in_doubt.is_empty()) else {
+            return with(Pace::Calm, in_doubt);
+        };
         let mut members =
             replicas.answered().filter(|(_, one)| one.said.cluster().is_some() && one.id != self.own.id);
         let (member, answer) = members.next().unzip();
@@ -217,11 +224,14 @@ impl Engine {
             answer.is_some_and(|one| self.now.since(one.since) < replicas.interval() * PATIENCE);
         let has_yielded =
             replicas.yielded_at.is_some_and(|at| self.now.since(at) < replicas.interval() * PATIENCE);
-        let is_outside = !self.has_place() && (replicas.met.is_some() || self.raft.is_bootstrapped());
+        let is_outside = !self.is_named() && (replicas.met.is_some() || self.raft.is_bootstrapped());
         let pace = if self.raft.has_living_leader() || is_outside && has_just_found {
             Pace::Calm
         } else if is_outside && (member.is_some() || !self.may_forget_cluster()) || has_yielded {
             Pace::Searching
+        } else if self.raft.is_bootstrapped() {
+            let is_linked = |id: &NodeId| *id == self.own.id || self.transport.is_linked(id);
+            if self.raft.configuration().is_majority(0, is_linked) { Pace::Searching } else { Pace::Isolated }
         } else {
             Pace::All
         };

@@ -82,10 +82,9 @@ impl Engine {
         self.state.kv.hash()
     }
 
-    /// Returns the last entry and the hash of the copy that an observer serves in place of its own state.
+    /// Returns the last applied entry and the hash of the state, if this node serves as an observer.
     pub fn served_copy(&self) -> Option<(crate::Index, u128)> {
-        let kv = &self.observer.as_ref()?.copy.state.kv;
-        Some((kv.applied(), kv.hash()))
+        self.uplink().map(|_| (self.state.kv.applied(), self.state.kv.hash()))
     }
 
     /// Returns the records that the last turn has written, and the number of the last one. The numbers

@@ -210,6 +210,7 @@ impl Engine {
             Phase::Stopping { tickets, .. } => return tickets.push(asker),
             Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
                 self.recovery.close(Error::Unknown(Doubt::Stopped), &mut self.requests);
+                self.end_feed(&CloseReason::Stopping);
                 self.transport.stop();
                 self.phase = Phase::Stopped;
                 return self.requests.answer(asker, Answer::Stopped);
@@ -261,9 +262,8 @@ impl Engine {
     /// Ends all requests, except for those to stop.
     fn close_requests(&mut self, refusal: &Refusal, fault: Option<&Fault>) {
         self.requests.close(fault);
-        self.close_uplink(&CloseReason::Stopping);
-        let (state, requests) = self.served_mut();
-        state.close_watches(refusal, requests);
+        self.end_feed(&CloseReason::Stopping);
+        self.state.close_watches(refusal, &mut self.requests);
         self.snapshots.close(refusal, &mut self.requests);
         self.admin.close(refusal, &mut self.requests);
         let doubt = fault.map_or(Doubt::Stopped, |fault| Doubt::Halted(fault.clone()));
@@ -316,10 +316,8 @@ impl Engine {
             if self.seat.admit(self.state.kv.applied()) {
                 self.effects.push_back(Effect::Event(Event::Admitted));
             }
-            match self.uplink() {
-                None => self.requests.want_session(),
-                Some(_) if self.is_member() => self.observer_is_admitted(),
-                Some(_) => {}
+            if self.uplink().is_none() {
+                self.requests.want_session();
             }
         }
         for peer in self.raft.damaged() {
@@ -376,7 +374,7 @@ impl Engine {
     }
 
     /// Handles the replacement of the state by a snapshot, which includes the results of pending writes.
-    fn state_replaced(&mut self) {
+    pub(super) fn state_replaced(&mut self) {
         self.note_cluster();
         self.state.clock.follow(&self.raft, &self.state.kv);
         if self.uplink().is_none() && !is(Mutant::AbsorbedWritesForgotten) {
@@ -421,40 +419,65 @@ impl Engine {
         }
     }
 
-    /// Restarts the node within this process, with a new boot id and an opening created by `open`.
+    /// Resets a replica that has no place in its cluster: its files are damaged, or that cluster is gone.
+    #[cold]
+    pub(super) fn reset_outsider(&mut self) {
+        if self.is_damaged() {
+            return self.restart_with(Opening::reset);
+        }
+        let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
+        self.decide(
+            "sets its data aside, since its cluster is gone and the name leads to another one".into(),
+        );
+        self.leave_observed_cluster();
+        self.snapshots.close(&Refusal::NoQuorum { why: "the cluster is gone".into() }, &mut self.requests);
+        let prng = self.transport.fork_prng();
+        self.restart(Box::new(NextIncarnation { settings, prng }), Opening::reset);
+        self.transport.forget_cluster();
+    }
+
+    /// Restarts a damaged node. Its requests have ended.
     fn restart_with(&mut self, open: fn(Origin, u64) -> Opening) {
         let Phase::Damaged(_, next_incarnation) = &mut self.phase else { return };
-        let mut next_incarnation = next_incarnation.clone();
-        let incarnation =
-            Incarnation::new(next_incarnation.prng.next_u128(), next_incarnation.settings.level());
-        let origin = origin(&next_incarnation.settings, incarnation, &mut next_incarnation.prng);
-        self.own.boot = next_incarnation.prng.next_u128();
+        let next_incarnation = next_incarnation.clone();
         // Answers that are already decided still have to be sent.
         while let Some((asker, answer)) = self.requests.next_answer() {
             self.pass_on(asker, answer);
         }
-        let settings = &next_incarnation.settings;
+        self.end_feed(&CloseReason::Starting);
         let counted = self.requests.metrics;
-        self.own.incarnation = origin.incarnation;
-        self.raft = Raft::new(settings, origin.incarnation, next_incarnation.prng.fork());
-        self.state.kv = Machine::default();
-        self.requests = PendingRequests::new(settings);
+        self.requests = PendingRequests::new(&next_incarnation.settings);
         self.requests.metrics = counted;
         self.requests.wake(self.now);
+        self.restart(next_incarnation, open);
+    }
+
+    /// Restarts the node within this process, with a new boot id and an opening created by `open`.
+    fn restart(&mut self, mut next_incarnation: Box<NextIncarnation>, open: fn(Origin, u64) -> Opening) {
+        let NextIncarnation { settings, prng } = &mut *next_incarnation;
+        let incarnation = Incarnation::new(prng.next_u128(), settings.level());
+        let origin = origin(settings, incarnation, prng);
+        (self.own.boot, self.own.incarnation) = (prng.next_u128(), incarnation);
+        self.raft = Raft::new(settings, incarnation, prng.fork());
+        self.state.kv = Machine::default();
         self.bootstrap = Bootstrap::new(settings.founding_grace);
         self.snapshots = Snapshots::new(settings);
         self.snapshots.wake(self.now);
         self.reported.restart();
-        self.seat.removed_by = None;
+        (self.seat, self.announced, self.revision_ages, self.peer_facts) = Default::default();
         #[cfg(any(test, feature = "inspect"))]
         {
             self.disk.found = None;
         }
         self.transport.restart(self.own.boot, CloseReason::Starting);
+        self.phase = Phase::Running;
+        if settings.storage == StorageKind::Memory {
+            self.transport.set_ready(incarnation);
+            return self.begin();
+        }
         let mut opening = open(origin, self.disk.next_op);
         opening.wake(self.now);
         self.disk.opening = Some(Box::new(Opener::new(opening, next_incarnation)));
-        self.phase = Phase::Running;
     }
 
     /// Reports a completed reset.
@@ -481,6 +504,7 @@ impl Engine {
             let recoverer = Recoverer::numbered_from(self.disk.next_op, &mut next_incarnation.prng);
             self.recovery.salvaging = Some(Box::new(recoverer));
             self.recovery.begin(ticket, deadline, None);
+            self.abandon_feed();
             return self.transport.close_all(&CloseReason::Starting);
         }
         let whole = check_healthy(self).and_then(|()| whole_state(&self.own, &self.raft, &self.state.kv));
@@ -488,6 +512,7 @@ impl Engine {
             Ok(whole) => whole,
             Err(refusal) => return self.requests.refuse(ticket, &Request::Recover, refusal),
         };
+        self.abandon_feed();
         self.transport.close_all(&CloseReason::Starting);
         self.deliver_all();
         // These requests were for the former cluster.
@@ -499,8 +524,10 @@ impl Engine {
 
     /// Starts a new single-node cluster with the keys of a backup. Only a new node can do that.
     pub(super) fn restore(&mut self, ticket: Asker, backup: Backup, above: u64, deadline: Instant) {
-        let is_new =
-            self.disk.opening.is_none() && !self.raft.is_bootstrapped() && !self.recovery.is_under_way();
+        let is_new = self.disk.opening.is_none()
+            && !self.raft.is_bootstrapped()
+            && !self.recovery.is_under_way()
+            && !self.snapshots.is_installing();
         let restored = if is_new {
             restored(&self.own, &self.raft, self.settings.storage, backup, above)
         } else {
@@ -508,6 +535,7 @@ impl Engine {
         };
         match restored {
             Ok((snapshot, report)) => {
+                self.abandon_feed();
                 self.recovery.begin(ticket, deadline, Some(report));
                 self.install(snapshot);
             }

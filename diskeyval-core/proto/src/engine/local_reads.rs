@@ -64,14 +64,14 @@ impl LocalState {
 impl Engine {
     pub(crate) fn local_state(&self) -> LocalState {
         let refusal = self.check_request(&Request::ViewWith { read: Read::Local }, false);
-        LocalState { view: self.served().view(), max_key: self.settings.limits.max_key, refusal }
+        LocalState { view: self.state.view(), max_key: self.settings.limits.max_key, refusal }
     }
 
     /// Returns the keys, unless this node is opening or would refuse a read.
     pub(crate) fn reader(&self) -> Option<Reader> {
         let serves = matches!(self.phase, Phase::Running) && self.autopilot.handover.is_none();
         (serves && self.disk.opening.is_none()).then(|| Reader {
-            keys: self.served().kv.shared_keys(),
+            keys: self.state.kv.shared_keys(),
             max_key: self.settings.limits.max_key,
             lease_until: self.raft.lease_until().filter(|_| self.state.kv.applied() >= self.raft.commit()),
         })

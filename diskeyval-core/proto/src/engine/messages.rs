@@ -155,9 +155,7 @@ impl Engine {
             Service::Lags { lags } if self.raft.leader() == Some(from) => {
                 self.peer_facts.note_lags(lags, &self.raft)
             }
-            Service::Replicated { up_to } if self.raft.leader() == Some(from) => {
-                self.snapshots.shorten_log(up_to)
-            }
+            Service::Replicated { up_to } if self.raft.leader() == Some(from) => self.shorten_log(up_to),
             Service::Replicated { .. } | Service::Lags { .. } => {}
             Service::Room { is_full } => self.note_peer_room(from, is_full),
             Service::Limits { quota, log_bytes } => {
@@ -266,8 +264,11 @@ impl Engine {
 
     /// Sends the pending requests to the leader, or appends them to the log if this node leads.
     pub(super) fn send_requests(&mut self) {
-        if self.uplink().is_some() {
-            return self.send_through_member();
+        if self.observer.is_some() {
+            self.follow_member();
+            if self.uplink().is_some() {
+                return;
+            }
         }
         let term = self.raft.term();
         match self.raft.leader() {
@@ -395,12 +396,23 @@ impl Engine {
         let applied = self.state.kv.applied();
         // What a node applies before the first entry of the present leader was written earlier.
         if self.revision_ages.is_due(applied, self.now)
-            && self.raft.leader().is_some()
+            && self.leader().is_some()
             && self.raft.log().term(applied) == Some(self.raft.term())
         {
             self.revision_ages.add(applied, self.now);
         }
         if let Some(up_to) = self.announced.replicated(&self.raft, &mut self.transport) {
+            self.shorten_log(up_to);
+        }
+    }
+
+    /// Releases the entries that all members hold, unless there may be observers. One that moves here needs the end of the log.
+    fn shorten_log(&mut self, up_to: Index) {
+        if self
+            .transport
+            .replicas()
+            .is_none_or(|replicas| replicas.targets.len() <= replicas.of_members().count())
+        {
             self.snapshots.shorten_log(up_to);
         }
     }

@@ -1,15 +1,18 @@
 //! Observers: replicas for which the cluster has no place. The log has room for seven learners, and a service may have many more replicas.
 //!
-//! An observer connects to one member, as a client does. The member sends it the state and each committed entry, so the observer
-//! has a whole copy in memory, and serves from that what a member serves from its own state.
+//! An observer is a learner outside the configuration. It connects to one member, as a client does, stores the committed entries
+//! that the member sends, and applies them like every node. No vote or commit rests on it.
 //!
-//! 1. A linearizable read waits until the member has confirmed a read of its own. The entries up to then have arrived before.
-//! 2. Writes and leases go to the member, in a client session.
-//! 3. The node stays a candidate. Once it is admitted, its requests go to the leader (`requests/observers.rs`), and its own log feeds
-//!    the copy. When both states are the same, the watches move over, and the copy is dropped. So the program notices nothing.
+//! 1. In a full cluster, a replica that no leader calls asks a member for the feed. The feed ends when the replica is a member and
+//!    has a leader.
+//! 2. Once its applied log says that it is no member, its requests go through that member, in a client session. They go to the
+//!    leader again when the feed ends (`requests/observers.rs`).
+//! 3. A replica without a place has promised nothing. So it resets by itself if its files are damaged, or if its cluster is gone and
+//!    the name leads to another one.
 
-mod copy;
+mod backlog;
 mod feeds;
+mod subscription;
 #[cfg(test)]
 mod tests;
 
@@ -20,22 +23,15 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Engine;
-use super::lifecycle::Phase;
-use super::state::State;
-use crate::client::{Uplink, Waiting};
-use crate::founding::mismatch;
-use crate::io::{Effect, Input, Origin, Read};
+use crate::client::Uplink;
+use crate::io::{Input, Origin};
 use crate::mutants::{Mutant, is};
-use crate::snapshot::freeze;
-use crate::transport::client_wire::CLIENT_VERSIONS;
-use crate::transport::{ClientMessage, ClientQuestion, Replica};
-use crate::types::entry::read_batch;
+use crate::transport::Replica;
 use crate::types::{
-    Address, CloseReason, ClusterId, Configuration, ConnId, Deadline, Index, Membership, NodeId, Seat, Term,
-    Timer,
+    Address, CloseReason, ClusterId, Deadline, Index, Instant, NodeId, Seat, Status, Term, Timer,
 };
-use copy::Copy;
 pub(super) use feeds::Feeds;
+use subscription::{Subscriber, Subscription};
 
 /// The dials of an observer have numbers above this one, and those of the transport below.
 const FIRST_DIAL: u64 = 1 << 63;
@@ -43,176 +39,188 @@ const FIRST_DIAL: u64 = 1 << 63;
 /// The session of an observer lives for so long after its last write.
 const SESSION_TTL: Duration = Duration::from_secs(60);
 
-/// The time for a member to confirm a read, in milliseconds.
-const READ_WITHIN: u64 = 2000;
-
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Observer {
-    pub(super) copy: Copy,
-    /// `None` once the node is admitted.
-    uplink: Option<Uplink>,
-    /// The leader, once the present member has named it: after all entries that the member had.
-    leader: Option<(Option<NodeId>, Term)>,
-    /// The writes of the node that had ended as unknown when it began to observe.
-    unknown_before: u64,
+    feed: Subscription,
+    /// Set while requests go through the member: how many writes of the node had ended as unknown before.
+    unknown_before: Option<u64>,
+    /// Since when no member serves this replica, while one of another cluster answers.
+    doubts_since: Option<Instant>,
+    must_reset: bool,
 }
 
 impl Engine {
-    /// Returns the state that the program sees.
-    #[inline]
-    pub(super) fn served(&self) -> &State {
-        self.observer.as_ref().map_or(&self.state, |observer| &observer.copy.state)
-    }
-
     /// Returns the connection through which requests go, unless they go to the leader.
     #[inline]
     pub(super) fn uplink(&self) -> Option<&Uplink> {
-        self.observer.as_ref()?.uplink.as_ref()
+        self.observer.as_ref().filter(|it| it.unknown_before.is_some()).map(|it| &it.feed.uplink)
     }
 
-    /// Returns the leader and its term as the member of an observer knows them, once the copy has caught up with that member.
+    /// Returns `true` if the program gets the state of this node: it is admitted, or an observer with a state.
+    #[inline]
+    pub(super) fn serves_its_state(&self) -> bool {
+        self.seat.admitted || self.observer.is_some() && self.state.kv.applied() > Index(0)
+    }
+
+    /// Returns the leader and its term as the member of an observer knows them, once the log has caught up with that member.
     #[inline]
     pub(super) fn observed_leader(&self) -> Option<(Option<&NodeId>, Term)> {
-        let (leader, term) = self.observer.as_ref()?.leader.as_ref()?;
-        self.uplink()?.is_connected().then_some((leader.as_ref(), *term))
+        self.uplink().and(self.observer.as_ref())?.feed.leader(self.now, self.settings.election_timeout)
     }
 
-    /// Returns the members as an observer knows them.
-    pub(super) fn observed_members(&self) -> Option<&Membership> {
-        self.uplink().and(self.served().kv.members())
+    pub(super) fn status_of_member(&self) -> Option<Status> {
+        self.observer.as_ref()?.feed.status_of_member()
     }
 
-    /// Begins to observe if the cluster has no place for this replica, and ends that if there is only another cluster.
+    fn subscription(&mut self) -> Option<(&mut Subscription, Subscriber<'_>)> {
+        let node = Subscriber {
+            now: self.now,
+            raft: &mut self.raft,
+            requests: &mut self.requests,
+            applied: self.state.kv.applied(),
+            is_installing: self.snapshots.is_installing(),
+            backlog_limit: self.settings.limits.max_uncommitted,
+        };
+        Some((&mut self.observer.as_mut()?.feed, node))
+    }
+
+    /// Returns `true` if the log gives this replica no place.
+    fn is_outside(&self) -> bool {
+        !self.is_named() && !self.raft.may_still_be_needed()
+    }
+
+    /// Begins the feed if this replica needs one, and looks after its members.
     pub(super) fn check_observing(&mut self) {
         self.requests.check_former_session(&self.state.kv);
-        self.requests.narrow_window(!self.is_member());
-        let Some(replicas) = self.transport.replicas().filter(|_| !self.is_member()) else { return };
-        let own = self.transport.own_probe();
-        let fits = |(address, one): &(&Address, &Replica)| {
-            one.id != self.own.id && mismatch(address, one, &own).is_none()
-        };
-        let members_of = |cluster: ClusterId| -> Vec<Address> {
-            let members =
-                replicas.answered().filter(fits).filter(|(_, one)| one.said.cluster() == Some(cluster));
-            members.map(|(address, _)| address.clone()).collect()
-        };
-        let full = replicas
-            .answered()
-            .filter(fits)
-            .filter(|(_, one)| one.is_full() && replicas.is_fresh(one, self.now));
-        let full =
-            full.filter_map(|(_, one)| one.said.cluster()).find(|cluster| self.transport.is_meant(*cluster));
-        let present = self.observer.as_ref().filter(|it| it.uplink.is_some()).map(|it| it.copy.cluster);
-        match (present, full) {
-            (Some(present), full) => {
-                let addresses = members_of(present);
-                if addresses.is_empty() && full.is_some() && !self.uplink().is_some_and(Uplink::is_connected)
-                {
-                    return self.leave_observed_cluster();
-                }
-                let Some(Observer { copy, uplink: Some(uplink), .. }) = self.observer.as_deref_mut() else {
-                    return;
-                };
-                uplink.set_addresses(addresses);
-                self.transport.redirect_clients(copy.state.kv.members());
-            }
-            (None, Some(cluster))
-                if !self.has_place() && self.autopilot.handover.is_none() && !is(Mutant::NobodyObserves) =>
-            {
-                self.begin_observing(cluster, members_of(cluster));
-            }
-            (None, _) => {}
+        self.requests.narrow_window(!self.is_member() || self.observer.is_some());
+        if self.observer.is_none()
+            && let Some(cluster) = self.cluster_to_observe()
+        {
+            let dials = FIRST_DIAL + self.transport.reserve_dials();
+            let mut uplink = Uplink::new(Vec::new(), dials, SESSION_TTL, self.transport.fork_prng())
+                .of_observer(self.settings.election_timeout);
+            uplink.wake(self.now);
+            let feed = Subscription::new(cluster, uplink, self.is_damaged());
+            self.observer = Some(Box::new(Observer {
+                feed,
+                unknown_before: None,
+                doubts_since: None,
+                must_reset: false,
+            }));
         }
-    }
-
-    /// Returns `true` if this replica is a member, or about to become one. Two replicas are never told of their removal: a learner
-    /// whose seat was not bound yet, and a first voter that has only the genesis. Their logs still name them, but no leader calls.
-    pub(super) fn has_place(&self) -> bool {
-        let is_bound = match self.raft.configuration() {
-            Configuration::Seats(_, members) => members.names(&self.own.id, self.own.incarnation),
-            Configuration::ByName(_) => true,
+        let is_outside = self.is_outside() && !self.is_damaged();
+        let (Some(observer), Some(replicas)) = (self.observer.as_deref_mut(), self.transport.replicas())
+        else {
+            return;
         };
-        let would_be_told = is_bound && (self.raft.is_bootstrapped() || is(Mutant::RemovedFounderWaits));
-        self.is_named() && (self.is_member() || would_be_told || self.raft.has_living_leader())
+        let cluster = observer.feed.cluster;
+        let members: Vec<Address> = self
+            .transport
+            .found_members()
+            .filter(|(.., its)| *its == cluster)
+            .map(|(at, ..)| at.clone())
+            .collect();
+        let sees_another =
+            self.transport.found_members().any(|(.., its)| its != cluster && self.transport.is_meant(its));
+        let has_doubts = is_outside && sees_another && !observer.feed.uplink.is_connected();
+        observer.doubts_since = has_doubts.then(|| observer.doubts_since.unwrap_or(self.now));
+        let is_gone = members.is_empty()
+            && observer.doubts_since.is_some_and(|since| replicas.unchecked_since(since).next().is_none());
+        observer
+            .feed
+            .uplink
+            .set_addresses(members.into_iter().chain(replicas.of_members().cloned()).collect());
+        match self.transport.own_probe().cluster() {
+            Some(_) => observer.must_reset |= is_gone,
+            None if is_gone => self.leave_observed_cluster(),
+            None => {}
+        }
+        self.transport.redirect_clients(self.uplink().and(self.state.kv.members()));
     }
 
-    fn begin_observing(&mut self, cluster: ClusterId, addresses: Vec<Address>) {
-        self.requests.begin_observing();
-        // The copy of an earlier time may still be ahead of the node.
-        let copy = self.observer.take().map(|former| former.copy).unwrap_or_else(|| {
-            let own = freeze(&self.raft, &self.state.kv).filter(|own| own.genesis.cluster == cluster);
-            let mut copy = Copy::new(cluster, own, &self.settings.limits);
-            copy.state.swap_readers(&mut self.state);
-            let resync = self.reported.resync(copy.applied()).filter(|_| copy.applied() > Index(0));
-            self.effects.extend(resync.map(Effect::Event));
-            copy
-        });
-        let mut uplink = Uplink::new(
-            addresses,
-            FIRST_DIAL + self.transport.reserve_dials(),
-            SESSION_TTL,
-            self.transport.fork_prng(),
-        );
-        uplink.wake(self.now);
-        let unknown_before = self.requests.metrics.writes_unknown;
-        self.observer = Some(Box::new(Observer { copy, uplink: Some(uplink), leader: None, unknown_before }));
-        self.decide("serves through a member, since the cluster has no place for it".into());
+    /// Returns the full cluster of a replica that no leader calls. A member with links would hear of its removal.
+    fn cluster_to_observe(&self) -> Option<ClusterId> {
+        let (replicas, own) = (self.transport.replicas()?, self.transport.own_probe().cluster());
+        let is_called =
+            self.raft.has_living_leader() || self.is_member() && !self.transport.has_no_member_link();
+        if is_called
+            || self.autopilot.handover.is_some()
+            || self.recovery.is_under_way()
+            || is(Mutant::NobodyObserves)
+        {
+            return None;
+        }
+        let is_full = |(_, one, cluster): &(&Address, &Replica, ClusterId)| {
+            one.is_full()
+                && replicas.is_fresh(one, self.now)
+                && own.is_none_or(|own| own == *cluster)
+                && self.transport.is_meant(*cluster)
+        };
+        let by_probe = self.transport.found_members().find(is_full).map(|(.., cluster)| cluster);
+        by_probe
+            .or(own.filter(|_| replicas.keeps_places && self.is_outside()))
+            .filter(|_| !(self.is_named() && is(Mutant::RemovedFounderWaits)))
     }
 
-    /// Drops the copy, whose cluster is gone. Its revisions and leases mean nothing in another one.
+    /// Returns the addresses that have to answer before this replica knows whether its cluster is gone.
+    pub(super) fn addresses_in_doubt(&self) -> Vec<Address> {
+        let since = self.observer.as_ref().and_then(|observer| observer.doubts_since);
+        since
+            .zip(self.transport.replicas())
+            .map_or_else(Vec::new, |(since, replicas)| replicas.unchecked_since(since).cloned().collect())
+    }
+
+    #[inline]
+    pub(super) fn must_reset(&self) -> bool {
+        self.observer.as_ref().is_some_and(|observer| observer.must_reset)
+            && self.is_outside()
+            && self.transport.replicas().is_some_and(|replicas| !replicas.is_hidden)
+    }
+
+    /// Ends the feed of a cluster that is gone. Its sessions and leases mean nothing in another one.
     pub(super) fn leave_observed_cluster(&mut self) {
-        self.close_uplink(&CloseReason::Starting);
-        self.requests.begin_observing();
+        self.abandon_feed();
         self.requests.leave_cluster();
-        self.drop_copy();
-        self.reported.resync_pending = true;
+    }
+
+    /// Ends the feed, and the writes that were sent through it.
+    pub(super) fn abandon_feed(&mut self) {
+        if self.uplink().is_some() {
+            self.requests.set_route(None);
+            self.requests.session_lost();
+        }
+        self.end_feed(&CloseReason::Starting);
         if self.seat.admitted {
             self.requests.want_session();
         }
     }
 
-    fn drop_copy(&mut self) {
-        if let Some(mut observer) = self.observer.take() {
-            observer.copy.state.swap_readers(&mut self.state);
-        }
-    }
-
-    pub(super) fn close_uplink(&mut self, why: &CloseReason) {
-        if let Some(mut uplink) = self.observer.as_mut().and_then(|observer| observer.uplink.take()) {
-            uplink.end_session();
-            uplink.close(why);
-            self.effects.append(&mut uplink.effects);
-            self.transport.redirect_clients(None);
-        }
-    }
-
-    /// Lets requests go to the leader from now on.
-    #[cold]
-    pub(super) fn observer_is_admitted(&mut self) {
-        let Some(Observer { copy, uplink: Some(uplink), unknown_before, .. }) = self.observer.as_deref_mut()
-        else {
-            return;
-        };
-        if self.state.kv.cluster() != Some(copy.cluster) {
-            return self.leave_observed_cluster();
-        }
-        let has_unknown = self.requests.metrics.writes_unknown > *unknown_before;
-        if self.requests.end_observing(uplink.session(), has_unknown) {
-            uplink.abandon_session();
-        }
-        self.close_uplink(&CloseReason::Replaced);
+    pub(super) fn end_feed(&mut self, why: &CloseReason) {
+        let Some(mut observer) = self.observer.take() else { return };
+        let uplink = &mut observer.feed.uplink;
+        uplink.end_session();
+        uplink.close(why);
+        self.effects.append(&mut uplink.effects);
+        self.transport.redirect_clients(None);
+        self.transport.set_outside(false);
     }
 
     /// Returns `true` if an input concerns a connection of the observer.
     #[cold]
     pub(super) fn concerns_observer(&mut self, input: &Input) -> bool {
-        let Some(Observer { uplink: Some(uplink), .. }) = self.observer.as_deref_mut() else { return false };
+        // Before it has a log, a replica follows any leader that admits it.
+        let own = self.raft.log().genesis().filter(|_| self.raft.is_bootstrapped());
+        if own.zip(self.observer.as_ref()).is_some_and(|(own, observer)| own.cluster != observer.feed.cluster)
+        {
+            self.leave_observed_cluster();
+        }
+        let Some(observer) = &mut self.observer else { return false };
         match input {
             Input::Opened { origin: Origin::Dialled(dial), .. } | Input::DialFailed { dial, .. } => {
                 dial.0 >= FIRST_DIAL
             }
             Input::Received { conn, .. } | Input::Drained { conn, .. } | Input::Closed { conn, .. } => {
-                uplink.owns(*conn)
+                observer.feed.uplink.owns(*conn)
             }
             _ => false,
         }
@@ -221,156 +229,125 @@ impl Engine {
     /// Takes such an input, and all messages that it completes.
     #[cold]
     pub(super) fn pass_to_observer(&mut self, input: Input) {
-        let Some(Observer { copy, uplink: Some(uplink), .. }) = self.observer.as_deref_mut() else { return };
-        let hello = || ClientMessage::Observe {
-            versions: CLIENT_VERSIONS,
-            cluster: copy.cluster,
-            after: copy.applied(),
+        let Some(conn) = self.subscription().and_then(|(feed, mut node)| feed.take_input(input, &mut node))
+        else {
+            return;
         };
-        let Some(conn) = uplink.take_input(input, hello, &mut self.requests) else { return };
-        while let Some(message) = self.observer.as_mut().and_then(|it| it.uplink.as_mut()?.next_message(conn))
+        while let Some(snapshot) =
+            self.subscription().and_then(|(feed, mut node)| feed.receive(conn, &mut node))
         {
-            if let Err(why) = message.and_then(|message| self.receive_as_observer(conn, message))
-                && let Some(uplink) = self.observer.as_mut().and_then(|it| it.uplink.as_mut())
-            {
-                uplink.disconnect(conn, why, &mut self.requests);
+            self.transport.set_cluster(snapshot.genesis.cluster);
+            if self.snapshots.install_fed(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
+                self.state_replaced();
             }
         }
     }
 
-    fn receive_as_observer(&mut self, conn: ConnId, message: ClientMessage) -> Result<(), CloseReason> {
-        let Some(Observer { copy, uplink: Some(uplink), leader, .. }) = self.observer.as_deref_mut() else {
-            return Ok(());
-        };
-        let (is_up, listener) = (uplink.is_up(conn), self.reported.listening.then_some(&mut self.effects));
-        match message {
-            ClientMessage::Welcome { cluster, members, .. } if !is_up && cluster == copy.cluster => {
-                (copy.incoming, *leader) = (None, None);
-                uplink.connected(conn, members, &mut self.requests);
-            }
-            ClientMessage::Entries { first, entries } if is_up => {
-                uplink.was_served();
-                copy.apply(first, read_batch(&entries).map_err(|_| CloseReason::Malformed)?, listener)?;
-            }
-            ClientMessage::State { bytes, done } if is_up => {
-                uplink.was_served();
-                copy.receive(&bytes, done, listener)?;
-            }
-            ClientMessage::LedBy { id: named, term } if is_up => *leader = Some((named, term)),
-            ClientMessage::Answer { question, applied, answer } if is_up => {
-                uplink.note_answer(applied, &answer);
-                self.requests.question_answered(question, answer.is_ok().then_some(Index(applied)));
-            }
-            other => return uplink.receive(conn, other, &mut self.requests),
-        }
-        Ok(())
-    }
-
-    /// An observer always waits for entries, so it soon notices a member that has vanished.
-    fn waiting(&self) -> Waiting {
-        match self.requests.has_writes() || self.requests.has_reads() {
-            true => Waiting::ToBeServed { bytes: self.requests.oldest_write_bytes() },
-            false => Waiting::ForNews,
-        }
-    }
-
-    /// Sends the pending requests to the member.
+    /// Runs the feed, and chooses the way of the requests.
     #[cold]
-    pub(super) fn send_through_member(&mut self) {
-        let waiting = self.waiting();
-        let Some(Observer { copy, uplink: Some(uplink), .. }) = self.observer.as_deref_mut() else { return };
-        uplink.keep_connected(waiting, &mut self.requests);
-        uplink.send_writes(&mut self.requests);
-        self.requests.refuse_late_writes();
-        if let Some((question, by_lease)) = self.requests.take_question() {
-            if is(Mutant::ObserverReadsLocally) {
-                return self.requests.question_answered(question, Some(copy.applied()));
-            }
-            let read = if by_lease { Read::Lease } else { Read::Linearizable }.into();
-            let what = ClientQuestion::Keys { keys: Vec::new(), read };
-            uplink.send(ClientMessage::Ask { question, within: READ_WITHIN, seen: 0, what });
+    pub(super) fn follow_member(&mut self) {
+        let Some((feed, mut node)) = self.subscription() else { return };
+        let status = feed.advance(&mut node);
+        feed.keep_connected(&mut node);
+        let (is_damaged, is_called) = (self.is_damaged(), self.is_member() && self.raft.has_living_leader());
+        self.transport.set_outside(self.is_outside());
+        let Some(Observer { feed, unknown_before, must_reset, .. }) = self.observer.as_deref_mut() else {
+            return;
+        };
+        if let Some(Status { members, .. }) = status {
+            *must_reset |= is_damaged && members.iter().all(|member| member.node_id != self.own.id);
+            self.state.quota.take_over(&members, &self.own.id);
         }
+        let unknown = self.requests.metrics.writes_unknown;
+        if is_called {
+            if unknown_before
+                .is_some_and(|before| self.requests.end_observing(feed.uplink.session(), unknown > before))
+            {
+                feed.uplink.abandon_session();
+            }
+            return self.end_feed(&CloseReason::Replaced);
+        }
+        if unknown_before.is_none() && !self.seat.admitted && !is_damaged {
+            self.requests.begin_observing(feed.uplink.route());
+            *unknown_before = Some(self.requests.metrics.writes_unknown);
+            self.decide("serves through a member, since the cluster has no place for it".into());
+        }
+        if self.uplink().is_some()
+            && let Some((feed, mut node)) = self.subscription()
+        {
+            feed.send_requests(&mut node);
+        }
+    }
+
+    /// Returns `true` if the feed has more to store or to answer.
+    #[cold]
+    pub(super) fn feed_can_advance(&self) -> bool {
+        self.observer.as_ref().is_some_and(|observer| {
+            observer.feed.can_advance(&self.raft, self.state.kv.applied(), self.snapshots.is_installing())
+        })
     }
 
     #[cold]
     pub(super) fn wake_observer(&mut self) {
-        let Some(Observer { copy, uplink, .. }) = self.observer.as_deref_mut() else { return };
-        copy.state.clock.advance(self.now, self.settings.election_timeout * 4, copy.state.kv.expiries());
-        uplink.iter_mut().for_each(|uplink| uplink.wake(self.now));
-    }
-
-    /// Lets the copy follow the log of the node, and drops it once it is not needed.
-    #[cold]
-    pub(super) fn settle_observer(&mut self) {
-        let is_member = self.is_member();
-        let Some(Observer { copy, uplink, .. }) = self.observer.as_deref_mut() else { return };
-        match self.state.kv.cluster() {
-            Some(own) if own != copy.cluster && self.raft.is_bootstrapped() => {
-                return self.leave_observed_cluster();
-            }
-            Some(own) if own == copy.cluster => {
-                copy.catch_up(
-                    &self.raft,
-                    &self.state.kv,
-                    self.reported.listening.then_some(&mut self.effects),
-                );
-            }
-            _ => {}
-        }
-        let is_level = copy.applied() == self.state.kv.applied() || is(Mutant::ObserverDropsNewerCopy);
-        if is_member && uplink.is_none() && is_level {
-            // The program has got the events of the copy.
-            self.reported.resync_pending = false;
-            return self.drop_copy();
-        }
-        self.state.memory.tick(self.now, &mut copy.state.kv);
-        copy.state.answer_watches(self.now, &mut self.requests);
+        // Without heartbeats, turns are further apart.
+        self.state.clock.advance(self.now, self.settings.election_timeout * 4, self.state.kv.expiries());
+        self.observer.iter_mut().for_each(|observer| observer.feed.uplink.wake(self.now));
     }
 
     /// Passes on what the observer has to send.
     #[cold]
     pub(super) fn flush_observer(&mut self) {
-        if let Some(uplink) = self.observer.as_mut().and_then(|observer| observer.uplink.as_mut()) {
+        if let Some(uplink) = self.observer.as_mut().map(|observer| &mut observer.feed.uplink) {
             uplink.flush();
             self.effects.append(&mut uplink.effects);
         }
     }
 
     pub(super) fn renew_uplink(&mut self) {
-        if let Some(uplink) = self.observer.as_mut().and_then(|observer| observer.uplink.as_mut()) {
-            uplink.renew(&mut self.requests);
-        }
+        self.observer.iter_mut().for_each(|observer| observer.feed.uplink.renew(&mut self.requests));
     }
 
     #[cold]
     pub(super) fn observer_deadline(&self) -> Option<Deadline> {
-        let watches = self.served().deadline().map(|at| Deadline { at, why: Timer::Request });
-        watches
-            .into_iter()
-            .chain(self.uplink().and_then(|uplink| uplink.deadline(self.waiting(), &self.requests)))
-            .min()
+        if self.feed_can_advance() || self.must_reset() {
+            return Some(Deadline { at: self.now, why: Timer::Commit });
+        }
+        self.observer.as_ref()?.feed.deadline(&self.requests, self.snapshots.is_installing())
+    }
+
+    /// Returns why the disk of an observer holds it up, if it does.
+    pub(super) fn disk_obstacle(&self) -> Option<String> {
+        let waits = self.observer.as_ref()?.feed.waits_for_disk(self.snapshots.is_installing());
+        waits.then(|| match self.raft.store().is_full() || self.snapshots.lacks_room() {
+            true => "the disk of this replica is full: make room, and it goes on by itself".into(),
+            false => "this replica waits for its disk to store what it has received".into(),
+        })
     }
 
     /// Returns why an observer cannot serve, or `None` if its member has named a leader.
     pub(super) fn observer_trouble(&self) -> Option<String> {
-        let (uplink, is_running) = (self.uplink()?, matches!(self.phase, Phase::Running));
-        match (uplink.node(), self.observed_leader()) {
-            (Some(_), Some((Some(_), _))) if is_running => None,
-            (Some(member), Some(_)) => {
-                Some(format!("this replica serves through {member}, which knows no leader"))
+        let uplink = self.uplink()?;
+        let why = match (uplink.node(), self.observed_leader()) {
+            (_, Some((Some(_), _))) => return None,
+            (Some(member), Some(_)) => format!("this replica serves through {member}, which knows no leader"),
+            (Some(member), None) => {
+                format!("this replica catches up with {member}, and waits for it to name the leader")
             }
-            (Some(member), None) => Some(format!("this replica receives the state from {member}")),
-            (None, _) => Some(format!(
-                "the cluster has no place for this replica, and no member serves it; that takes one with a leader and a version later \
-                than 0.1.3: {}",
-                uplink.obstacles()
-            )),
-        }
+            (None, _) => {
+                format!(
+                    "the cluster has no place for this replica, and no member serves it: {}",
+                    uplink.obstacles()
+                )
+            }
+        };
+        self.disk_obstacle().or(Some(why))
     }
 
-    /// Returns the voters that a new observer has not seen running yet; `None` while it cannot know them.
+    /// Returns the voters that a new observer has not seen running yet; `None` until it has stored the log. The links of its member
+    /// would not do: that to a machine that has just vanished is still up.
     pub(super) fn unseen_voters(&self, wanted: usize) -> Option<Vec<&Seat>> {
-        let members = self.observed_leader().and(self.observed_members())?;
+        let members =
+            self.observer.as_ref().filter(|it| it.feed.is_stored(&self.raft)).and(self.state.kv.members())?;
         let replicas =
             self.transport.replicas().filter(|_| !members.is_joint() && members.seats.len() >= wanted)?;
         let is_seen = |seat: &Seat| {

@@ -1,5 +1,5 @@
-//! What members tell each other only so that the status of any node can show it: the version of each program, and the lags that the
-//! leader sees. No decision depends on it.
+//! What members tell each other for their status: the version of each program, and the lags that the leader sees. A member that lags
+//! sends its observers away.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -26,7 +26,7 @@ const fn number(text: &str) -> u16 {
 }
 
 /// How often a leader looks at the lags.
-const LAG_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const LAG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The members that have not caught up, each with the committed entries that it lacks, if the leader knows that.
 type Lags = Vec<(NodeId, Option<u64>)>;
@@ -85,6 +85,11 @@ impl PeerFacts {
 
     fn lags_of_term(&self, raft: &Raft) -> &[(NodeId, Option<u64>)] {
         if self.lags.0 == raft.term() { &self.lags.1 } else { &[] }
+    }
+
+    /// Returns whether the leader has reported that a member does not keep up; `None` without a leader.
+    pub(super) fn is_lagging(&self, member: &NodeId, raft: &Raft) -> Option<bool> {
+        raft.leader().map(|_| self.lags_of_term(raft).iter().any(|(id, lag)| id == member && lag.is_some()))
     }
 
     /// Returns how many committed entries a member lacks, as far as a leader has told this node.

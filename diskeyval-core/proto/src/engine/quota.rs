@@ -17,7 +17,7 @@ use crate::kv::{Growth, Machine};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::transport::{Service, Transport};
-use crate::types::{Content, EntryId, Incarnation, Instant, Level, Limits, NodeId, Refusal};
+use crate::types::{Content, EntryId, Incarnation, Instant, Level, Limits, MemberStatus, NodeId, Refusal};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Quota {
@@ -153,6 +153,15 @@ impl Quota {
             self.peers.insert(from.clone(), Reported { quota, log_bytes: size(log_bytes), ends_at: None });
             self.checked = None;
         }
+    }
+
+    /// Takes the quotas that the member of an observer knows.
+    pub(super) fn take_over(&mut self, members: &[MemberStatus], own: &NodeId) {
+        let reported = |member: &MemberStatus| {
+            let reported = Reported { quota: member.quota_bytes?, log_bytes: self.log_bytes, ends_at: None };
+            (member.node_id != *own).then(|| (member.node_id.clone(), reported))
+        };
+        (self.peers, self.checked) = (members.iter().filter_map(reported).collect(), None);
     }
 
     /// Finds the least quota again if reports or members have changed.

@@ -16,6 +16,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::Engine;
 use super::own::Own;
+use crate::client::Uplink;
 use crate::io::{Answer, DiskDone, DiskError, Recovery as Report};
 use crate::kv::{Backup, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
@@ -190,7 +191,7 @@ pub(super) fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
     let raft = &engine.raft;
     let nothing = |why: &str| Err(nothing(why));
     let is_alone = || raft.configuration().is_majority(0, |id| *id == engine.own.id);
-    match raft.leader() {
+    match engine.leader() {
         _ if engine.disk.opening.is_some() => nothing("it still reads what it has kept"),
         _ if engine.recovery.is_under_way() => nothing("it is being done already"),
         _ if !raft.is_bootstrapped() => nothing("this node holds nothing of any cluster"),
@@ -199,7 +200,12 @@ pub(super) fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
         None if engine.snapshots.is_installing() => {
             nothing("a state that a leader has sent is not kept yet; try again")
         }
-        None => Ok(()),
+        None => match engine.uplink().and_then(Uplink::node) {
+            Some(member) => {
+                nothing(&alloc::format!("{member} serves this replica, so it has just had a leader"))
+            }
+            None => Ok(()),
+        },
     }
 }
 

@@ -10,8 +10,7 @@ use crate::client::Uplink;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
 use crate::types::{
-    Configuration, EntryId, Latencies, MemberStatus, Membership, NodeId, Part, Refusal, RoleName, Seat,
-    SlowDisks, Standing, Status, StorageKind,
+    Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, SlowDisks, Standing, Status, StorageKind,
 };
 
 /// Returns the role of a node in the configuration in force.
@@ -35,7 +34,8 @@ pub(super) fn status(engine: &Engine) -> Status {
     let last = engine.raft.log().last();
     let members = status_of_members(engine);
     let slow = slow_disks(engine);
-    let own = Status {
+    let (leader, term) = engine.leader_and_term();
+    Status {
         node_id: engine.own.id.clone(),
         incarnation: engine.own.incarnation,
         cluster_id: engine
@@ -46,8 +46,8 @@ pub(super) fn status(engine: &Engine) -> Status {
             .map(|genesis| genesis.cluster),
         standing: standing(engine),
         role: engine.raft.role(),
-        term: engine.raft.term(),
-        leader: engine.raft.leader().cloned(),
+        term,
+        leader: leader.cloned(),
         last_index: last.index,
         last_term: last.term,
         commit_index: engine.raft.commit(),
@@ -72,57 +72,29 @@ pub(super) fn status(engine: &Engine) -> Status {
         redis_certificates: alloc::vec::Vec::new(),
         discovery: engine.discovery_status(),
         latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
-        history_after: engine.served().watches.history.complete_after(),
+        history_after: engine.state.watches.history.complete_after(),
         callers: engine.clients.callers(),
         revision_ages: engine.revision_ages.as_of(engine.now),
-    };
-    match engine.observed_members() {
-        Some(members) => of_an_observer(engine, members, own),
-        None => own,
     }
 }
 
-/// Returns the status with the state and the members of the copy.
-fn of_an_observer(engine: &Engine, members: &Membership, own: Status) -> Status {
-    let (kv, (leader, term)) = (&engine.served().kv, engine.leader_and_term());
-    let itself = own.members.iter().find(|member| member.node_id == own.node_id);
-    let describe = |seat: &Seat| MemberStatus {
-        node_id: seat.id.clone(),
-        part: part(Configuration::Seats(EntryId::default(), members), &seat.id),
-        address: seat.address.as_ref().map_or_else(String::new, ToString::to_string),
-        seat: seat.bound,
-        linked: engine.uplink().and_then(Uplink::node) == Some(&seat.id),
-        trouble: None,
-        disk_full: false,
-        quota_bytes: None,
-        matched: None,
-        heard: None,
-        version: None,
-        lag: None,
-        snapshot_bytes: None,
-        zone: engine.zone_of(&seat.id),
-        host_name: engine.host_name_of(&seat.id),
-    };
-    let others = members.members().filter(|seat| seat.id != own.node_id).map(describe);
-    let mut members: Vec<MemberStatus> =
-        others.chain(itself.map(|itself| MemberStatus { part: Part::Stranger, ..itself.clone() })).collect();
-    members.sort_by(|left, right| left.node_id.cmp(&right.node_id));
-    Status {
-        cluster_id: kv.cluster(),
-        role: RoleName::Follower,
-        term,
-        leader: leader.cloned(),
-        last_index: kv.applied(),
-        last_term: term,
-        commit_index: kv.applied(),
-        last_applied: kv.applied(),
-        keys: kv.keys(),
-        state_bytes: kv.bytes(),
-        level: kv.level().number(),
-        state_hash: kv.hash(),
-        members,
-        ..own
+/// Returns the members as an observer sees them: it has one link, and knows the rest from the member there.
+fn as_observed(
+    engine: &Engine,
+    mut members: Vec<MemberStatus>,
+    member: Option<&NodeId>,
+) -> Vec<MemberStatus> {
+    let reported = engine.status_of_member().map(|status| status.members).unwrap_or_default();
+    members.retain(|one| one.part != Part::Stranger || one.node_id == engine.own.id);
+    for one in members.iter_mut().filter(|one| one.node_id != engine.own.id) {
+        (one.linked, one.trouble) = (member == Some(&one.node_id), None);
+        if let Some(known) = reported.iter().find(|known| known.node_id == one.node_id).cloned() {
+            (one.version, one.zone) = (known.version, known.zone.or(one.zone.take()));
+            (one.lag, one.disk_full) =
+                if member.is_some() { (known.lag, known.disk_full) } else { (None, false) };
+        }
     }
+    members
 }
 
 fn slow_disks(engine: &Engine) -> SlowDisks {
@@ -207,7 +179,10 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();
     members.sort_by(|left, right| left.node_id.cmp(&right.node_id));
-    members
+    match engine.uplink().filter(|_| !engine.is_named()) {
+        Some(uplink) => as_observed(engine, members, uplink.node()),
+        None => members,
+    }
 }
 
 pub(super) fn standing(engine: &Engine) -> Standing {
@@ -274,10 +249,12 @@ pub(super) fn refusal(engine: &Engine) -> Refusal {
         Standing::Opening if engine.disk.lacks_room() => Refusal::NotAdmitted { why: NO_ROOM.into() },
         Standing::Opening => Refusal::NotAdmitted { why: "it still reads what it has kept".into() },
         Standing::Founding(why) => Refusal::NoQuorum { why },
-        Standing::Waiting(why) if engine.observed_members().is_some() => Refusal::NoQuorum { why },
-        Standing::Observer => {
-            Refusal::NoQuorum { why: engine.uplink().map(Uplink::obstacles).unwrap_or_default() }
+        Standing::Waiting(why) if engine.uplink().is_some() && engine.serves_its_state() => {
+            Refusal::NoQuorum { why }
         }
+        Standing::Observer => Refusal::NoQuorum {
+            why: engine.disk_obstacle().or(engine.uplink().map(Uplink::obstacles)).unwrap_or_default(),
+        },
         Standing::Waiting(why) | Standing::Removed(why) => Refusal::NotAdmitted { why },
         Standing::Damaged(_)
         | Standing::Member

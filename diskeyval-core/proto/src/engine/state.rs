@@ -56,36 +56,15 @@ impl State {
     /// Applies a committed entry.
     pub(super) fn apply(&mut self, index: Index, payload: Payload, raft: &Raft) -> Applied {
         let has_time = payload.time().is_some();
-        let applied = self.apply_to_keys(index, payload);
+        self.watches.history.go_on_to(index);
+        let applied = match self.journal {
+            None => self.kv.apply(index, payload),
+            Some(_) => self.apply_with_journal(index, payload),
+        };
         if has_time {
             self.clock.follow(raft, &self.kv);
         }
         applied
-    }
-
-    /// Applies a committed entry that is not in the log of this node.
-    pub(super) fn apply_copied(&mut self, index: Index, payload: Payload) -> Applied {
-        let has_time = payload.time().is_some();
-        let applied = self.apply_to_keys(index, payload);
-        if has_time {
-            self.clock.set_to(&self.kv);
-        }
-        applied
-    }
-
-    #[inline(always)]
-    fn apply_to_keys(&mut self, index: Index, payload: Payload) -> Applied {
-        self.watches.history.go_on_to(index);
-        match self.journal {
-            None => self.kv.apply(index, payload),
-            Some(_) => self.apply_with_journal(index, payload),
-        }
-    }
-
-    /// Exchanges the watches and the journal, with all that they have seen.
-    pub(super) fn swap_readers(&mut self, other: &mut State) {
-        core::mem::swap(&mut self.watches, &mut other.watches);
-        core::mem::swap(&mut self.journal, &mut other.journal);
     }
 
     #[cold]

@@ -76,12 +76,8 @@ impl ExpiryClock {
         let is_news = !raft.is_of_own_term(kv.applied());
         mutate!(is_news, CountsFromStampToStamp => true, NewLeaderBeginsAtZero => false);
         if is_news {
-            self.set_to(kv);
+            self.reading = Duration::from_millis(kv.expiries().time());
         }
-    }
-
-    pub(super) fn set_to(&mut self, kv: &Machine) {
-        self.reading = Duration::from_millis(kv.expiries().time());
     }
 
     /// Returns the present time.

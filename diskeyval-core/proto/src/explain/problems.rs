@@ -54,7 +54,7 @@ kinds! {
     TwoClusters = "two_clusters",
     /// The disk of this node is slow or hangs, or those of a majority are slow.
     SlowDisk = "slow_disk",
-    /// The disk of a member is full.
+    /// The disk of this node or of a member is full.
     FullDisk = "full_disk",
     /// Another trouble of this machine.
     Machine = "machine",
@@ -98,7 +98,11 @@ pub fn problems(status: &Status) -> Vec<Problem> {
         text.extend(voters_to_start(status).map(|remedy| format!("; {remedy}")));
         problems.push(Problem::new(ProblemKind::NoQuorum, "", text));
     }
-    for member in status.members.iter().filter(|member| member.part != Part::Stranger) {
+    for member in status
+        .members
+        .iter()
+        .filter(|member| member.part != Part::Stranger || member.node_id == status.node_id)
+    {
         problems.extend(of_learner(status, member));
         problems.extend(lag(member));
     }
@@ -166,10 +170,10 @@ fn text(status: &Status, finding: &Finding) -> String {
     }
 }
 
-/// Returns the problem of a learner. An explanation has none, since learners hold nothing up.
+/// Returns the problem of a learner or an observer. An explanation has none, since they hold nothing up.
 fn of_learner(status: &Status, member: &MemberStatus) -> Option<Problem> {
     let node = &member.node_id;
-    if member.part != Part::Learner {
+    if member.part.votes() {
         None
     } else if member.disk_full {
         Some(Problem::new(ProblemKind::FullDisk, node, Finding::FullDisk { node: node.clone() }.to_string()))

@@ -670,6 +670,16 @@ impl Raft {
         &mut self.common.disk.store
     }
 
+    /// Returns the receipt for the whole log.
+    pub(crate) fn log_receipt(&self) -> Receipt {
+        self.common.disk.log_receipt.clone()
+    }
+
+    /// Drops an acknowledgement that waits for a leader. That leader would send all later entries again.
+    pub(crate) fn drop_acknowledgement(&mut self) {
+        self.common.outbox.acknowledge.take_if(|_| self.common.leader.is_none());
+    }
+
     /// Writes all entries after the durable snapshot again.
     pub(crate) fn rewrite_log(&mut self) {
         let Common { disk: LogStorage { store, .. }, log, .. } = &mut self.common;

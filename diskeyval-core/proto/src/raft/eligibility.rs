@@ -18,7 +18,7 @@ impl Common {
 
     /// Returns `true` if an entry that is not known to be committed removes this node. It may be the only
     /// node with that entry, and then the others can elect no other leader.
-    fn may_still_be_needed(&self) -> bool {
+    pub(super) fn may_still_be_needed(&self) -> bool {
         let [.., (before, former), (entry, members)] = &self.known.memberships[..] else { return false };
         let is_out = members.seat(&self.id).is_none();
         is_out

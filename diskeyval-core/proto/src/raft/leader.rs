@@ -151,6 +151,9 @@ impl Leader {
             .filter(|former| former.progress.incarnation == incarnation || is(Mutant::MatchOutlivesLife));
         let matched = former.as_ref().map_or(Index(0), |former| former.progress.matched);
         let mut progress = Progress::new(incarnation, matched, self.first);
+        if common.settings.has_observers && !is(Mutant::ObserverGetsLogAgain) {
+            progress.probe_from(common.log.last().index);
+        }
         // A new link alone does not show that the peer still follows this leader.
         progress.last_contact = former.and_then(|former| former.progress.last_contact);
         self.followers.insert(peer.clone(), Follower { linked: true, progress });

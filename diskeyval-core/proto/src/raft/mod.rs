@@ -14,6 +14,7 @@ mod common;
 mod discovery;
 mod eligibility;
 mod failover;
+mod feed;
 mod follower;
 mod lag;
 mod leader;
@@ -52,6 +53,7 @@ use common::{Claim, Common};
 use leader::Leader;
 
 pub(crate) use change::ReconfigureError;
+pub(crate) use feed::Gap;
 pub(crate) use levels::LevelError;
 #[cfg(test)]
 pub(crate) use message::HashVerdict;

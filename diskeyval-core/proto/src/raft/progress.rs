@@ -97,6 +97,13 @@ impl Progress {
         }
     }
 
+    /// Begins the search for the last common entry no earlier than here: the follower may have entries that no leader has sent.
+    pub(super) fn probe_from(&mut self, next: Index) {
+        if let Replication::Probe { next: first, .. } = &mut self.replication {
+            *first = next.max(*first);
+        }
+    }
+
     /// Returns the unacknowledged bytes that were sent before the last append.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn before_last_append(&self) -> usize {

@@ -14,6 +14,8 @@ pub(super) struct RaftSettings {
     pub(super) lease: Option<Duration>,
     /// Whether a leader raises the level to 2 before any write needs that.
     pub(super) raises_level: bool,
+    /// Whether a new follower may have got the log as an observer.
+    pub(super) has_observers: bool,
 }
 
 impl RaftSettings {
@@ -25,6 +27,7 @@ impl RaftSettings {
             log_bytes: settings.limits.log_bytes,
             lease: settings.lease,
             raises_level: settings.discovery.is_some() && !settings.hold_level,
+            has_observers: settings.discovery.is_some(),
         }
     }
 }

@@ -354,6 +354,11 @@ impl PendingRequests {
         // One lease that has ended is no reason not to renew the others.
         match Batch::from(ops).independent().into_operations() {
             Ok(operations) => {
+                let operations = if matches!(write, LeaseWrite::Grant { .. }) {
+                    self.granting(operations)
+                } else {
+                    operations
+                };
                 self.add_write(Purpose::Lease(Box::new(write)), Content::Batch(operations), deadline);
             }
             Err(mistake) => unreachable!("{mistake}"),

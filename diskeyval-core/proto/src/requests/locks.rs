@@ -61,7 +61,7 @@ impl PendingRequests {
         self.leases.request(handle);
         let entering = Entering { asker: Some(ticket.into()), handle, ttl, asked: self.now };
         let purpose = Purpose::Lease(Box::new(LeaseWrite::Enter(entering)));
-        self.add_write(purpose, Content::Batch(operations), deadline);
+        self.add_write(purpose, Content::Batch(self.granting(operations)), deadline);
     }
 
     /// Handles the end of such a write.

@@ -6,11 +6,12 @@
 
 use alloc::boxed::Box;
 
-use super::{FOR_LEASES, PendingRequests, Purpose, window};
+use super::{FOR_LEASES, PendingRequests, Purpose, Route, Session, window};
 use crate::kv::{CLIENT_WINDOW, Machine};
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    Asker, ClientKey, ClientNumber, ClientWrite, Content, Doubt, Error, LeaseId, Refusal, Write, WriteResult,
+    Asker, ClientKey, ClientNumber, ClientWrite, Content, Doubt, Error, LeaseId, Operations, Refusal, Write,
+    WriteResult,
 };
 
 /// The client session of a former observer.
@@ -31,11 +32,23 @@ impl PendingRequests {
             window(&self.limits).min(if is_narrow || self.former.is_some() { narrow } else { usize::MAX });
     }
 
-    /// The node is no member, so its session has ended. Its clients have gone to other nodes, and send their writes there.
-    pub(crate) fn begin_observing(&mut self) {
+    /// Makes all replicas the owner of the lease that a batch grants. So the process can keep it as a member and as an observer.
+    pub(super) fn granting(&self, mut operations: Operations) -> Operations {
+        if self.is_replica && !is(Mutant::LeaseNeedsItsPlace) {
+            operations.client = Some(Box::new(ClientWrite { client: ClientKey::OBSERVERS, number: None }));
+        }
+        operations
+    }
+
+    /// The applied log says that the node is no member. So it knows the results of all writes in its own session, and the others
+    /// move on. Its clients have gone to other nodes, and send their writes there.
+    pub(crate) fn begin_observing(&mut self, route: Option<Route>) {
+        if self.former.take().is_some() || matches!(self.session, Session::Open(_)) {
+            self.session_lost();
+        }
+        self.session_ended();
         self.set_route(None);
-        self.session_lost();
-        self.former = None;
+        self.set_route(route);
         for seq in self.sequence_numbers() {
             if self
                 .pending(seq)
@@ -72,16 +85,19 @@ impl PendingRequests {
 
     /// Adds the number in the former session to a write, if it needs one.
     #[cold]
-    pub(super) fn with_former_number(&self, write: Write) -> Write {
+    pub(super) fn with_former_number(&mut self, write: Write) -> Write {
         let Some(former) = self.former.filter(|it| it.unused_from.is_none() || write.seq < it.sent_below)
         else {
             return write;
         };
         let Some(mut operations) = write.content.clone().into_operations() else { return write };
         let number = Some(ClientNumber { session: former.id, seq: write.seq, floor: write.floor });
-        operations
-            .client
-            .get_or_insert_with(|| Box::new(ClientWrite { client: ClientKey::OBSERVERS, number }));
+        if self
+            .pending(write.seq)
+            .is_some_and(|write| !matches!(write.purpose, Purpose::Asked(Asker::Client(_))))
+        {
+            operations.client = Some(Box::new(ClientWrite { client: ClientKey::OBSERVERS, number }));
+        }
         Write { content: Content::Batch(operations), ..write }
     }
 

@@ -83,14 +83,14 @@ pub(crate) enum ClientMessage {
     /// As `Written`, for a write that was refused because of the quota of this member.
     OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
 
-    /// The first message of an observer, which has the certificate of a node. It has applied the entries of this cluster up to
+    /// The first message of an observer, which has the certificate of a node. It wants the entries of this cluster after
     /// `after`. `Welcome` or a goodbye is the answer.
     Observe { versions: (u16, u16), cluster: ClusterId, after: Index },
     /// For an observer: the next committed entries, as in an append. Each comes before any answer that depends on it.
     Entries { first: Index, entries: Bytes },
     /// For an observer: the next bytes of a snapshot, in place of entries.
     State { bytes: Bytes, done: bool },
-    /// For an observer: the leader that the node knows, after the entries that the node has applied.
+    /// For an observer: the leader that the node knows, after the entries that the node has applied. A new term also comes before them.
     LedBy { id: Option<NodeId>, term: Term },
     /// For an observer: as `Written`, for a write that was refused as that of a member can be.
     Rejected { seq: u64, attempt: u32, why: Rejection },
@@ -105,7 +105,7 @@ pub(crate) enum Rejection {
 
 impl ClientMessage {
     /// Returns about how much memory the keys, values and results of an answer take.
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         match self {
             ClientMessage::Answer { answer: Ok(reply), .. } => match reply {
                 ClientReply::Value(found) => found.as_ref().map_or(0, |found| found.value.len()),
@@ -183,6 +183,20 @@ pub(crate) enum ClientReply {
     },
     /// A list of one.
     FullStatus(Packed<(StatusSupplement, NodeStatus)>),
+}
+
+impl ClientReply {
+    /// Returns the status in this reply, if it has one.
+    pub(crate) fn status(&self) -> Option<Status> {
+        match self {
+            ClientReply::Status(status) => Some(status.unpack()?.pop()?.into()),
+            ClientReply::FullStatus(status) => {
+                let (supplement, status) = status.unpack()?.pop()?;
+                Some(supplement.add_to(status.into()))
+            }
+            _ => None,
+        }
+    }
 }
 
 #[derive(Serialize, Deserialize)]

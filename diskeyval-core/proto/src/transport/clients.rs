@@ -133,11 +133,6 @@ impl ClientLinks {
         }
     }
 
-    /// Returns `true` while this node is an observer that knows the members.
-    pub(super) fn are_redirected(&self) -> bool {
-        self.redirect.is_some()
-    }
-
     pub(crate) fn is_empty(&self) -> bool {
         self.links.is_empty()
     }
@@ -341,9 +336,6 @@ impl Transport {
 
     /// Sets the members that clients are sent to, while this node serves none.
     pub(crate) fn redirect_clients(&mut self, members: Option<&Membership>) {
-        if members.is_some() != self.clients.are_redirected() {
-            self.idle = None;
-        }
         self.clients.redirect = members.map(with_address);
     }
 

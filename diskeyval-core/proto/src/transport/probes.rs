@@ -7,7 +7,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::link::{Link, Phase};
-use super::replicas::{Introduction, Pace, Probe, ProbeDetails, Replica, ReplicaState, Replicas};
+use super::replicas::{Introduction, Pace, Probe, ProbeDetails, Replica, ReplicaState, Replicas, order};
 use super::{Dial, MIN_BACK_OFF, Transport, wire};
 use crate::identity::Identity;
 use crate::io::Effect;
@@ -36,8 +36,10 @@ impl Transport {
     }
 
     /// Takes the addresses that discovery has found.
-    pub(crate) fn discovered(&mut self, addresses: Vec<Address>, trouble: Option<String>) {
+    pub(crate) fn discovered(&mut self, mut addresses: Vec<Address>, trouble: Option<String>) {
         if let Some(replicas) = &mut self.replicas {
+            // If not all fit, those that are left out are spread over the list, and hardly all members are among them.
+            addresses.sort_by_cached_key(|address| order(address, self.hello.boot));
             replicas.list(addresses, trouble, self.now);
             self.idle = None;
         }
@@ -45,7 +47,7 @@ impl Transport {
 
     /// Sets how often addresses are probed, and which ones in every interval.
     pub(crate) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>) {
-        if self.replicas.as_mut().is_some_and(|replicas| replicas.set_pace(pace, focus)) {
+        if self.replicas.as_mut().is_some_and(|replicas| replicas.set_pace(pace, focus, self.now)) {
             self.idle = None;
         }
     }
@@ -59,6 +61,32 @@ impl Transport {
         };
         let belongs = |one: &Replica| one.said.cluster() == Some(cluster) || is_own(one);
         self.replicas().is_none_or(|replicas| replicas.is_meant(&self.hello.cluster_name, belongs))
+    }
+
+    /// Returns the other replicas that have answered as members of a cluster with the name and the storage of this node.
+    pub(crate) fn found_members(&self) -> impl Iterator<Item = (&Address, &Replica, ClusterId)> {
+        let wire::Hello { node, cluster_name, storage, .. } = &self.hello;
+        let answered = self.replicas().into_iter().flat_map(Replicas::answered);
+        answered
+            .filter(move |(_, one)| {
+                one.id != *node && one.said.cluster_name == *cluster_name && one.said.storage == *storage
+            })
+            .filter_map(|(address, one)| Some((address, one, one.said.cluster()?)))
+    }
+
+    pub(crate) fn set_outside(&mut self, is_outside: bool) {
+        if core::mem::replace(&mut self.is_outside, is_outside) != is_outside {
+            self.idle = None;
+        }
+    }
+
+    /// Forgets the members of the cluster that this node has left. All links are closed.
+    pub(crate) fn forget_cluster(&mut self) {
+        self.forget_founding();
+        (self.hello.seated, self.members.applied, self.hello.versions.0) = (None, None, wire::VERSIONS.0);
+        if let Some(replicas) = &mut self.replicas {
+            (replicas.members, replicas.keeps_places) = (Vec::new(), false);
+        }
     }
 
     pub(crate) fn is_own_cluster_meant(&self) -> bool {
@@ -185,7 +213,12 @@ impl Transport {
     /// Sends this node's part of a probe.
     fn send_probe(&mut self, conn: ConnId, next: Phase) {
         let details = self.replicas().map(|replicas| replicas.details(self.now)).unwrap_or_default();
-        let (own, details) = (self.own_probe(), Some(details).filter(|_| self.has_probe_details()));
+        let (mut own, details) = (self.own_probe(), Some(details).filter(|_| self.has_probe_details()));
+        // Replicas take `InCluster` for a member. Only another cluster has to know that it cannot admit an observer.
+        let is_foreign = matches!(&next, Phase::AwaitProbe { said: Some(said), .. } if said.is_of_another_cluster_than(&own));
+        if self.is_outside && !is_foreign {
+            own.state = ReplicaState::Waiting;
+        }
         let Some(link) = self.links.get_mut(&conn) else { return };
         link.phase = next;
         wire::write_probe(&mut link.out, own);
@@ -206,6 +239,9 @@ impl Transport {
             return self.refuse_quietly(conn, CloseReason::Stopping);
         }
         self.note_replica(from, &said);
+        if let (Some(replicas), Some(cluster)) = (&mut self.replicas, said.cluster()) {
+            replicas.was_probed_by_member(from, cluster, self.now);
+        }
         let is_rival = *from < self.hello.node || said.state != ReplicaState::Blank;
         if let Some(replicas) = &mut self.replicas
             && is_rival

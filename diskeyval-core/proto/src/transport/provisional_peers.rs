@@ -73,6 +73,9 @@ impl Transport {
         }
         self.idle = None;
         self.hello.configuration = by;
+        if let Some(replicas) = &mut self.replicas {
+            replicas.members = members.members().filter_map(|seat| seat.address.clone()).collect();
+        }
         self.members.latest = Some((by, members.clone()));
         if members.names(&self.hello.node, self.hello.incarnation) {
             self.hello.named = Some(by.index);

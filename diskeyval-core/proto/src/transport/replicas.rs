@@ -18,8 +18,9 @@ use crate::bounded::bounded;
 use crate::mutants::{Mutant, is};
 use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, StorageKind, millis};
 pub(crate) use pace::Pace;
+pub(super) use pace::order;
 
-/// Further addresses are ignored, and forbid founding.
+/// Further addresses are ignored, unless they are those of members, and forbid founding.
 pub(crate) const MAX_ADDRESSES: usize = 256;
 
 /// The most bytes of addresses in one probe. The frames of a handshake are small.
@@ -103,8 +104,8 @@ pub(crate) struct Target {
     pending: Option<DialId>,
     /// When the last probe began.
     probed_at: Option<Instant>,
-    /// No probe has ended yet.
-    is_untried: bool,
+    /// When the last probe has ended.
+    ended_at: Option<Instant>,
     /// A link or this node stands for the process there.
     is_known: bool,
 }
@@ -130,7 +131,7 @@ impl Target {
             boot: None,
             pending: None,
             probed_at: None,
-            is_untried: true,
+            ended_at: None,
             is_known: false,
         }
     }
@@ -161,6 +162,8 @@ pub(crate) struct Replicas {
     pub(crate) is_hidden: bool,
     /// The cluster of this node keeps its remaining places for other zones.
     pub(crate) keeps_places: bool,
+    /// The addresses of the members in the log.
+    pub(super) members: Vec<Address>,
     zone: Option<String>,
     started_at: Option<Instant>,
     schedule: pace::Schedule,
@@ -187,6 +190,7 @@ impl Replicas {
             may_found: false,
             is_hidden: false,
             keeps_places: false,
+            members: Vec::new(),
             zone,
             started_at: None,
             schedule: pace::Schedule::default(),
@@ -200,7 +204,7 @@ impl Replicas {
     pub(super) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
         self.started_at.get_or_insert(now);
         self.is_resolved = true;
-        let listed: BTreeSet<Address> = addresses.into_iter().collect();
+        let listed: BTreeSet<&Address> = addresses.iter().collect();
         let is_omitted = |address: &Address, target: &Target| {
             target.source == Source::Listed && trouble.is_none() && !listed.contains(address)
         };
@@ -210,8 +214,8 @@ impl Replicas {
         }
         self.targets
             .retain(|_, target| target.source != Source::WasListed || !is(Mutant::ForgetsOmittedAddress));
-        for address in listed {
-            if !self.targets.contains_key(&address) && !self.make_room(now) {
+        for address in addresses {
+            if !self.targets.contains_key(&address) && !self.make_room(&address, now) {
                 trouble = Some(alloc::format!("the name lists more than {MAX_ADDRESSES} addresses"));
                 continue;
             }
@@ -225,16 +229,42 @@ impl Replicas {
         self.schedule.wake();
     }
 
-    /// Makes room for another address. Returns `false` if the name lists all the others.
-    fn make_room(&mut self, now: Instant) -> bool {
+    /// Makes room for another address. No address displaces that of a member, and only that of a member displaces a listed one.
+    fn make_room(&mut self, new: &Address, now: Instant) -> bool {
         self.disturbed_at = now;
         if self.targets.len() >= MAX_ADDRESSES {
-            let unlisted = self.targets.iter().filter(|(_, target)| target.source != Source::Listed);
-            let oldest =
-                unlisted.min_by_key(|(_, target)| target.seen_at).map(|(address, _)| address.clone());
-            return oldest.is_some_and(|address| self.targets.remove(&address).is_some());
+            let may_go = |(address, target): &(&Address, &Target)| {
+                !self.is_member(address, target)
+                    && (target.source != Source::Listed || self.members.contains(new))
+            };
+            let oldest = self
+                .targets
+                .iter()
+                .filter(may_go)
+                .min_by_key(|(_, target)| (target.source == Source::Listed, target.seen_at));
+            return oldest
+                .map(|(address, _)| address.clone())
+                .is_some_and(|address| self.targets.remove(&address).is_some());
         }
         true
+    }
+
+    /// Returns `true` if the log or the last answer says that an address is that of a member.
+    fn is_member(&self, address: &Address, target: &Target) -> bool {
+        self.members.contains(address) || target.answer.as_ref().is_ok_and(|one| one.said.cluster().is_some())
+    }
+
+    /// Returns the addresses that count, and at which the log has a member.
+    pub(crate) fn of_members(&self) -> impl Iterator<Item = &Address> {
+        self.members.iter().filter(|address| self.targets.contains_key(address))
+    }
+
+    /// Returns the addresses at which a member may be, and whose last probe has ended before this time.
+    pub(crate) fn unchecked_since(&self, since: Instant) -> impl Iterator<Item = &Address> {
+        let is_open = move |(address, target): &(&Address, &Target)| {
+            !target.is_known && target.ended_at.is_none_or(|at| at < since && self.is_member(address, target))
+        };
+        self.targets.iter().filter(is_open).map(|(address, _)| address)
     }
 
     /// Takes the addresses that a peer knows.
@@ -247,7 +277,10 @@ impl Replicas {
             let seen_at = Instant::ZERO + now.since(Instant::ZERO + age);
             if let Some(target) = self.targets.get_mut(&address) {
                 target.seen_at = target.seen_at.max(seen_at);
-            } else if self.targets.len() < MAX_ADDRESSES && address.can_be_dialled() {
+            } else if address.can_be_dialled()
+                && (self.targets.len() < MAX_ADDRESSES
+                    || self.members.contains(&address) && self.make_room(&address, now))
+            {
                 self.targets.insert(address, Target::new(Source::Reported, seen_at));
                 self.disturbed_at = now;
                 self.schedule.wake();
@@ -311,7 +344,7 @@ impl Replicas {
         let mut answers = answers.filter(|replica| replica.said.cluster_name == cluster_name);
         answers.clone().any(belongs)
             || self.is_resolved
-                && !listed.into_iter().any(|target| target.is_untried)
+                && !listed.into_iter().any(|target| target.ended_at.is_none())
                 && answers.all(|replica| replica.said.cluster().is_none())
     }
 
@@ -349,7 +382,7 @@ impl Replicas {
         let longest_gap = self.interval * 2 + self.rpc_timeout;
         let (address, target) = self.targets.iter_mut().find(|(_, target)| target.pending == Some(dial))?;
         let probed_at = target.probed_at?;
-        (target.pending, target.is_untried) = (None, false);
+        (target.pending, target.ended_at) = (None, Some(now));
         self.schedule.wake();
         target.answer = answer.map(|(id, said, introduction)| {
             if target.source == Source::Listed || target.boot.is_none_or(|boot| boot == said.boot) {

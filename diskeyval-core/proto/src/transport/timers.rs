@@ -29,8 +29,7 @@ impl Transport {
     // Most turns are idle, and need not set up its large frame.
     #[inline(never)]
     fn tick_peers(&mut self) {
-        // An observer may have been a member once. The members dial it if it becomes one again.
-        for (id, peer) in self.peers.iter_mut().filter(|_| !self.clients.are_redirected()) {
+        for (id, peer) in self.peers.iter_mut().filter(|_| !self.is_outside) {
             if let (Dial::At(at), true, Some(address)) =
                 (peer.dial, peer.wants_link(&self.links), peer.dials.next())
                 && at <= self.now
@@ -102,8 +101,7 @@ impl Transport {
     }
 
     fn next_dial(&self) -> Option<Instant> {
-        let wanted =
-            self.peers.values().filter(|peer| !self.clients.are_redirected() && peer.wants_link(&self.links));
+        let wanted = self.peers.values().filter(|peer| !self.is_outside && peer.wants_link(&self.links));
         let dials = wanted.filter_map(|peer| match (peer.dial, peer.dials.next()) {
             (Dial::At(at), Some(_)) => Some(at),
             _ => None,

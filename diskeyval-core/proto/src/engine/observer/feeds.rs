@@ -2,31 +2,55 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use bytes::Bytes;
 
-use crate::engine::Engine;
+use crate::engine::peer_facts::LAG_INTERVAL;
 use crate::kv::{Encoder, Machine};
+use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::snapshot::freeze;
-use crate::transport::Queued;
+use crate::transport::{Queued, Transport};
 use crate::types::entry::MAX_BATCH_ENTRIES;
-use crate::types::{ConnId, Index};
+use crate::types::{ConnId, Index, Instant, Limits};
 
 /// The bytes of entries or of a snapshot in one message, unless one entry is larger.
 const CHUNK: usize = 256 << 10;
 
-/// The snapshots that are on their way to observers.
 #[derive(Clone, Debug, Default, Hash)]
-pub(in crate::engine) struct Feeds(BTreeMap<ConnId, Encoder>);
+pub(in crate::engine) struct Feeds {
+    /// The snapshots that are on their way to observers.
+    snapshots: BTreeMap<ConnId, Encoder>,
+    /// When this member last knew a leader, and when it last kept up with one.
+    led_at: Option<Instant>,
+    current_at: Option<Instant>,
+}
 
 impl Feeds {
+    /// Returns `true` if this member is fit to serve observers. `lags` is what its leader says; `None` without one. A failover ends
+    /// within the time limits, and so does a lag that one report of the leader shows.
+    pub(in crate::engine) fn is_fit(
+        &mut self,
+        lags: Option<bool>,
+        now: Instant,
+        election_timeout: Duration,
+    ) -> bool {
+        self.led_at = lags.map(|_| now).or(self.led_at);
+        if lags == Some(false) || is(Mutant::LaggingMemberKeepsObservers) {
+            self.current_at = Some(now);
+        }
+        let is_within = |at: Option<Instant>, limit| at.is_some_and(|at| now.since(at) < limit);
+        is_within(self.led_at, election_timeout * 2)
+            && is_within(self.current_at, election_timeout * 2 + LAG_INTERVAL)
+    }
+
     /// Returns what follows an entry, up to the last one that this node has applied.
     fn next_after(&mut self, conn: ConnId, after: Index, raft: &Raft, kv: &Machine) -> Option<Queued> {
         let missing = kv.applied().0.checked_sub(after.0).filter(|missing| *missing > 0)?;
         if after == Index(0) || after < raft.log().base().index {
             // A state that this node has installed meanwhile takes the place of the rest. The observer finds the mix malformed.
-            self.0.insert(conn, Encoder::new(freeze(raft, kv)?));
+            self.snapshots.insert(conn, Encoder::new(freeze(raft, kv)?));
             return Some(Queued::State(kv.applied()));
         }
         // A membership counts as 32 entries of a batch.
@@ -38,8 +62,10 @@ impl Feeds {
     /// Returns the next bytes of a snapshot, and whether these are the last. If the memory of the state is corrupted, the observer
     /// finds the snapshot incomplete, and asks another member.
     fn next_chunk(&mut self, conn: ConnId) -> (Bytes, bool) {
-        let chunk =
-            self.0.get_mut(&conn).and_then(|encoder| Some((encoder.next(CHUNK).ok()?, encoder.is_done())));
+        let chunk = self
+            .snapshots
+            .get_mut(&conn)
+            .and_then(|encoder| Some((encoder.next(CHUNK).ok()?, encoder.is_done())));
         let (bytes, done) = chunk.unwrap_or((Bytes::new(), true));
         if done {
             self.forget(conn);
@@ -48,18 +74,21 @@ impl Feeds {
     }
 
     pub(in crate::engine) fn forget(&mut self, conn: ConnId) {
-        self.0.remove(&conn);
+        self.snapshots.remove(&conn);
     }
-}
 
-impl Engine {
     /// Sends each observer of this member what was applied since the last turn.
     #[cold]
-    pub(in crate::engine) fn feed_observers(&mut self) {
-        let Engine { raft, state, transport, settings, feeds, .. } = self;
-        let limit = settings.limits.log_bytes.max(settings.limits.buffer_bytes);
-        let next = |conn, after| feeds.next_after(conn, after, raft, &state.kv);
+    pub(in crate::engine) fn send(
+        &mut self,
+        raft: &Raft,
+        kv: &Machine,
+        transport: &mut Transport,
+        limits: &Limits,
+    ) {
+        let limit = limits.log_bytes.max(limits.buffer_bytes);
+        let next = |conn, after| self.next_after(conn, after, raft, kv);
         transport.feed_observers(next, (raft.leader(), raft.term()), limit);
-        transport.send_states(|conn| feeds.next_chunk(conn));
+        transport.send_states(|conn| self.next_chunk(conn));
     }
 }

@@ -1,20 +1,24 @@
-//! Memory-only replicas with discovery, of which the eleventh and later ones are observers.
+//! Replicas with discovery, of which the eleventh and later ones are observers.
+
+mod comparison;
+mod directories;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::ToString;
 
 use super::*;
-use crate::io::{Answer, Event, Request, Watched};
+use crate::io::{Answer, DiskOp, Effect, Event, Read, Request, Watched};
 use crate::prng::Seed;
-use crate::testkit::{Node, World, id};
+use crate::testkit::{Directory, Node, World, id};
 use crate::types::{
-    Batch, Command, Config, DialError, Error, Expiry, KeyRange, Op, OpResult, Position, Refusal, Standing,
-    Ticket,
+    Batch, Command, Config, DialError, Error, Expiry, KeyRange, Op, OpId, OpResult, Position, Refusal,
+    Standing, Ticket,
 };
 
 const STEP: Duration = Duration::from_millis(2);
 const BUDGET: Duration = Duration::from_secs(5);
+const QUOTA: usize = 1 << 20;
 
 #[derive(Default)]
 struct Fleet {
@@ -24,12 +28,23 @@ struct Fleet {
     dials: usize,
     /// What arrives from members at this node is lost.
     deaf: Option<usize>,
+    frozen: Option<usize>,
+    has_disks: bool,
+    disks: Vec<Directory>,
+    /// The node whose disk hangs, and the operations that wait there.
+    hung: Option<(usize, Vec<(OpId, DiskOp)>)>,
+    starts: u64,
+    largest_send: usize,
 }
 
 impl Fleet {
     /// Returns ten members, and so many observers after them.
     fn with_observers(observers: usize) -> Fleet {
-        let mut fleet = Fleet::default();
+        Fleet::of(observers, false)
+    }
+
+    fn of(observers: usize, has_disks: bool) -> Fleet {
+        let mut fleet = Fleet { has_disks, ..Fleet::default() };
         for count in [10, observers] {
             (0..count).for_each(|_| fleet.start());
             fleet.until(|fleet| fleet.running().all(|node| fleet.engine(node).is_ready()));
@@ -40,11 +55,24 @@ impl Fleet {
 
     fn start(&mut self) {
         let node = self.world.nodes.len();
-        let mut config = Config::discover("fleet:1").expect("a name");
-        (config.node_id, config.founding_grace) = (id(&format!("n{node:02}")), Duration::from_millis(100));
-        let engine = Engine::open(config.validate().expect("valid"), Seed::from_u64(node as u64));
+        self.world.nodes.push(Node::new(id(&format!("n{node:02}"))));
+        self.disks.push(Directory::default());
+        self.run(node);
+    }
+
+    fn run(&mut self, node: usize) {
+        let config = Config::discover("fleet:1").expect("a name");
+        let mut config = if self.has_disks { config.persist("data") } else { config };
+        (config.node_id, config.founding_grace) =
+            (self.world.nodes[node].id.clone(), Duration::from_millis(100));
+        config.persistence.iter_mut().for_each(|persistence| persistence.compact_every = 1 << 20);
+        let limits = &mut config.limits;
+        (limits.max_value, limits.state_bytes) = (32 << 10, Some(QUOTA));
+        (limits.append_window, limits.max_uncommitted) = (128 << 10, 256 << 10);
+        let engine = Engine::open(config.validate().expect("valid"), Seed::from_u64(self.starts));
         let inbox = alloc::vec![Input::Listen { changes: true }];
-        self.world.nodes.push(Node { id: config.node_id, engine: Some(engine), inbox });
+        self.world.nodes[node] = Node { id: config.node_id, engine: Some(engine), inbox };
+        self.starts += 1;
         self.list();
     }
 
@@ -76,14 +104,15 @@ impl Fleet {
         for node in self.running() {
             if self.deaf == Some(node) {
                 let Node { engine, inbox, .. } = &mut self.world.nodes[node];
-                let uplink = engine.as_mut().and_then(|engine| engine.observer.as_mut()?.uplink.as_mut());
+                let uplink =
+                    engine.as_mut().and_then(|engine| Some(&mut engine.observer.as_mut()?.feed.uplink));
                 if let Some(uplink) = uplink {
                     inbox
                         .retain(|input| !matches!(input, Input::Received { conn, .. } if uplink.owns(*conn)));
                 }
             }
             let is_due = self.engine(node).deadline().is_some_and(|due| due.at <= self.world.now);
-            if is_due || !self.world.nodes[node].inbox.is_empty() {
+            if (is_due || !self.world.nodes[node].inbox.is_empty()) && self.frozen != Some(node) {
                 self.world.turn(node).into_iter().for_each(|effect| self.perform(node, effect));
             }
         }
@@ -105,7 +134,17 @@ impl Fleet {
                 while self.world.deliver(conn).is_some() {}
                 self.world.close(conn, "closed");
             }
-            Effect::Send { conn, bytes } => self.world.send(conn, bytes),
+            Effect::Send { conn, bytes } => {
+                self.largest_send = self.largest_send.max(bytes.len());
+                self.world.send(conn, bytes);
+            }
+            Effect::Disk { op, what } => match self.hung.as_mut().filter(|(hung, _)| *hung == node) {
+                Some((_, waiting)) => waiting.push((op, what)),
+                None => {
+                    let result = self.disks[node].perform(&what);
+                    self.world.nodes[node].inbox.push(Input::Disk { op, result });
+                }
+            },
             Effect::Answer { ticket, answer } => drop(self.answers.insert(ticket, answer)),
             Effect::Event(event) => self.events.entry(node).or_default().push(event),
             _ => {}
@@ -167,6 +206,27 @@ impl Fleet {
     fn member_of(&self, observer: usize) -> usize {
         let member = self.engine(observer).uplink().and_then(Uplink::node).expect("it is connected");
         member.as_str()[1..].parse().expect("a number")
+    }
+
+    /// Sets so many keys to values of 30 kB.
+    fn fill(&mut self, keys: usize) {
+        for key in 0..keys {
+            let written =
+                self.ask(0, Request::Write(Command::set(format!("large/{key}"), alloc::vec![7; 30_000])));
+            assert!(matches!(written, Answer::Written(Ok(_))), "{written:?}");
+        }
+    }
+
+    #[track_caller]
+    fn until_it_is(&mut self, node: usize, standing: &Standing) {
+        self.until(|fleet| {
+            fleet.engine(node).is_ready() && fleet.engine(node).status().standing == *standing
+        });
+    }
+
+    /// Returns an observer whose member is a learner.
+    fn observer_at_a_learner(&self) -> usize {
+        (10..self.world.nodes.len()).find(|node| self.member_of(*node) > 2).expect("there is one")
     }
 
     /// Ends a learner that does not serve an observer.
@@ -305,4 +365,66 @@ fn answers_from_before_a_recovery_show_no_second_cluster() {
     for node in fleet.running() {
         assert_eq!(fleet.engine(node).status().discovery.expect("it has one").obstacles, [""; 0]);
     }
+}
+
+#[test]
+fn a_frozen_member_costs_no_write_and_a_short_pause_moves_nobody() {
+    let mut fleet = Fleet::with_observers(3);
+    let observer = fleet.observer_at_a_learner();
+    let member = fleet.member_of(observer);
+    for (pause, moves) in [(500, false), (1500, true)] {
+        fleet.frozen = Some(member);
+        let write = fleet.world.ask(observer, Request::Write(Command::set("k", "v")), Duration::from_secs(1));
+        fleet.pass(Duration::from_millis(pause));
+        fleet.frozen = None;
+        assert!(matches!(fleet.answer(write), Answer::Written(Ok(_))));
+        assert_eq!(fleet.member_of(observer) != member, moves);
+    }
+}
+
+#[test]
+fn a_failover_moves_nobody() {
+    for is_killed in [true, false] {
+        let mut fleet = Fleet::with_observers(4);
+        let leader = (0..3).find(|node| fleet.engine(*node).is_leader()).expect("a leader");
+        let others: Vec<usize> = (10..14).filter(|node| fleet.member_of(*node) != leader).collect();
+        let conns = |fleet: &Fleet| -> Vec<_> {
+            others.iter().map(|node| fleet.engine(*node).uplink()?.conn()).collect()
+        };
+        let before = conns(&fleet);
+        if is_killed {
+            fleet.kill(leader)
+        } else {
+            fleet.frozen = Some(leader)
+        }
+        fleet.set(others[0], "v");
+        fleet.pass(Duration::from_secs(3));
+        assert_eq!(conns(&fleet), before);
+    }
+}
+
+#[test]
+fn a_lease_and_a_pending_write_outlive_the_place_of_their_process() {
+    let mut fleet = Fleet::with_observers(1);
+    let Answer::Leased(Ok(lease)) = fleet.ask(9, Request::Lease { handle: 1, ttl: Duration::from_secs(20) })
+    else {
+        panic!("a lease is granted")
+    };
+    fleet.ask(9, Request::Batch(Op::set("held", "v").expires(Expiry::Lease(lease)).into()));
+    let add = fleet.world.ask(9, Request::Batch(Op::add("count", 1).into()), Duration::from_secs(30));
+    fleet.step();
+    fleet.frozen = Some(9);
+    fleet.until_it_is(10, &Standing::Learner);
+    fleet.world.nodes[9].inbox.retain(|input| !matches!(input, Input::Received { .. }));
+    fleet.frozen = None;
+    let added = fleet.answer(add);
+    assert!(
+        matches!(&added, Answer::Batched(Ok(result)) if result.results == [OpResult::Value(1)]),
+        "{added:?}"
+    );
+    fleet.until_it_is(9, &Standing::Observer);
+    fleet.pass(Duration::from_secs(12));
+    assert_eq!(fleet.get(0, "held", Read::Linearizable), Some("v".into()));
+    assert!(matches!(fleet.ask(9, Request::EndLease { handle: 1 }), Answer::LeaseEnded(Ok(()))));
+    assert_eq!(fleet.get(0, "held", Read::Linearizable), None);
 }

@@ -173,6 +173,12 @@ impl Transport {
         for (conn, link) in &mut self.clients.links {
             let Some(feed) = &mut link.feed else { continue };
             self.clients.observers.are_any = true;
+            // The term comes before the entries that were committed in it. The first leader that is named ends the catching up.
+            if feed.leader.as_ref().is_none_or(|(_, told)| *told != term) {
+                let id = feed.leader.as_ref().and(leader).cloned();
+                feed.leader = Some((id.clone(), term));
+                link.answers.push_back(Queued::Message(ClientMessage::LedBy { id, term }));
+            }
             while let Some((queued, last)) =
                 next(*conn, feed.after).and_then(|queued| queued.last().map(|last| (queued, last)))
             {

@@ -1,4 +1,6 @@
 //! When each address is probed. Only a few replicas need to know all others at once, so the probes of a fleet grow linearly.
+//!
+//! A search that goes on slows down: handshakes are expensive, and overload may be the reason why nobody answers.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -7,7 +9,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{Replica, Replicas, Target};
 use crate::mutants::{Mutant, is};
-use crate::types::{Address, DialId, Instant};
+use crate::types::{Address, ClusterId, DialId, Instant, NodeId};
 
 /// A node that starts looks for a cluster at so many addresses at once. One that stays silent counts for half an interval.
 const FIRST_PROBES: usize = 4;
@@ -15,12 +17,14 @@ const FIRST_PROBES: usize = 4;
 /// How much a node needs to know about the replicas to which it has no link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) enum Pace {
-    /// Each address in each interval: it may found a cluster, or admits replicas, or is a voter that looks for the others.
+    /// Each address in each interval: it may found a cluster, or admits replicas.
     #[default]
     All,
     /// As [`Calm`](Pace::Calm), and each address without an answer in each interval: it leads a full cluster.
     Leading,
-    /// Four addresses in each interval: it looks for a member.
+    /// As [`Searching`](Pace::Searching), and each address without an answer in each interval: it is a member that reaches no majority.
+    Isolated,
+    /// Four addresses in each interval: it looks for a member or a leader.
     Searching,
     /// One address in two intervals, to notice another cluster.
     Calm,
@@ -29,6 +33,8 @@ pub(crate) enum Pace {
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Schedule {
     pace: Pace,
+    /// Since when this has been the pace.
+    since: Instant,
     /// These addresses are probed in each interval, at any pace.
     focus: Vec<Address>,
     /// When an address was last probed because it was its turn.
@@ -45,11 +51,49 @@ impl Schedule {
     }
 }
 
+/// Returns the place of an address for a process. The replicas of a fleet take the addresses in different orders.
+pub(in crate::transport) fn order(address: &Address, boot: u128) -> u64 {
+    let seed = u64::try_from(boot >> 64).unwrap_or(0);
+    xxh3_64_with_seed(address.host().as_bytes(), seed ^ u64::from(address.port()))
+}
+
 impl Replicas {
+    /// Returns by which factor probes are repeated later than at first. It doubles every two intervals, until all addresses together
+    /// get four probes in an interval.
+    fn slowdown(&self, now: Instant) -> u32 {
+        let most = u32::try_from(self.targets.len() / FIRST_PROBES).unwrap_or(1).max(1);
+        if matches!(self.schedule.pace, Pace::All | Pace::Calm) || most == 1 || is(Mutant::SearchNeverSlows) {
+            return 1;
+        }
+        let doublings = now.since(self.schedule.since).as_millis() / (self.interval * 2).as_millis().max(1);
+        most.min(1 << doublings.min(8))
+    }
+
+    /// A member has probed this node, which is a reason to look again if this node knows none, or knows that one as something else.
+    pub(in crate::transport) fn was_probed_by_member(
+        &mut self,
+        id: &NodeId,
+        cluster: ClusterId,
+        now: Instant,
+    ) {
+        if self.answered().any(|(_, one)| one.said.cluster() == Some(cluster)) {
+            return;
+        }
+        let is_it = |target: &&mut Target| {
+            target.pending.is_none() && target.answer.as_ref().is_ok_and(|one| one.id == *id)
+        };
+        self.targets.values_mut().filter(is_it).for_each(|target| target.probed_at = None);
+        self.schedule.since = now;
+        self.schedule.wake();
+    }
+
     /// Sets the pace. Returns `true` if that is news.
-    pub(in crate::transport) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>) -> bool {
+    pub(in crate::transport) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>, now: Instant) -> bool {
         let pace = if pace != Pace::All && is(Mutant::EverybodyProbesAll) { Pace::All } else { pace };
         let is_news = (pace, &focus) != (self.schedule.pace, &self.schedule.focus);
+        if pace != self.schedule.pace {
+            self.schedule.since = now;
+        }
         if is_news {
             (self.schedule.pace, self.schedule.focus) = (pace, focus);
             self.schedule.wake();
@@ -76,32 +120,32 @@ impl Replicas {
         let Schedule { pace, focus, turn_at, .. } = &self.schedule;
         let is_urgent = |address: &Address, target: &Target| {
             *pace == Pace::All
-                || *pace == Pace::Leading && target.answer.is_err()
+                || matches!(pace, Pace::Leading | Pace::Isolated) && target.answer.is_err()
                 || focus.contains(address)
                 || namesakes.contains(address)
         };
         let is_looking = *pace != Pace::Calm && self.answered().all(|(_, one)| one.said.cluster().is_none());
         let mut first_probes = if is_looking { FIRST_PROBES } else { 0 };
         let ramp = self.interval / 2;
-        let is_recent =
-            |target: &&Target| target.is_untried && target.probed_at.is_some_and(|at| now < at + ramp);
+        let is_recent = |target: &&Target| {
+            target.ended_at.is_none() && target.probed_at.is_some_and(|at| now < at + ramp)
+        };
         first_probes = first_probes.saturating_sub(self.targets.values().filter(is_recent).count());
-        let gap = if *pace == Pace::Searching { self.interval / 4 } else { self.interval * 2 };
+        let (again, calm) = (self.interval * self.slowdown(now), self.interval * 2);
+        let gap = if matches!(pace, Pace::Searching | Pace::Isolated) { calm.min(again / 4) } else { calm };
         let mut turn_at = turn_at.map_or(now, |at| at + gap);
 
-        // The replicas of a fleet take the addresses in different orders.
-        let seed = u64::try_from(boot >> 64).unwrap_or(0);
-        let order = |address: &Address| {
-            xxh3_64_with_seed(address.host().as_bytes(), seed ^ u64::from(address.port()))
-        };
         let mut free: Vec<(&Address, &Target)> =
             self.targets.iter().filter(|(_, target)| !target.is_known && target.pending.is_none()).collect();
-        free.sort_by_cached_key(|(address, target)| (target.probed_at, order(address)));
+        free.sort_by_cached_key(|(address, target)| (target.probed_at, order(address, boot)));
 
         // Links end, and probes time out, without a word to this schedule.
         let (mut due, mut next_at, mut has_turned) = (Vec::new(), now + self.interval, false);
         for (address, target) in free {
-            let earliest = target.probed_at.map_or(now, |at| at + self.interval);
+            // A leader needs fresh answers of those that it could admit.
+            let is_candidate = *pace == Pace::Leading && target.answer.is_ok();
+            let pause = if is_candidate || namesakes.contains(address) { self.interval } else { again };
+            let earliest = target.probed_at.map_or(now, |at| at + pause);
             let at = match target.probed_at {
                 None if is_looking && first_probes == 0 => now + (ramp / 2).max(Duration::from_millis(1)),
                 None if is_looking => {
@@ -147,7 +191,7 @@ impl Replicas {
         for (address, target) in &mut self.targets {
             let is_late = target.probed_at.is_some_and(|at| now.since(at) >= limit);
             if target.pending.take_if(|_| is_late).is_some() {
-                (target.answer, target.is_untried) = (Err("it does not answer".into()), false);
+                (target.answer, target.ended_at) = (Err("it does not answer".into()), Some(now));
             }
             target.is_known = target.answer.as_ref().is_ok_and(&is_known) && !namesakes.contains(address);
             if target.is_known {

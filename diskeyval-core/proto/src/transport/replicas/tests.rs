@@ -46,11 +46,11 @@ fn run(replicas: &mut Replicas, seconds: core::ops::Range<u32>, running: usize) 
 fn only_the_fastest_pace_grows_with_the_fleet() {
     let probes = |pace, count| {
         let mut replicas = listing(count);
-        replicas.set_pace(pace, Vec::new());
+        replicas.set_pace(pace, Vec::new(), at(0));
         run(&mut replicas, 0..10, count);
         run(&mut replicas, 10..30, count)
     };
-    assert_eq!([Pace::Calm, Pace::Leading, Pace::Searching].map(|pace| probes(pace, 50)), [10, 10, 80]);
+    assert_eq!([Pace::Calm, Pace::Leading, Pace::Searching].map(|pace| probes(pace, 50)), [10, 10, 10]);
     assert_eq!([probes(Pace::Calm, 5), probes(Pace::All, 5), probes(Pace::All, 50)], [10, 100, 1000]);
 }
 
@@ -90,4 +90,31 @@ fn the_name_means_the_cluster_of_its_addresses() {
     run(&mut running, 0..1, 1);
     run(&mut stopped, 0..1, 0);
     assert_eq!([is_meant(&running, 1), is_meant(&running, 2), is_meant(&stopped, 2)], [true, false, true]);
+}
+
+#[test]
+fn a_search_begins_promptly_and_slows_down_in_a_large_fleet() {
+    let probes = |pace, count| {
+        let mut replicas = listing(count);
+        run(&mut replicas, 0..10, 0);
+        replicas.set_pace(pace, Vec::new(), at(10));
+        let first = run(&mut replicas, 10..12, 0);
+        run(&mut replicas, 12..50, 0);
+        [first / 2, run(&mut replicas, 50..150, 0) / 100]
+    };
+    assert_eq!([probes(Pace::Searching, 100), probes(Pace::Isolated, 100)], [[4, 0], [100, 4]]);
+    assert_eq!(probes(Pace::Isolated, 5), [5, 5]);
+}
+
+#[test]
+fn a_full_table_takes_and_keeps_the_address_of_a_member() {
+    let many =
+        |from: u16| (from..from + 300).map(|port| Address::new("a", port).expect("an address")).collect();
+    let mut replicas = listing(0);
+    replicas.list(many(1), None, at(0));
+    replicas.members = alloc::vec![address(1)];
+    replicas.learn(alloc::vec![(address(1), 0), (address(2), 0)], at(1));
+    replicas.list(many(1000), None, at(2));
+    assert_eq!([1, 2].map(|nth| replicas.targets.contains_key(&address(nth))), [true, false]);
+    assert_eq!(replicas.targets.len(), MAX_ADDRESSES);
 }

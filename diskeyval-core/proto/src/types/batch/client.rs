@@ -15,7 +15,7 @@ use crate::types::LeaseId;
 pub(crate) struct ClientKey(pub(crate) u128);
 
 impl ClientKey {
-    /// The key of all observers. It is not zero: that is the owner of the leases of nodes, and a snapshot has the sessions of clients
+    /// The key of all replicas with discovery. It is not zero: that is the owner of the leases of other nodes, and a snapshot has the sessions of clients
     /// only if a lease has another owner.
     pub(crate) const OBSERVERS: ClientKey = ClientKey(1);
 

@@ -1,0 +1,107 @@
+//! What an observer has received from its member, and not used yet: entries wait for the disk, and answers for the entries before them.
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use crate::kv::{Decoder, Snapshot};
+use crate::mutants::{Mutant, is};
+use crate::raft::{Gap, Raft};
+use crate::transport::ClientMessage;
+use crate::types::{CloseReason, Entry, Index};
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Backlog {
+    /// The last entry that the member has sent, or that it was asked to skip.
+    received: Index,
+    /// The entries up to `received` that are not in the log yet.
+    entries: VecDeque<Entry>,
+    /// Other messages, each with the entry that must be applied first.
+    messages: VecDeque<(Index, ClientMessage)>,
+    bytes: usize,
+    /// The snapshot that is arriving.
+    snapshot: Option<Box<Decoder>>,
+}
+
+fn size(message: &ClientMessage) -> usize {
+    size_of::<ClientMessage>() + message.bytes()
+}
+
+impl Backlog {
+    pub(super) fn after(received: Index) -> Backlog {
+        Backlog { received, ..Backlog::default() }
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    pub(super) fn has_entries(&self) -> bool {
+        !self.entries.is_empty()
+    }
+
+    /// Returns `true` if the member has skipped entries of the log, and has sent nothing that shows them to be committed.
+    pub(super) fn has_gap(&self, raft: &Raft) -> bool {
+        self.entries.is_empty() && self.received > raft.commit()
+    }
+
+    pub(super) fn push_entries(&mut self, first: Index, entries: Vec<Entry>) -> Result<(), CloseReason> {
+        if !(Index(1)..=Index::MAX_KEPT).contains(&first)
+            || self.has_entries() && first != self.received.next()
+        {
+            return Err(CloseReason::OutOfPlace);
+        }
+        self.received = Index(first.0 - 1 + entries.len() as u64);
+        self.bytes += entries.iter().map(Entry::size).sum::<usize>();
+        self.entries.extend(entries);
+        Ok(())
+    }
+
+    /// Takes the next bytes of a snapshot. Returns the snapshot once it is complete.
+    pub(super) fn push_state(&mut self, bytes: &[u8], done: bool) -> Result<Option<Snapshot>, CloseReason> {
+        self.snapshot.get_or_insert_default().push(bytes).map_err(|_| CloseReason::Malformed)?;
+        let Some(decoder) = self.snapshot.take_if(|_| done) else { return Ok(None) };
+        let snapshot = decoder.finish().ok().filter(|snapshot| snapshot.last.index <= Index::MAX_KEPT);
+        let snapshot = snapshot.ok_or(CloseReason::Malformed)?;
+        self.bytes -= self.entries.drain(..).map(|entry| entry.size()).sum::<usize>();
+        self.received = snapshot.last.index;
+        Ok(Some(snapshot))
+    }
+
+    pub(super) fn push_message(&mut self, message: ClientMessage) {
+        self.bytes += size(&message);
+        self.messages.push_back((self.received, message));
+    }
+
+    /// Drops all but the entries, since the connection has ended. Requests are sent to the next member again.
+    pub(super) fn end_connection(&mut self) {
+        self.bytes -= self.messages.drain(..).map(|(_, message)| size(&message)).sum::<usize>();
+        self.snapshot = None;
+    }
+
+    pub(super) fn can_store(&self, raft: &Raft) -> bool {
+        self.entries.front().is_some_and(|entry| raft.has_room_for(entry))
+    }
+
+    /// Moves entries into the log, as far as there is room.
+    pub(super) fn store(&mut self, raft: &mut Raft) -> Result<(), Gap> {
+        while let Some(entry) = self.entries.pop_front_if(|entry| raft.has_room_for(entry)) {
+            self.bytes -= entry.size();
+            raft.store_committed(Index(self.received.0 - self.entries.len() as u64), entry)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn has_message(&self, applied: Index) -> bool {
+        self.messages
+            .front()
+            .is_some_and(|(needed, _)| *needed <= applied || is(Mutant::AnswerOvertakesEntries))
+    }
+
+    /// Returns the next message, if the entries before it are applied.
+    pub(super) fn next_message(&mut self, applied: Index) -> Option<ClientMessage> {
+        let (_, message) = self.has_message(applied).then(|| self.messages.pop_front())??;
+        self.bytes -= size(&message);
+        Some(message)
+    }
+}

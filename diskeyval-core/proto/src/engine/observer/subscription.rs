@@ -1,0 +1,324 @@
+//! The side of an observer of its connection: it moves what the member sends into the log, and passes answers on in their order.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::backlog::Backlog;
+use crate::client::{Uplink, Waiting};
+use crate::io::{Input, Read};
+use crate::kv::Snapshot;
+use crate::mutants::{Mutant, is};
+use crate::raft::Raft;
+use crate::requests::PendingRequests;
+use crate::store::gate::Receipt;
+use crate::transport::client_wire::CLIENT_VERSIONS;
+use crate::transport::{ClientMessage, ClientQuestion, ClientReply};
+use crate::types::entry::read_batch;
+use crate::types::{
+    CloseReason, ClusterId, ConnId, Deadline, Index, Instant, NodeId, Payload, Status, Term, Timer,
+};
+
+/// The time for a member to answer a question, in milliseconds.
+const ANSWER_WITHIN: u64 = 2000;
+
+/// How often the member is asked for its status.
+const STATUS_EVERY: Duration = Duration::from_secs(2);
+
+/// The numbers of questions that no read has: that for the status, and the linearizable read before it at a damaged node.
+const STATUS: u64 = 0;
+const BEFORE_STATUS: u64 = u64::MAX;
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Subscription {
+    pub(super) cluster: ClusterId,
+    pub(super) uplink: Uplink,
+    /// A damaged node wants no entries, only a current list of the members.
+    is_damaged: bool,
+    backlog: Backlog,
+    /// The entry after which the feed was last requested.
+    after: Index,
+    /// The uncommitted end of the log differs from that of a member, or is longer.
+    has_wrong_tail: bool,
+    /// The receipt for the log as it was when it had caught up with the present member.
+    caught_up: Option<Receipt>,
+    /// The leader as a member has named it, and when the log last was current.
+    leader: Option<(Option<NodeId>, Term, Instant)>,
+    /// The last status of a member, and when the next one is requested.
+    status: Option<ClientReply>,
+    status_at: Instant,
+}
+
+/// The parts of a node that its subscription uses.
+pub(super) struct Subscriber<'e> {
+    pub(super) now: Instant,
+    pub(super) raft: &'e mut Raft,
+    pub(super) requests: &'e mut PendingRequests,
+    pub(super) applied: Index,
+    /// A snapshot is being written, so entries have to wait.
+    pub(super) is_installing: bool,
+    /// The most bytes that may wait.
+    pub(super) backlog_limit: usize,
+}
+
+impl Subscription {
+    pub(super) fn new(cluster: ClusterId, uplink: Uplink, is_damaged: bool) -> Subscription {
+        Subscription {
+            cluster,
+            uplink,
+            is_damaged,
+            backlog: Backlog::default(),
+            after: Index(0),
+            has_wrong_tail: false,
+            caught_up: None,
+            leader: None,
+            status: None,
+            status_at: Instant::ZERO,
+        }
+    }
+
+    /// Returns the leader and its term as the member knows them. They stay for `grace` while the observer moves to another member.
+    pub(super) fn leader(&self, now: Instant, grace: Duration) -> Option<(Option<&NodeId>, Term)> {
+        let (leader, term, current_at) = self.leader.as_ref()?;
+        (self.caught_up.is_some() || now.since(*current_at) < grace).then_some((leader.as_ref(), *term))
+    }
+
+    /// Returns `true` if the log has caught up with the member, and is durable up to there.
+    pub(super) fn is_stored(&self, raft: &Raft) -> bool {
+        self.caught_up.as_ref().is_some_and(|receipt| raft.store().durable().covers(receipt))
+    }
+
+    /// Returns `true` if the own disk holds the feed up. Another member would not help then.
+    pub(super) fn waits_for_disk(&self, is_installing: bool) -> bool {
+        is_installing || self.backlog.has_entries()
+    }
+
+    pub(super) fn status_of_member(&self) -> Option<Status> {
+        self.status.as_ref()?.status()
+    }
+
+    /// Returns after which entry the feed should begin. The commit index is not stored, so a restarted node asks for its last entry
+    /// again: if that is the same at the member, so is the whole log.
+    fn resume_after(&self, raft: &Raft) -> Index {
+        match raft.log().last().index.0.checked_sub(1) {
+            Some(before_last)
+                if raft.is_bootstrapped()
+                    && !self.has_wrong_tail
+                    && !is(Mutant::RestartedObserverForgetsLog) =>
+            {
+                raft.commit().max(Index(before_last))
+            }
+            _ => raft.commit(),
+        }
+    }
+
+    /// Takes news of a connection. Returns the connection if messages may have arrived on it.
+    pub(super) fn take_input(&mut self, input: Input, node: &mut Subscriber<'_>) -> Option<ConnId> {
+        if matches!(input, Input::Opened { .. }) {
+            self.after = self.resume_after(node.raft);
+        }
+        let (cluster, after) = (self.cluster, if self.is_damaged { Index::MAX_KEPT } else { self.after });
+        let hello = || ClientMessage::Observe { versions: CLIENT_VERSIONS, cluster, after };
+        self.uplink.take_input(input, hello, node.requests)
+    }
+
+    /// Takes the messages that have arrived, up to a complete snapshot, which is returned.
+    pub(super) fn receive(&mut self, conn: ConnId, node: &mut Subscriber<'_>) -> Option<Snapshot> {
+        loop {
+            match self
+                .uplink
+                .next_message(conn)?
+                .and_then(|message| self.receive_message(conn, message, node))
+            {
+                Ok(None) => {}
+                Ok(snapshot) => return snapshot,
+                Err(why) => self.uplink.disconnect(conn, why, node.requests),
+            }
+        }
+    }
+
+    fn receive_message(
+        &mut self,
+        conn: ConnId,
+        message: ClientMessage,
+        node: &mut Subscriber<'_>,
+    ) -> Result<Option<Snapshot>, CloseReason> {
+        let is_up = self.uplink.is_up(conn);
+        match message {
+            ClientMessage::Welcome { cluster, members, .. } if !is_up && cluster == self.cluster => {
+                (self.backlog, self.caught_up, self.status_at) = (Backlog::after(self.after), None, node.now);
+                self.uplink.connected(conn, members, node.requests);
+            }
+            message if !is_up => self.uplink.receive(conn, message, node.requests)?,
+            _ if self.backlog.bytes() > node.backlog_limit => return Err(CloseReason::NotReading),
+            ClientMessage::Entries { .. } | ClientMessage::State { .. } | ClientMessage::LedBy { .. }
+                if self.is_damaged => {}
+            ClientMessage::Entries { first, entries } => {
+                let entries = read_batch(&entries).map_err(|_| CloseReason::Malformed)?;
+                for entry in &entries {
+                    if matches!(&entry.payload, Payload::Genesis(genesis) if genesis.cluster != self.cluster)
+                    {
+                        return Err(CloseReason::Malformed);
+                    }
+                    node.raft.raise_term(entry.term)?;
+                }
+                self.backlog.push_entries(first, entries)?;
+                // Later on, only answers count: a member that lags sends entries, too.
+                if self.caught_up.is_none() {
+                    self.uplink.was_served();
+                }
+                self.store(node)?;
+            }
+            ClientMessage::State { bytes, done } => {
+                self.uplink.was_served();
+                let Some(snapshot) = self.backlog.push_state(&bytes, done)? else { return Ok(None) };
+                if snapshot.genesis.cluster != self.cluster {
+                    return Err(CloseReason::Malformed);
+                }
+                return node.raft.raise_term(snapshot.last.term).map(|()| Some(snapshot));
+            }
+            ClientMessage::LedBy { id: Some(_), .. }
+                if !node.is_installing && self.backlog.has_gap(node.raft) =>
+            {
+                return Err(self.give_up_tail());
+            }
+            message => {
+                if let ClientMessage::LedBy { term, .. } = message {
+                    node.raft.raise_term(term)?;
+                }
+                self.backlog.push_message(message);
+            }
+        }
+        Ok(None)
+    }
+
+    fn store(&mut self, node: &mut Subscriber<'_>) -> Result<(), CloseReason> {
+        if node.is_installing {
+            Ok(())
+        } else {
+            self.backlog.store(node.raft).map_err(|_| self.give_up_tail())
+        }
+    }
+
+    /// Lets the next connection begin at the commit index. Returns the reason to close this one.
+    fn give_up_tail(&mut self) -> CloseReason {
+        (self.has_wrong_tail, self.backlog) = (true, Backlog::default());
+        CloseReason::Replaced
+    }
+
+    /// Stores the entries and uses the messages that have waited. Returns the status of the member if that has arrived.
+    pub(super) fn advance(&mut self, node: &mut Subscriber<'_>) -> Option<Status> {
+        let (mut result, mut status) = (self.store(node), None);
+        if let Some((.., current_at)) = self.leader.as_mut().filter(|_| self.caught_up.is_some()) {
+            *current_at = node.now;
+        }
+        if let Some(conn) = self.uplink.conn() {
+            while result.is_ok()
+                && let Some(message) = self.backlog.next_message(node.applied)
+            {
+                result = self.use_message(conn, message, node).map(|new| status = new.or(status.take()));
+            }
+            result.unwrap_or_else(|why| self.uplink.disconnect(conn, why, node.requests));
+        }
+        self.note_disconnection();
+        status
+    }
+
+    fn note_disconnection(&mut self) {
+        if !self.uplink.is_connected() {
+            self.caught_up = None;
+            self.backlog.end_connection();
+        }
+    }
+
+    fn use_message(
+        &mut self,
+        conn: ConnId,
+        message: ClientMessage,
+        node: &mut Subscriber<'_>,
+    ) -> Result<Option<Status>, CloseReason> {
+        match message {
+            ClientMessage::LedBy { id: None, .. } if self.caught_up.is_none() => {}
+            ClientMessage::LedBy { id: named, term } => {
+                self.caught_up.get_or_insert_with(|| node.raft.log_receipt());
+                self.leader = Some((named, term, node.now));
+            }
+            ClientMessage::Answer { question: STATUS, answer: Ok(reply), .. } => {
+                self.status = Some(reply);
+                return Ok(self.status_of_member());
+            }
+            ClientMessage::Answer { question: BEFORE_STATUS, answer: Ok(_), .. } => {
+                self.ask(STATUS, ClientQuestion::Status)
+            }
+            ClientMessage::Answer { question, applied, answer } => {
+                self.uplink.note_answer(applied, &answer);
+                node.requests.question_answered(question, answer.is_ok().then_some(Index(applied)));
+            }
+            other => self.uplink.receive(conn, other, node.requests)?,
+        }
+        Ok(None)
+    }
+
+    fn ask(&mut self, question: u64, what: ClientQuestion) {
+        self.uplink.send(ClientMessage::Ask { question, within: ANSWER_WITHIN, seen: 0, what });
+    }
+
+    /// Lets the member confirm a read of its own. The entries up to then arrive before its answer.
+    fn ask_for_read(&mut self, question: u64, read: Read) {
+        self.ask(question, ClientQuestion::Keys { keys: Vec::new(), read: read.into() });
+    }
+
+    /// Returns what the observer expects of a member; `None` if it needs none now. It always waits for entries, so it soon notices a
+    /// member that has vanished.
+    fn waiting(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {
+        if self.waits_for_disk(is_installing) {
+            self.uplink.is_connected().then_some(Waiting::ForNews)
+        } else if requests.has_writes() || requests.has_reads() {
+            Some(Waiting::ToBeServed { bytes: requests.oldest_write_bytes() })
+        } else {
+            Some(Waiting::ForNews)
+        }
+    }
+
+    /// Finds a member that serves, and asks for its status from time to time.
+    pub(super) fn keep_connected(&mut self, node: &mut Subscriber<'_>) {
+        if let Some(waiting) = self.waiting(node.requests, node.is_installing) {
+            self.uplink.keep_connected(waiting, node.requests);
+            self.note_disconnection();
+        }
+        if self.uplink.is_connected() && self.status_at <= node.now {
+            self.status_at = node.now + STATUS_EVERY;
+            match self.is_damaged {
+                true => self.ask_for_read(BEFORE_STATUS, Read::Linearizable),
+                false => self.ask(STATUS, ClientQuestion::Status),
+            }
+        }
+    }
+
+    /// Sends the pending requests to the member.
+    pub(super) fn send_requests(&mut self, node: &mut Subscriber<'_>) {
+        self.uplink.send_writes(node.requests);
+        node.requests.refuse_late_writes();
+        match node.requests.take_question() {
+            None => {}
+            Some((question, _)) if is(Mutant::ObserverReadsLocally) => {
+                node.requests.question_answered(question, Some(node.applied));
+            }
+            Some((question, true)) => self.ask_for_read(question, Read::Lease),
+            Some((question, false)) => self.ask_for_read(question, Read::Linearizable),
+        }
+    }
+
+    /// Returns `true` if [`advance`](Self::advance) has something to do.
+    pub(super) fn can_advance(&self, raft: &Raft, applied: Index, is_installing: bool) -> bool {
+        self.backlog.has_message(applied) || !is_installing && self.backlog.can_store(raft)
+    }
+
+    pub(super) fn deadline(&self, requests: &PendingRequests, is_installing: bool) -> Option<Deadline> {
+        let status = self.uplink.is_connected().then_some(self.status_at);
+        Some(
+            self.uplink
+                .deadline(self.waiting(requests, is_installing)?, requests)?
+                .or(status, Timer::Request),
+        )
+    }
+}
