@@ -233,7 +233,7 @@ impl World<'_> {
 
     /// Damages the disk of a node, or of the next one that can be spared. A node that also
     /// `crashes` now detects the damage soon.
-    pub(super) fn damage(&mut self, node: usize, harm: Harm, lasting: Duration, crashes: bool) {
+    pub(crate) fn damage(&mut self, node: usize, harm: Harm, lasting: Duration, crashes: bool) {
         let Some(node) = self.spare(node) else { return };
         let sealed = self.nodes[node].log.is_sealed;
         let Some(what) = self.nodes[node].disk.strike(harm, sealed, &mut self.noise) else { return };

@@ -4,6 +4,7 @@
 //! a new node, with the next number. So a replica is one node after the other.
 
 use core::time::Duration;
+use std::collections::BTreeMap;
 
 use diskeyval_core::inspect::Members;
 use diskeyval_core::{Address, Incarnation, NodeId, Request};
@@ -31,6 +32,8 @@ pub(crate) struct Fleet {
     pub(crate) decisions: Unhashed<Vec<(usize, String)>>,
     /// How many connections all nodes have begun.
     pub(crate) dials: Unhashed<u64>,
+    /// While this is set: for each node, the most bytes that another one has sent it at once.
+    pub(crate) largest_sends: Unhashed<Option<BTreeMap<usize, usize>>>,
 }
 
 #[derive(Clone, Hash)]
@@ -165,12 +168,6 @@ impl World<'_> {
     pub(crate) fn power_off(&mut self, replica: usize) {
         self.fleet.replicas[replica].should_run = false;
         self.kill(self.node_of(replica), Death::Vanish);
-    }
-
-    /// Restarts a replica with an empty volume.
-    pub(crate) fn empty_replica(&mut self, replica: usize) {
-        self.kill(self.node_of(replica), Death::Wipe);
-        self.start_replica(replica);
     }
 
     /// Takes a replica away. A process that the platform has asked to stop may finish.

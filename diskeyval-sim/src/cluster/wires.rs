@@ -147,6 +147,11 @@ impl World<'_> {
         let mut marks = Vec::new();
         match receiver {
             Party::Node(to) => {
+                if let Some(largest) =
+                    self.fleet.largest_sends.as_mut().map(|sends| sends.entry(to).or_default())
+                {
+                    *largest = bytes.len().max(*largest);
+                }
                 self.hear(end, &bytes);
                 while let Some((mark, word)) = self.next_word(end) {
                     self.see_word(node, (to, end.other()), mark, &word);

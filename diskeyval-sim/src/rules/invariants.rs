@@ -77,7 +77,7 @@ pub const RULES: &[(&str, &str)] = &[
     ("D2", "a node with a damaged disk reports that, or still has everything that it promised"),
     (
         "D3",
-        "a damaged node resets only with permission of a leader, while a majority of the members without it has everything that is committed",
+        "a damaged member resets only with permission of a leader, while a majority of the members without it has everything that is committed",
     ),
     ("E1", "reads and writes are linearizable, with the log as the order"),
     ("E2", "a write takes effect at most once"),
@@ -145,6 +145,8 @@ struct Disk {
     damaged: bool,
     /// The node has reported damage in its current process run, and does not take part.
     told: bool,
+    /// It has then asked a member whether it has a place.
+    has_asked: bool,
 }
 
 impl Invariants {
@@ -292,14 +294,20 @@ impl Invariants {
     }
 
     /// Checks a node that has not opened yet. It has no state, and may only tell others that it is not ready.
-    /// A damaged node may also introduce itself.
+    /// A damaged node may also introduce itself, and ask a member whether it has a place.
     fn check_opening(&mut self, turn: &Turn<'_>) {
         let Invariants { clusters, findings, .. } = self;
+        if turn.words.iter().any(|(_, word)| word.kind() == "client") || self.disks[turn.node].has_asked {
+            self.disks[turn.node].has_asked = self.disks[turn.node].told;
+            if clusters.of(turn.node).facts.has_no_place(turn.node) {
+                clusters.may_reset(turn.node);
+            }
+        }
         let Cluster { facts, clients, .. } = clusters.of(turn.node);
         let told = self.disks[turn.node].told;
         let may_be_said = |kind: &str| match kind {
             "goodbye" => true,
-            "hello" | "welcome" | "confirm" | "ping" | "probe" | "probe-details" => told,
+            "hello" | "welcome" | "confirm" | "ping" | "probe" | "probe-details" | "client" => told,
             _ => false,
         };
         if let Some((to, word)) = turn.words.iter().find(|(_, word)| !may_be_said(word.kind())) {
@@ -330,13 +338,9 @@ impl Invariants {
             }
         }
         let is_replaced = turn.records.iter().any(|record| matches!(record, Record::Base { .. }));
-        let copy = turn.engine.served_copy();
-        let served = copy.map_or(turn.vitals.applied, |(applied, _)| applied).0;
-        let has_new_copy = clients.observes(turn.node, (served, copy.is_some()), turn.events, findings);
-        if let Some((_, hash)) = copy.filter(|_| served > clients.served(turn.node)) {
-            facts.applied(turn.node, served, hash, findings);
-        }
-        clients.applied(turn.node, served, is_replaced || has_new_copy);
+        let is_observer = turn.engine.served_copy().is_some();
+        clients.observes(turn.node, is_observer);
+        clients.applied(turn.node, turn.vitals.applied.0, is_replaced);
         for (ticket, answer) in turn.answers {
             clients.answered(turn.node, *ticket, answer, &mut facts.comparisons, findings);
         }
@@ -344,7 +348,7 @@ impl Invariants {
         if let Some(expiry) = expiry {
             expiry.check_leases(turn, clients, findings);
         }
-        let is_member = turn.engine.is_member() || copy.is_some();
+        let is_member = turn.engine.is_member() || is_observer;
         clients.reported(turn.node, is_member, turn.events, &mut facts.comparisons, findings);
     }
 
@@ -413,12 +417,10 @@ impl Checker for Invariants {
         }
         if self.clusters.of(turn.node).facts.is_up(turn.node) {
             let before = self.clusters.of(turn.node).facts.vitals(turn.node);
-            let served_before = self.clusters.of(turn.node).clients.served(turn.node);
             self.check_facts(turn);
             self.check_clients(turn);
-            let clients = &self.clusters.of(turn.node).clients;
-            let (store, served) = (&clients.store, [served_before, clients.served(turn.node)]);
-            self.memory.check(turn, (&before, served), store.sizes(), &self.caps.limits, &mut self.findings);
+            let store = &self.clusters.of(turn.node).clients.store;
+            self.memory.check(turn, &before, store.sizes(), &self.caps.limits, &mut self.findings);
             if self.quota.is_some()
                 && before.applied != turn.vitals.applied
                 && turn.vitals.applied.0 == store.applied()
@@ -579,7 +581,7 @@ impl Checker for Invariants {
                 facts.is_seated(node) || facts.is_up(node) && engine.served_copy().is_some()
             };
             for (node, engine) in alive.iter().filter(|(node, engine)| serves(*node, engine)) {
-                let applied = engine.served_copy().map_or(engine.vitals().applied, |(applied, _)| applied);
+                let applied = engine.vitals().applied;
                 if applied.0 < committed {
                     findings.broken("E4", || {
                         format!(

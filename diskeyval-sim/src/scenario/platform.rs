@@ -4,6 +4,7 @@
 
 mod endings;
 mod fleets;
+mod mishaps;
 mod names;
 mod scenarios;
 mod votes;
@@ -12,7 +13,7 @@ use core::time::Duration;
 use std::collections::BTreeSet;
 
 use diskeyval_core::host::Handle;
-use diskeyval_core::{Engine, NodeId, Part, Request, Standing, Status};
+use diskeyval_core::{Engine, NodeId, Part, Request, Status};
 use diskeyval_host::simulation;
 
 use super::run::{RECONNECT, finish_replicas};
@@ -156,24 +157,8 @@ impl Platform<'_, '_> {
         self.world.running(0).into_iter().filter(|replica| ids.contains(&self.id_of(*replica))).collect()
     }
 
-    /// Empties the volumes of damaged replicas for which the cluster has no place, as an operator must: only a member resets by itself.
-    fn empty_damaged_outsiders(&mut self) {
-        let running = self.world.running(0);
-        let Some(inside) = self.mended_members(0).filter(|inside| inside.len() < running.len()) else {
-            return;
-        };
-        for replica in running.into_iter().filter(|replica| !inside.contains(replica)) {
-            if self.engine(replica).is_some_and(|it| matches!(it.status().standing, Standing::Damaged(_))) {
-                self.world.empty_replica(replica);
-            }
-        }
-    }
-
     /// Probes replicas, and returns how many are ready.
     fn count_ready(&mut self, replicas: &[usize]) -> Checked<usize> {
-        if self.world.has_had_faults() {
-            self.empty_damaged_outsiders();
-        }
         let nodes: Vec<usize> = replicas.iter().map(|replica| self.world.node_of(*replica)).collect();
         let asks_program = self.asks_program;
         let answers = self.world.probe(&nodes, PROBE_TIMEOUT, |node: Handle| async move {

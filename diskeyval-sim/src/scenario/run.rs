@@ -432,9 +432,7 @@ fn converge(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<()
         })
     };
     let result = within(world);
-    let served =
-        |engine: &Engine| engine.served_copy().map_or(engine.vitals().applied, |(applied, _)| applied);
-    let has_followed = |node: &usize| world.engine(*node).is_some_and(|engine| Some(served(engine)) >= last);
+    let has_followed = |node: &usize| world.vitals(*node).is_some_and(|vitals| Some(vitals.applied) >= last);
     if result.is_ok() || !core.iter().all(has_followed) {
         return result;
     }
@@ -451,8 +449,7 @@ fn converged(world: &World<'_>, core: &[usize]) -> bool {
     let state = |node: &usize| {
         let engine = world.engine(*node)?;
         let vitals = engine.vitals();
-        let own = || (vitals.applied == vitals.last.index).then(|| (vitals.applied, engine.state_hash()));
-        engine.served_copy().or_else(own)
+        (vitals.applied == vitals.last.index).then(|| (vitals.applied, engine.state_hash()))
     };
     let first = state(&core[0]);
     first.is_some() && core.iter().all(|node| state(node) == first)

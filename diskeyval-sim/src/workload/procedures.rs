@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use diskeyval_core::host::Lock;
-use diskeyval_core::{Answer, Engine, EntryId, Ticket};
+use diskeyval_core::{Answer, Ticket};
 
 use crate::schedule::draw::FIRST_WITH_PROGRAMS;
 use crate::schedule::plan::Plan;
@@ -54,10 +54,6 @@ struct Book {
     values: u64,
     /// How often each program has completed a round since a majority is undisturbed.
     rounds: BTreeMap<&'static str, u32>,
-    /// The nodes that were members at their last answer.
-    members: BTreeSet<Place>,
-    /// How often each node was removed, and has gone on as an observer.
-    removals: BTreeMap<Place, u32>,
     is_calm: bool,
     violation: Option<Violation>,
 }
@@ -86,14 +82,6 @@ impl Book {
         // Scripts need Lua.
         let all = all.filter(|program| cfg!(feature = "simulator") || !program.ends_with("script"));
         all.filter(|program| self.rounds.get(program).is_none_or(|rounds| *rounds < 3))
-    }
-
-    fn note_role(&mut self, place: Place, engine: &Engine) {
-        if engine.served_copy().is_none() && engine.members_at() != EntryId::default() {
-            self.members.insert(place);
-        } else if engine.served_copy().is_some() && self.members.remove(&place) {
-            *self.removals.entry(place).or_default() += 1;
-        }
     }
 
     /// A process has got the lock.
@@ -196,10 +184,7 @@ impl Program for Procedures {
         self.processes.is_due(hands, Place::Node(node));
     }
 
-    fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, ticket: Ticket, answer: &Answer) {
-        if let Some(engine) = hands.machines.engine(node) {
-            self.book.borrow_mut().note_role(Place::Node(node), engine);
-        }
+    fn answered(&mut self, hands: &mut Hands<'_, '_>, _: usize, ticket: Ticket, answer: &Answer) {
         self.processes.answered(hands.now, ticket, answer);
     }
 

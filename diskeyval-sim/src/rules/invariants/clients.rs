@@ -105,7 +105,7 @@ struct Life {
     /// How many turns it has taken, and the last one in which its state was replaced.
     turns: u64,
     replaced: u64,
-    /// It has served a copy of the state, as an observer.
+    /// It has been an observer.
     has_observed: bool,
 }
 

@@ -32,12 +32,11 @@ impl Memory {
         self.scans += usize::from(matches!(request, Request::Scan { .. } | Request::ViewWith { .. }));
     }
 
-    /// Checks the events of each turn, and the whole node now and then. `before` is its state before the turn, and `served`
-    /// the last entry that its program saw before and after it.
+    /// Checks the events of each turn, and the whole node now and then. `before` is its state before the turn.
     pub(super) fn check(
         &self,
         turn: &Turn<'_>,
-        (before, served): (&Vitals, [u64; 2]),
+        before: &Vitals,
         sizes: Sizes,
         limits: &Limits,
         findings: &mut Findings,
@@ -59,7 +58,7 @@ impl Memory {
             });
         }
         let steps = |vitals: &Vitals| (vitals.last.index.0 / EVERY, vitals.applied.0 / EVERY);
-        if steps(before) == steps(&turn.vitals) && served[0] / EVERY == served[1] / EVERY {
+        if steps(before) == steps(&turn.vitals) {
             return;
         }
         let (held, terms) = (held_by(turn.engine), self.formula(turn, sizes, limits));

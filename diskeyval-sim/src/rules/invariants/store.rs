@@ -223,7 +223,13 @@ impl Store {
             Sent::Command(command) => Decided::Command(self.execute(command)),
             Sent::Batch { batch, .. } => Decided::Batch(self.execute_once(client, batch)?),
         };
-        Some(Decision { owner, is_of_client: client.is_some(), sent, outcome, told: false })
+        Some(Decision {
+            owner,
+            is_of_client: client.as_ref().is_some_and(|client| client.number.is_some()),
+            sent,
+            outcome,
+            told: false,
+        })
     }
 
     fn execute(&mut self, command: &Command) -> Outcome {

@@ -1,4 +1,4 @@
-//! Any number of replicas: one alone, and more than a cluster has members.
+//! Few and many replicas: one alone, and more than a cluster has members.
 
 use core::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::trace::notes::name;
 use crate::trace::observe::Violation;
 
 /// No program has a lease with this number.
-const OWN_LEASE: u64 = 1 << 40;
+pub(super) const OWN_LEASE: u64 = 1 << 40;
 
 /// How a Deployment replaces replicas.
 #[derive(Clone, Copy)]
@@ -174,6 +174,40 @@ fn heir_dies(platform: &mut Platform<'_, '_>, first: &[usize]) -> Checked {
     let is_mended = |platform: &mut Platform<'_, '_>| Ok(platform.mended_members(0).is_some());
     platform.wait(limit, MS * 50, "a learner that has never joined gives its place up", is_mended)?;
     platform.mend(0)
+}
+
+/// The voters or all members of a fleet answer nothing for a long time, as under overload. The others try ever more rarely, and all serve
+/// again within a minute (A10).
+pub(super) fn outage(platform: &mut Platform<'_, '_>) -> Checked {
+    let count = platform.replicas(MAX_MEMBERS + 1);
+    platform.found(MAX_MEMBERS)?;
+    platform.add(count - MAX_MEMBERS);
+    platform.mend(0)?;
+    let mut silent = platform.in_role(Part::Voter);
+    if platform.choices.chance(1, 2) {
+        silent.extend(platform.in_role(Part::Learner));
+    }
+    let (settling, counted) = (SECOND * 50, SECOND * 20);
+    silent.iter().for_each(|replica| platform.freeze(*replica, settling + counted));
+    platform.run_for(settling)?;
+    let before = *platform.world.fleet.dials;
+    platform.run_for(counted)?;
+    let dials = *platform.world.fleet.dials - before;
+    platform
+        .world
+        .say(&[], || format!("{count} replicas have opened {dials} connections within {counted:?}"));
+    // Small fleets need not slow down, and members keep dialling each other.
+    if dials > (count as u64 * 3 / 2 + 40) * (counted * platform.discovery.haste).as_secs() {
+        let what = format!("in a long outage, {count} replicas open {dials} connections within {counted:?}");
+        return Err(Violation::new("A10", what).into());
+    }
+    platform.world.cue_steps();
+    let all = platform.world.running(0);
+    platform.wait_by("A10", SECOND * 60, SECOND / 4, "all replicas serve after an outage", |platform| {
+        Ok(platform.count_ready(&all)? == all.len())
+    })?;
+    platform.world.say(&[], || "all replicas serve again".into());
+    Ok(())
 }
 
 /// Replicas that speak the protocol of release 0.1.3 found a cluster, and are rolled out. Their probes report no addresses.

@@ -6,7 +6,7 @@ use core::time::Duration;
 use diskeyval_core::{Part, Request};
 
 use super::fleets::Rollout;
-use super::{Checked, MS, Platform, SECOND, endings, fleets, names, votes};
+use super::{Checked, MS, Platform, SECOND, endings, fleets, mishaps, names, votes};
 use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
 use crate::schedule::plan::extra::Scenario;
@@ -34,6 +34,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::VanishedCluster => names::vanished_cluster(platform),
         Scenario::LargeFleet => fleets::large_fleet(platform),
         Scenario::Observers => fleets::observers(platform),
+        Scenario::Mishaps => mishaps::run(platform),
+        Scenario::Outage => fleets::outage(platform),
         Scenario::Upgrade => fleets::upgrade(platform),
         Scenario::Alone => fleets::alone(platform),
     }

@@ -10,7 +10,7 @@ use crate::schedule::steps::VOTERS;
 use crate::trace::observe::Violation;
 
 /// The size of the writes that fill the preallocated segments of a node.
-const LARGE: usize = 20 << 10;
+pub(super) const LARGE: usize = 20 << 10;
 
 impl Platform<'_, '_> {
     pub(super) fn zones_of(&self, replicas: &[usize]) -> BTreeSet<usize> {

@@ -15,7 +15,7 @@ use crate::schedule::plan::{Deed, Plan, Setting, What};
 use crate::schedule::steps::MAX_MEMBERS;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
-    let (scenario, _) = *choices.pick(&Scenario::ALL);
+    let (scenario, _) = *choices.pick(&Scenario::ALL[..Scenario::Mishaps as usize]);
     let drawn = match scenario {
         Scenario::Founding if choices.chance(1, 8) => choices.between(7, 12),
         Scenario::Founding => choices.between(1, 6),
@@ -30,6 +30,11 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         Scenario::LargeFleet => choices.between(11, 14),
         Scenario::Observers => choices.between(11, 13),
         _ => choices.between(3, 5),
+    };
+    let scenario = match scenario {
+        Scenario::Observers if choices.chance(1, 2) => Scenario::Mishaps,
+        Scenario::LargeFleet if choices.chance(1, 6) => Scenario::Outage,
+        other => other,
     };
     let replicas = wishes.nodes.unwrap_or(usize::try_from(drawn).expect("small"));
     let mut setting = draw_setting(choices, wishes, replicas);

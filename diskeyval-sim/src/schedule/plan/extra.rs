@@ -81,7 +81,7 @@ kinds! {
         SmallChanges = "small-changes" { writes: u32 [1..=60] },
         /// The nodes are so many replicas with discovery, on a platform that follows a scenario. Their times of waiting are divided
         /// by `haste`. The times of the plan count from so many decisions `after` the cue of the scenario.
-        Discovery = "discovery" { scenario: Scenario, replicas: u32 [1..=40], haste: u32 [1..=10], after: u32 [0..=100] },
+        Discovery = "discovery" { scenario: Scenario, replicas: u32 [1..=100], haste: u32 [1..=10], after: u32 [0..=100] },
         /// With discovery, the replicas are in so many `zones`, and their directories are declared `temporary`.
         Platform = "platform" { zones: u32 [0..=7], temporary: bool },
         /// Keys, values and pending requests have the default limits, as in each run with the program of a user.

@@ -81,8 +81,6 @@ async fn drop_writes(handle: Handle, place: Place, mut choices: Choices<'static>
 async fn drop_locks(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     loop {
         let name = format!("d{}", book.borrow_mut().unique());
-        let removals = || book.borrow().removals.get(&place).copied();
-        let removals_before = removals();
         let taken = interrupt(&handle, &mut choices, handle.lock(&name, TTL)).await;
         if let Some(Ok(lock)) = taken {
             handle.sleep(span(&mut choices, 1_000)).await;
@@ -101,8 +99,6 @@ async fn drop_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
             };
         }
         match handle.holder(&name).await {
-            // An observer cannot end the lease that it took as a member, so that lock expires.
-            Ok(Some(_)) if removals() != removals_before => {}
             Ok(Some(_)) => book
                 .borrow_mut()
                 .blame("H9", format!("{place} has dropped the lock {name}, and still holds it")),

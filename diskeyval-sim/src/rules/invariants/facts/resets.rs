@@ -24,6 +24,13 @@ impl Facts {
         }
     }
 
+    /// Returns whether the committed members do not include a node, so that nothing rests on its files.
+    pub(crate) fn has_no_place(&self, at: usize) -> bool {
+        let members =
+            self.committed.last().and_then(|(last, _)| self.members(self.tree.entry(*last).configuration));
+        members.is_some_and(|members| members.all().all(|(id, _)| *id != self.names[at]))
+    }
+
     /// Records a permission to reset, which may come from another cluster.
     pub(in crate::rules::invariants) fn may_reset(&mut self, to: usize) {
         self.nodes[to].may_reset = true;

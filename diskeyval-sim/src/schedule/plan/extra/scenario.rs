@@ -29,11 +29,14 @@ pub(crate) enum Scenario {
     /// There is one voter, whose list of addresses has only its own.
     Alone,
     Upgrade,
+    /// This and the next one are drawn as kinds of `Observers` and `LargeFleet`.
+    Mishaps,
+    Outage,
 }
 
 impl Scenario {
     /// All scenarios, with their names in schedules.
-    pub(crate) const ALL: [(Scenario, &'static str); 21] = [
+    pub(crate) const ALL: [(Scenario, &'static str); 23] = [
         (Scenario::Steady, "steady"),
         (Scenario::Founding, "founding"),
         (Scenario::BadName, "bad-name"),
@@ -55,6 +58,8 @@ impl Scenario {
         (Scenario::Observers, "observers"),
         (Scenario::Alone, "alone"),
         (Scenario::Upgrade, "upgrade"),
+        (Scenario::Mishaps, "mishaps"),
+        (Scenario::Outage, "outage"),
     ];
 
     pub(crate) fn name(self) -> &'static str {
