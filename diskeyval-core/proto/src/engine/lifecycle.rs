@@ -427,7 +427,7 @@ impl Engine {
         }
         let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
         self.decide(
-            "sets its data aside, since its cluster is gone and the name leads to another one".into(),
+            "sets its data aside, since its cluster is gone and the name leads to a recovered one".into(),
         );
         self.leave_observed_cluster();
         self.snapshots.close(&Refusal::NoQuorum { why: "the cluster is gone".into() }, &mut self.requests);

@@ -8,7 +8,7 @@
 //! 2. Once its applied log says that it is no member, its requests go through that member, in a client session. They go to the
 //!    leader again when the feed ends (`requests/observers.rs`).
 //! 3. A replica without a place has promised nothing. So it resets by itself if its files are damaged, or if its cluster is gone and
-//!    the name leads to another one.
+//!    the name leads to a recovered or restored one. Beside a newly founded cluster, it may have the last copy of the data.
 
 mod backlog;
 mod feeds;
@@ -25,6 +25,7 @@ use core::time::Duration;
 use super::Engine;
 use crate::client::Uplink;
 use crate::io::{Input, Origin};
+use crate::kv::LEAP;
 use crate::mutants::{Mutant, is};
 use crate::transport::Replica;
 use crate::types::{
@@ -96,46 +97,55 @@ impl Engine {
         if self.observer.is_none()
             && let Some(cluster) = self.cluster_to_observe()
         {
-            let dials = FIRST_DIAL + self.transport.reserve_dials();
-            let mut uplink = Uplink::new(Vec::new(), dials, SESSION_TTL, self.transport.fork_prng())
-                .of_observer(self.settings.election_timeout);
-            uplink.wake(self.now);
-            let feed = Subscription::new(cluster, uplink, self.is_damaged());
-            self.observer = Some(Box::new(Observer {
-                feed,
-                unknown_before: None,
-                doubts_since: None,
-                must_reset: false,
-            }));
+            self.subscribe(cluster, self.is_damaged());
         }
-        let is_outside = self.is_outside() && !self.is_damaged();
-        let (Some(observer), Some(replicas)) = (self.observer.as_deref_mut(), self.transport.replicas())
-        else {
+        if !self.is_damaged() {
+            self.check_cluster();
+        }
+        let (Some(observer), Some(replicas)) = (&mut self.observer, self.transport.replicas()) else {
             return;
         };
-        let cluster = observer.feed.cluster;
-        let members: Vec<Address> = self
-            .transport
-            .found_members()
-            .filter(|(.., its)| *its == cluster)
-            .map(|(at, ..)| at.clone())
-            .collect();
-        let sees_another =
-            self.transport.found_members().any(|(.., its)| its != cluster && self.transport.is_meant(its));
-        let has_doubts = is_outside && sees_another && !observer.feed.uplink.is_connected();
-        observer.doubts_since = has_doubts.then(|| observer.doubts_since.unwrap_or(self.now));
-        let is_gone = members.is_empty()
-            && observer.doubts_since.is_some_and(|since| replicas.unchecked_since(since).next().is_none());
-        observer
-            .feed
-            .uplink
-            .set_addresses(members.into_iter().chain(replicas.of_members().cloned()).collect());
-        match self.transport.own_probe().cluster() {
-            Some(_) => observer.must_reset |= is_gone,
-            None if is_gone => self.leave_observed_cluster(),
-            None => {}
-        }
+        let found = self.transport.found_members().filter(|(.., its)| *its == observer.feed.cluster);
+        let of_log = replicas.of_members().filter(|_| !observer.feed.is_inquiry);
+        let addresses = found.map(|(address, ..)| address).chain(of_log).cloned().collect();
+        observer.feed.uplink.set_addresses(addresses);
         self.transport.redirect_clients(self.uplink().and(self.state.kv.members()));
+    }
+
+    fn subscribe(&mut self, cluster: ClusterId, is_inquiry: bool) {
+        let dials = FIRST_DIAL + self.transport.reserve_dials();
+        let mut uplink = Uplink::new(Vec::new(), dials, SESSION_TTL, self.transport.fork_prng())
+            .of_observer(self.settings.election_timeout);
+        uplink.wake(self.now);
+        let feed = Subscription::new(cluster, uplink, is_inquiry);
+        self.observer =
+            Some(Box::new(Observer { feed, unknown_before: None, doubts_since: None, must_reset: false }));
+    }
+
+    /// Turns to another cluster under the name once no member of the observed one answers, and back if one does.
+    fn check_cluster(&mut self) {
+        let (is_outside, transport) = (self.is_outside(), &self.transport);
+        let Some(Observer { feed, doubts_since, .. }) = self.observer.as_deref_mut() else { return };
+        let found = || transport.found_members().map(|(.., cluster)| cluster);
+        let (own, answers) = (transport.own_probe().cluster(), found().any(|its| its == feed.cluster));
+        if feed.is_inquiry {
+            if let Some(own) = own.filter(|own| !answers || !is_outside || found().any(|its| its == *own)) {
+                self.abandon_feed();
+                self.subscribe(own, false);
+            }
+            return;
+        }
+        let other = found().find(|its| *its != feed.cluster && transport.is_meant(*its));
+        let other = other.filter(|_| is_outside && !feed.uplink.is_connected());
+        *doubts_since = other.and(doubts_since.or(Some(self.now)));
+        match other.filter(|_| !answers && self.addresses_in_doubt().is_empty()) {
+            None => {}
+            Some(_) if own.is_none() => self.leave_observed_cluster(),
+            Some(other) => {
+                self.abandon_feed();
+                self.subscribe(other, true);
+            }
+        }
     }
 
     /// Returns the full cluster of a replica that no leader calls. A member with links would hear of its removal.
@@ -210,7 +220,9 @@ impl Engine {
     pub(super) fn concerns_observer(&mut self, input: &Input) -> bool {
         // Before it has a log, a replica follows any leader that admits it.
         let own = self.raft.log().genesis().filter(|_| self.raft.is_bootstrapped());
-        if own.zip(self.observer.as_ref()).is_some_and(|(own, observer)| own.cluster != observer.feed.cluster)
+        if own
+            .zip(self.observer.as_ref().filter(|it| !it.feed.is_inquiry))
+            .is_some_and(|(own, observer)| own.cluster != observer.feed.cluster)
         {
             self.leave_observed_cluster();
         }
@@ -254,9 +266,16 @@ impl Engine {
         let Some(Observer { feed, unknown_before, must_reset, .. }) = self.observer.as_deref_mut() else {
             return;
         };
-        if let Some(Status { members, .. }) = status {
-            *must_reset |= is_damaged && members.iter().all(|member| member.node_id != self.own.id);
-            self.state.quota.take_over(&members, &self.own.id);
+        match status {
+            None => {}
+            Some(status) if !feed.is_inquiry => self.state.quota.take_over(&status.members, &self.own.id),
+            Some(status) if is_damaged => {
+                *must_reset = status.members.iter().all(|one| one.node_id != self.own.id)
+            }
+            // Only a recovery or a restore lets the revisions leap.
+            Some(status) => {
+                *must_reset = status.last_applied.0 / LEAP > self.raft.log().last().index.0 / LEAP
+            }
         }
         let unknown = self.requests.metrics.writes_unknown;
         if is_called {
@@ -267,7 +286,7 @@ impl Engine {
             }
             return self.end_feed(&CloseReason::Replaced);
         }
-        if unknown_before.is_none() && !self.seat.admitted && !is_damaged {
+        if unknown_before.is_none() && !self.seat.admitted && !feed.is_inquiry {
             self.requests.begin_observing(feed.uplink.route());
             *unknown_before = Some(self.requests.metrics.writes_unknown);
             self.decide("serves through a member, since the cluster has no place for it".into());

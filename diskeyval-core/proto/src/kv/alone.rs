@@ -8,7 +8,7 @@ use crate::types::{ClusterId, EntryId, Genesis, Incarnation, Index, Membership, 
 
 /// No cluster commits this many entries while one of its nodes is disconnected, or after the readable part of
 /// that node's log.
-const LEAP: u64 = 1 << 40;
+pub(crate) const LEAP: u64 = 1 << 40;
 
 impl Snapshot {
     /// Returns the same keys and sessions as the state of a cluster with this node as its only member.

@@ -24,7 +24,7 @@ const ANSWER_WITHIN: u64 = 2000;
 /// How often the member is asked for its status.
 const STATUS_EVERY: Duration = Duration::from_secs(2);
 
-/// The numbers of questions that no read has: that for the status, and the linearizable read before it at a damaged node.
+/// The numbers of questions that no read has: that for the status, and the linearizable read before it in an inquiry.
 const STATUS: u64 = 0;
 const BEFORE_STATUS: u64 = u64::MAX;
 
@@ -32,8 +32,8 @@ const BEFORE_STATUS: u64 = u64::MAX;
 pub(super) struct Subscription {
     pub(super) cluster: ClusterId,
     pub(super) uplink: Uplink,
-    /// A damaged node wants no entries, only a current list of the members.
-    is_damaged: bool,
+    /// The node wants no entries, only a current status, to decide about its reset.
+    pub(super) is_inquiry: bool,
     backlog: Backlog,
     /// The entry after which the feed was last requested.
     after: Index,
@@ -61,11 +61,11 @@ pub(super) struct Subscriber<'e> {
 }
 
 impl Subscription {
-    pub(super) fn new(cluster: ClusterId, uplink: Uplink, is_damaged: bool) -> Subscription {
+    pub(super) fn new(cluster: ClusterId, uplink: Uplink, is_inquiry: bool) -> Subscription {
         Subscription {
             cluster,
             uplink,
-            is_damaged,
+            is_inquiry,
             backlog: Backlog::default(),
             after: Index(0),
             has_wrong_tail: false,
@@ -113,10 +113,10 @@ impl Subscription {
 
     /// Takes news of a connection. Returns the connection if messages may have arrived on it.
     pub(super) fn take_input(&mut self, input: Input, node: &mut Subscriber<'_>) -> Option<ConnId> {
-        if matches!(input, Input::Opened { .. }) {
+        if matches!(input, Input::Opened { .. }) && !self.is_inquiry {
             self.after = self.resume_after(node.raft);
         }
-        let (cluster, after) = (self.cluster, if self.is_damaged { Index::MAX_KEPT } else { self.after });
+        let (cluster, after) = (self.cluster, if self.is_inquiry { Index::MAX_KEPT } else { self.after });
         let hello = || ClientMessage::Observe { versions: CLIENT_VERSIONS, cluster, after };
         self.uplink.take_input(input, hello, node.requests)
     }
@@ -151,7 +151,7 @@ impl Subscription {
             message if !is_up => self.uplink.receive(conn, message, node.requests)?,
             _ if self.backlog.bytes() > node.backlog_limit => return Err(CloseReason::NotReading),
             ClientMessage::Entries { .. } | ClientMessage::State { .. } | ClientMessage::LedBy { .. }
-                if self.is_damaged => {}
+                if self.is_inquiry => {}
             ClientMessage::Entries { first, entries } => {
                 let entries = read_batch(&entries).map_err(|_| CloseReason::Malformed)?;
                 for entry in &entries {
@@ -272,7 +272,7 @@ impl Subscription {
     fn waiting(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {
         if self.waits_for_disk(is_installing) {
             self.uplink.is_connected().then_some(Waiting::ForNews)
-        } else if requests.has_writes() || requests.has_reads() {
+        } else if (requests.has_writes() || requests.has_reads()) && !self.is_inquiry {
             Some(Waiting::ToBeServed { bytes: requests.oldest_write_bytes() })
         } else {
             Some(Waiting::ForNews)
@@ -287,7 +287,7 @@ impl Subscription {
         }
         if self.uplink.is_connected() && self.status_at <= node.now {
             self.status_at = node.now + STATUS_EVERY;
-            match self.is_damaged {
+            match self.is_inquiry {
                 true => self.ask_for_read(BEFORE_STATUS, Read::Linearizable),
                 false => self.ask(STATUS, ClientQuestion::Status),
             }

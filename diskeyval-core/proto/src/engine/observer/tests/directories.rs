@@ -151,3 +151,23 @@ fn a_member_that_cannot_store_sends_its_observers_away() {
     fleet.pass(Duration::from_secs(4));
     assert!(fleet.get(observer, "large/9", Read::Local).is_some());
 }
+
+#[test]
+fn an_observer_keeps_the_last_copy_beside_a_newly_founded_cluster() {
+    let mut fleet = Fleet::of(1, true);
+    fleet.set(10, "served");
+    (0..11).for_each(|node| fleet.kill(node));
+    (0..3).for_each(|_| fleet.start());
+    (0..100).for_each(|_| _ = fleet.set(11, "of the empty cluster"));
+    fleet.run(10);
+    fleet.pass(BUDGET);
+    for node in [10, 11] {
+        assert!(
+            problems(&fleet.engine(node).status())
+                .iter()
+                .any(|problem| problem.kind == ProblemKind::TwoClusters)
+        );
+    }
+    assert!(matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Ok(_))));
+    assert_eq!(fleet.get(10, "k", Read::Linearizable), Some("served".into()));
+}
