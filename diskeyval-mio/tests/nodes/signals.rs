@@ -265,3 +265,12 @@ fn a_program_that_never_waits_again_is_ended_by_the_library() {
     };
     Fleet::with(program).dies_of(Signal::TERM);
 }
+
+#[test]
+fn a_lock_that_the_node_itself_holds_ends_with_the_node() {
+    let dir = common::Scratch::with_certs(&common::NAMES);
+    let [mut holder, mut next, _third] = common::three(&dir, &[]);
+    until("it has the lock", || holder.ask("lock job 3600").starts_with("ok "));
+    holder.ends_on(Signal::TERM);
+    until("the lock passes on", || next.ask("lock job 1").starts_with("ok "));
+}

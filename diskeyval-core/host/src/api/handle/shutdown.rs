@@ -7,6 +7,7 @@
 //!    could release nothing.
 //! 3. The node stops. A lock that is not dropped by the end of the handover expires.
 
+use std::mem;
 use std::sync::Arc;
 
 use diskeyval_proto::Request;
@@ -15,12 +16,16 @@ use tracing::warn;
 
 use super::{Handle, Link, answered};
 use crate::log;
+use crate::sync::lock;
 
 /// Asks a node or client to stop, once its program has had time to release its locks. Does not wait for the end.
 pub async fn shut_down(link: Arc<Link>) {
     let patience = link.handover.get().copied().unwrap_or(HANDOVER_LIMIT) / 4;
     let (handle, held) = (Handle::new(link.clone(), patience), &link.held_leases);
     held.recall();
+    // The node itself holds the locks of the command `lock`, until its end.
+    let of_commands = mem::take(&mut *lock(&link.locks));
+    drop(of_commands);
     let spared =
         handle.ask(Request::SpareLeases(held.locks().into_keys().collect()), answered!(LeasesSpared, Ok));
     // Wakes `wait_lost`.
