@@ -28,8 +28,15 @@ fn sleep_until(at: Instant) -> Sleep {
 
 /// The timer of the driver. Each turn has another deadline, and setting a timer can cost a system call. So a timer that fires early
 /// enough is kept.
-#[derive(Default)]
 pub(crate) struct DriverTimer(Option<(Instant, Sleep)>);
+
+impl Default for DriverTimer {
+    /// The descriptor that all timers share is opened with the first node, even if that node never waits.
+    fn default() -> DriverTimer {
+        drop(sleep_until(Instant::now()));
+        DriverTimer(None)
+    }
+}
 
 impl DriverTimer {
     /// Waits for `span` or less. The caller has to check the clock again.
