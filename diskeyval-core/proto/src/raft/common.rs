@@ -582,6 +582,10 @@ impl Common {
         self.disk.store.needs_reserve(size) && !is(Mutant::FullUnnoticed)
     }
 
+    pub(super) fn queued_bytes(&self) -> usize {
+        self.disk.store.queued_bytes()
+    }
+
     pub(super) fn storage(&self) -> StorageKind {
         self.disk.store.kind()
     }

@@ -23,7 +23,7 @@ impl Raft {
 
     /// Returns `true` if the log and the disk can take an entry now. The limits are those of a follower.
     pub(crate) fn has_room_for(&self, entry: &Entry) -> bool {
-        self.store().queued_bytes() <= self.common.settings.append_window
+        self.common.queued_bytes() <= self.common.settings.append_window
             && (!entry.payload.is_write() || self.common.has_room(entry.bytes.len()))
     }
 
