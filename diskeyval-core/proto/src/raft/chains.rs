@@ -35,8 +35,11 @@ impl Chains {
             self.0.push_back(next);
             return None;
         };
-        let is_of_writer = |last: &LastLink| last.writer == next.writer || is(Mutant::LinkFollowsAnyWriter);
-        let last = self.0.iter_mut().rfind(|last| last.link.chain == chain && is_of_writer(last))?;
+        let is_its_chain = |last: &LastLink| match last.writer == next.writer {
+            true => last.link.chain == chain,
+            false => last.link.position == before && is(Mutant::LinkFollowsAnyWriter),
+        };
+        let last = self.0.iter_mut().rfind(|last| is_its_chain(last))?;
         (last.link.position == before).then(|| core::mem::replace(last, next).index)
     }
 }
