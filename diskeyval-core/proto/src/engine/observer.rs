@@ -5,7 +5,7 @@
 //!
 //! 1. In a full cluster, a replica that no leader calls asks a member for the feed. The feed ends when the replica is a member and
 //!    has a leader.
-//! 2. Once its applied log says that it is no member, its requests go through that member, in a client session. They go to the
+//! 2. Once its log says that it is no member, its requests go through that member, in a client session. They go to the
 //!    leader again when the feed ends (`requests/observers.rs`).
 //! 3. A replica without a place has promised nothing. So it resets by itself if its files are damaged, or if its cluster is gone and
 //!    the name leads to a recovered or restored one. Beside a newly founded cluster, it may have the last copy of the data.
@@ -29,7 +29,8 @@ use crate::kv::LEAP;
 use crate::mutants::{Mutant, is};
 use crate::transport::Replica;
 use crate::types::{
-    Address, CloseReason, ClusterId, Deadline, Index, Instant, NodeId, Seat, Status, Term, Timer,
+    Address, CloseReason, ClusterId, Configuration, Deadline, Index, Instant, NodeId, Seat, Status, Term,
+    Timer,
 };
 pub(super) use feeds::Feeds;
 use subscription::{Subscriber, Subscription};
@@ -286,7 +287,10 @@ impl Engine {
             }
             return self.end_feed(&CloseReason::Replaced);
         }
-        if unknown_before.is_none() && !self.seat.admitted && !feed.is_inquiry {
+        // A member that has restarted has not applied its admission yet.
+        let has_seat = matches!(self.raft.configuration(), Configuration::Seats(_, members)
+            if members.names(&self.own.id, self.own.incarnation));
+        if unknown_before.is_none() && !self.seat.admitted && !has_seat && !feed.is_inquiry {
             self.requests.begin_observing(feed.uplink.route());
             *unknown_before = Some(self.requests.metrics.writes_unknown);
             self.decide("serves through a member, since the cluster has no place for it".into());

@@ -171,3 +171,16 @@ fn an_observer_keeps_the_last_copy_beside_a_newly_founded_cluster() {
     assert!(matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Ok(_))));
     assert_eq!(fleet.get(10, "k", Read::Linearizable), Some("served".into()));
 }
+
+/// Only the session of a member ends that of its former process.
+#[test]
+fn a_restarted_member_of_a_full_cluster_never_writes_through_another_one() {
+    let mut fleet = Fleet::of(0, true);
+    [0, 1, 9].into_iter().for_each(|node| fleet.kill(node));
+    fleet.pass(Duration::from_secs(3));
+    fleet.run(9);
+    fleet.until(|fleet| fleet.engine(9).observer.is_some());
+    assert!(fleet.engine(9).uplink().is_none());
+    fleet.run(0);
+    fleet.set(9, "v");
+}
