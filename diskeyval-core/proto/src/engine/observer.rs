@@ -375,7 +375,10 @@ impl Engine {
             self.transport.replicas().filter(|_| !members.is_joint() && members.seats.len() >= wanted)?;
         let is_seen = |seat: &Seat| {
             let is_it = |one: &Replica| one.id == seat.id && Some(one.said.incarnation) == seat.bound;
-            replicas.answered().any(|(_, one)| is_it(one) && replicas.is_fresh(one, self.now))
+            // A linked member is not probed. Links remain of an admission that was never committed.
+            let is_linked = seat.bound.is_some() && self.raft.linked_incarnation(&seat.id) == seat.bound;
+            is_linked
+                || replicas.answered().any(|(_, one)| is_it(one) && replicas.is_fresh(one, self.now))
                 || is(Mutant::ObserverReadyBeforeRepair)
         };
         Some(members.seats.iter().filter(|seat| !is_seen(seat)).collect())
