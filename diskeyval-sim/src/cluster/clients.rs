@@ -44,6 +44,8 @@ pub(super) struct Client {
     wakes_at: Option<Time>,
     /// How many nodes have served it, one after the other.
     connections: u64,
+    /// The last of those nodes.
+    node: Option<usize>,
 }
 
 /// What happens to a client.
@@ -99,6 +101,7 @@ impl Client {
             is_paused: false,
             wakes_at: None,
             connections: 0,
+            node: None,
         }
     }
 
@@ -166,6 +169,7 @@ impl World<'_> {
             if let Event::LinkUp { peer } = event {
                 self.clients[client].connections += 1;
                 connected = self.names.iter().position(|name| *name == peer);
+                self.clients[client].node = connected;
             }
         }
         let (at, number) = (self.now, self.clients[client].number);
@@ -397,6 +401,11 @@ impl World<'_> {
     /// Returns the numbers of all clients outside the cluster.
     pub(crate) fn client_numbers(&self) -> Vec<u64> {
         self.clients.iter().map(|client| client.number).collect()
+    }
+
+    /// Returns the node that has served a client last.
+    pub(crate) fn node_of_client(&self, number: u64) -> Option<usize> {
+        self.clients.iter().find(|client| client.number == number)?.node
     }
 
     /// Returns how many nodes have served a client, one after the other.

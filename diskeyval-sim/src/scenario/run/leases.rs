@@ -56,6 +56,11 @@ pub(super) fn end_with_clients(
         held.extend(take(world, holder, bounds)?.map(|revision| (holder, revision)));
     }
     let term = highest_term(world, core);
+    let is_at_flapping_node = |(holder, _): &(Holder, u64)| {
+        world.setting.rest == Rest::Flapping
+            && matches!(holder, Holder::Client(client) if world.node_of_client(*client).is_some_and(|node| !core.contains(&node)))
+    };
+    let are_at_flapping_nodes: Vec<bool> = held.iter().map(is_at_flapping_node).collect();
     world.end_program();
     if !held.is_empty() {
         must(
@@ -66,11 +71,11 @@ pub(super) fn end_with_clients(
             World::clients_have_answered,
         )?;
     }
-    // A client waits only briefly for its leases to end. That needs a leader, which a flapping node may have deposed just then.
+    // A client waits only briefly for its leases to end. That needs a leader, which a flapping node may have deposed or lost just then.
     if world.setting.rest == Rest::Flapping && highest_term(world, core) > term {
         return Ok(());
     }
-    for (holder, revision) in held {
+    for ((holder, revision), _) in held.into_iter().zip(are_at_flapping_nodes).filter(|(_, flaps)| !flaps) {
         is_soon_gone(world, core[0], holder, revision, bounds)?;
     }
     Ok(())
