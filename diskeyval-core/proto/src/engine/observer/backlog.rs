@@ -70,7 +70,14 @@ impl Backlog {
 
     pub(super) fn push_message(&mut self, message: ClientMessage) {
         self.bytes += size(&message);
-        self.messages.push_back((self.received, message));
+        // A member that finds a result in a snapshot of its leader sends that result before the snapshot.
+        let revision = match &message {
+            ClientMessage::Written { result: Ok(result), .. } | ClientMessage::ReadBack { result, .. } => {
+                result.revision
+            }
+            _ => 0,
+        };
+        self.messages.push_back((self.received.max(Index(revision)), message));
     }
 
     /// Drops all but the entries, since the connection has ended. Requests are sent to the next member again.
@@ -103,5 +110,24 @@ impl Backlog {
         let (_, message) = self.has_message(applied).then(|| self.messages.pop_front())??;
         self.bytes -= size(&message);
         Some(message)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::{BatchResult, OpResult};
+
+    #[test]
+    fn a_result_waits_for_the_entries_before_it_and_for_its_own() {
+        for (revision, needed) in [(3, 5), (9, 9)] {
+            let mut backlog = Backlog::after(Index(5));
+            let result = Ok(BatchResult::new(revision, true, alloc::vec![OpResult::Set]));
+            backlog.push_message(ClientMessage::Written { seq: 1, attempt: 1, result });
+            assert_eq!(
+                [needed - 1, needed].map(|applied| backlog.has_message(Index(applied))),
+                [false, true]
+            );
+        }
     }
 }
