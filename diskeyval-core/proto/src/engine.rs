@@ -8,7 +8,6 @@ mod autopilot;
 mod clients;
 mod damaged;
 mod deliveries;
-mod handover;
 #[cfg(test)]
 pub(crate) mod harness;
 #[cfg(any(test, feature = "inspect"))]
@@ -22,9 +21,12 @@ mod messages;
 mod observer;
 mod opening;
 mod own;
+mod parts;
 mod peer_facts;
 mod quota;
 mod recovery;
+#[cfg(test)]
+mod replica_tests;
 mod reported;
 mod scans;
 mod slow_disks;
@@ -34,8 +36,8 @@ mod state;
 mod strangers;
 mod ticks;
 
-use alloc::boxed::Box;
 use alloc::collections::VecDeque;
+use alloc::string::String;
 
 use crate::bootstrap::Bootstrap;
 use crate::io::{Answer, Change, Effect, Event, Input};
@@ -47,18 +49,19 @@ use crate::snapshot::Snapshots;
 use crate::transport::Transport;
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, CloseReason, Configuration, Deadline, Instant, Membership, Metrics, NodeId, Payload, Standing,
-    Status, Term, Timer, Update, earlier,
+    Asker, CloseReason, Configuration, Deadline, Index, Instant, Membership, Metrics, NodeId, Payload,
+    Standing, Status, Term, Timer, Update, earlier,
 };
 use announced::Announced;
 use applying::Applying;
 use autopilot::Autopilot;
+pub use autopilot::HANDOVER_LIMIT;
 use clients::{Clients, Server};
-pub use handover::HANDOVER_LIMIT;
 use lifecycle::Phase;
 pub use local_reads::{LocalState, Reader};
 use opening::Disk;
 use own::{EngineSettings, Own, OwnSeat};
+use parts::parts;
 use recovery::Recovery;
 use reported::Reported;
 use standing::{is_refused_admission, refusal, standing};
@@ -115,8 +118,9 @@ pub struct Engine {
     requests: PendingRequests,
     bootstrap: Bootstrap,
     autopilot: Autopilot,
-    /// Set while this replica asks a member for the log, since no leader calls it.
-    observer: Option<Box<observer::Observer>>,
+    observer: observer::Observer,
+    /// The latest decisions of both, for the status.
+    decisions: VecDeque<String>,
     feeds: observer::Feeds,
     snapshots: Snapshots,
     admin: AdminRequests,
@@ -173,8 +177,8 @@ impl Engine {
         self.requests.wake(self.now);
         self.admin.wake(self.now);
         self.snapshots.wake(self.now);
-        if self.observer.is_some() {
-            self.wake_observer();
+        if self.observer.is_active() {
+            self.observer.wake(parts!(self));
         }
         self.state.clock.advance(self.now, self.settings.election_timeout, self.state.kv.expiries());
         if let Some(opener) = &mut self.disk.opening {
@@ -202,10 +206,14 @@ impl Engine {
             return Some(Deadline { at: Instant::ZERO, why: Timer::Dial });
         }
         if self.is_damaged() {
-            return [self.transport.deadline(), self.recovery.deadline(), self.observer_deadline()]
-                .into_iter()
-                .flatten()
-                .min();
+            return [
+                self.transport.deadline(),
+                self.recovery.deadline(),
+                self.observer.deadline(self.facts()),
+            ]
+            .into_iter()
+            .flatten()
+            .min();
         }
         let request =
             earlier(earlier(self.requests.deadline(), self.admin.deadline()), self.state.deadline());
@@ -226,7 +234,8 @@ impl Engine {
             .or(self.applying.deadline(self.now), Timer::Commit)
             .or(self.state.memory.deadline(), Timer::Snapshot);
         let own = own.or_other(self.transport.deadline()).or_other(self.recovery.deadline());
-        let own = if self.observer.is_some() { own.or_other(self.observer_deadline()) } else { own };
+        let own =
+            if self.observer.is_active() { own.or_other(self.observer.deadline(self.facts())) } else { own };
         Some(own.or_other(self.snapshots.deadline(&self.raft)))
     }
 
@@ -242,7 +251,7 @@ impl Engine {
 
     #[inline]
     fn leader_and_term(&self) -> (Option<&NodeId>, Term) {
-        self.observed_leader().unwrap_or((self.raft.leader(), self.raft.term()))
+        self.observer.observed_leader(self.facts()).unwrap_or((self.raft.leader(), self.raft.term()))
     }
 
     /// Returns `true` if this node is the leader, as far as it knows. Another node may have replaced it
@@ -267,7 +276,7 @@ impl Engine {
         let is_replaying = self.state.kv.applied() < self.raft.recalled().min(self.raft.commit());
         if self.autopilot.discovery.is_some() {
             return self.autopilot.has_settled
-                && (self.is_member() || self.uplink().is_some() && self.serves_its_state())
+                && (self.is_member() || self.observer.uplink().is_some() && self.serves_its_state())
                 && !is_replaying;
         }
         self.is_member()
@@ -289,7 +298,7 @@ impl Engine {
 
     /// Returns consensus and the last applied entry, while the node takes part.
     #[cfg(any(test, feature = "record"))]
-    pub(crate) fn consensus(&self) -> Option<(&Raft, crate::types::Index)> {
+    pub(crate) fn consensus(&self) -> Option<(&Raft, Index)> {
         let takes_part =
             self.has_begun && self.disk.opening.is_none() && !self.is_damaged() && !self.is_over();
         takes_part.then(|| (&self.raft, self.state.kv.applied()))
@@ -315,7 +324,7 @@ impl Engine {
             }
             return;
         }
-        if self.observer.is_some() && self.concerns_observer(&input) {
+        if self.observer.is_active() && self.observer.owns(parts!(self), &input) {
             self.pass_to_observer(input);
             return;
         }
@@ -346,6 +355,27 @@ impl Engine {
         }
     }
 
+    #[inline(always)]
+    fn facts(&self) -> parts::Facts<'_> {
+        let Engine { now, own, settings, seat, snapshots, raft, transport, requests, state, .. } = self;
+        parts::Facts { now: *now, own, settings, seat, snapshots, raft, transport, requests, state }
+    }
+
+    /// Returns `true` if the program gets the state of this node: it is admitted, or an observer with a state.
+    #[inline]
+    fn serves_its_state(&self) -> bool {
+        self.seat.admitted || self.observer.is_active() && self.state.kv.applied() > Index(0)
+    }
+
+    /// Returns `false` while a rollout must not go on: this replica has neither been a voter, nor been linked to all voters.
+    pub(crate) fn has_settled(&self) -> bool {
+        self.autopilot.has_settled
+    }
+
+    pub(crate) fn handover_limit(&self) -> core::time::Duration {
+        self.autopilot.handover_limit()
+    }
+
     /// Returns the requests of clients, and the parts of this node that serve them.
     fn clients(&mut self) -> (&mut Clients, Server<'_>) {
         let Engine { now, settings, transport, state, requests, clients, .. } = self;
@@ -360,7 +390,9 @@ impl Engine {
         let most_pinned = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
         self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
-            Phase::Running if self.disk.opening.is_none() && self.is_member() && self.observer.is_none() => {
+            Phase::Running
+                if self.disk.opening.is_none() && self.is_member() && !self.observer.is_active() =>
+            {
                 None
             }
             Phase::Running => Some(CloseReason::NotServing),
@@ -395,7 +427,7 @@ impl Engine {
     }
 
     fn finish(&mut self) {
-        if self.must_reset() {
+        if self.observer.must_reset(self.facts()) {
             self.reset_outsider();
         }
         self.admit_clients();
@@ -408,8 +440,9 @@ impl Engine {
             self.transport.tick();
             // A tick brings up no link, so these are not messages.
             while self.transport.next_delivery().is_some() {}
-            self.check_observing();
-            self.follow_member();
+            let may_observe = !self.recovery.is_under_way();
+            self.observer.check_observing(parts!(self), may_observe);
+            self.observer.follow_member(parts!(self));
             self.recovery.expire(self.now, &mut self.requests);
             self.take_disk_ops();
         } else if !self.is_over() {
@@ -422,7 +455,9 @@ impl Engine {
             self.raft.tick();
             self.transport.tick();
             self.deliver_all();
-            self.tick_autopilot();
+            if self.autopilot.check_at.is_some_and(|at| at <= self.now) {
+                self.check_autopilot();
+            }
             self.state.clock.tick(self.now, &self.settings, &mut self.raft, &self.state.kv);
             let last = loop {
                 match self.pass() {
@@ -463,8 +498,8 @@ impl Engine {
             self.pass_on(asker, answer);
         }
         self.transport.flush(&mut self.effects);
-        if self.observer.is_some() {
-            self.flush_observer();
+        if self.observer.is_active() {
+            self.observer.flush(parts!(self));
         }
     }
 
@@ -477,7 +512,8 @@ impl Engine {
         let moved = self.raft.settle();
         let applied = self.apply_committed();
         self.snapshots.send(&mut self.raft, &self.state.kv);
-        let answered = self.send_outgoing() || self.observer.is_some() && self.feed_can_advance();
+        let answered =
+            self.send_outgoing() || self.observer.is_active() && self.observer.feed_can_advance(self.facts());
         // Removed members have been notified by now. Members in the log are linked before their entry is
         // committed, because they may have to elect a leader.
         if let Configuration::Seats(entry, members) = self.raft.configuration() {
@@ -568,7 +604,7 @@ impl Engine {
             match self.state.apply(index, payload, &self.raft) {
                 Applied::Nothing => {}
                 Applied::Members => self.members_applied(),
-                Applied::Session { .. } if self.uplink().is_some() => {}
+                Applied::Session { .. } if self.observer.uplink().is_some() => {}
                 Applied::Session { owner, id } => {
                     if owner.node == self.own.id && owner.boot == self.own.boot {
                         self.requests.session_opened(id);

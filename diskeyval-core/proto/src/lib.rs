@@ -11,7 +11,7 @@ mod bounded;
 mod client;
 mod engine;
 mod explain;
-mod founding;
+mod fleet;
 pub mod identity;
 #[cfg(any(test, feature = "inspect"))]
 pub mod inspect;
@@ -28,7 +28,6 @@ mod raft;
 #[cfg(any(test, feature = "record"))]
 pub mod record;
 mod requests;
-mod roles;
 #[cfg(test)]
 mod script;
 mod snapshot;

@@ -19,7 +19,6 @@ mod link;
 mod probes;
 mod provisional_peers;
 mod renewal;
-mod replicas;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -45,6 +44,7 @@ use crate::types::{
     Instant, Limits, MAX_KNOWN, Membership, Metrics, NodeId, Settings,
 };
 
+use crate::fleet::replicas::Replicas;
 #[cfg(any(test, feature = "record"))]
 pub(crate) use client_tag::ClientTag;
 pub(crate) use client_wire::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan};
@@ -56,7 +56,6 @@ pub(crate) use frame::FrameDecoder;
 pub(crate) use frame::LENGTH as FRAME_LENGTH;
 use link::{Link, Phase};
 use provisional_peers::KnownMembers;
-pub(crate) use replicas::{Introduction, Pace, Probe, Replica, ReplicaState, Replicas, Target};
 pub(crate) use views::PeerView;
 use wire::VERSIONS;
 pub(crate) use wire::{Frame, Hello, Service, WriteRejection, write_client, write_goodbye, write_ping};

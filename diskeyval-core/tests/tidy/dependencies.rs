@@ -69,17 +69,16 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ),
     (
         "transport.rs",
-        &["identity", "io", "prng", "raft", "types"],
+        &["fleet", "identity", "io", "prng", "raft", "types"],
         "no log, no votes, no keys: from raft/ it names the messages that it carries, no more",
     ),
     (
         "transport/",
-        &["bounded", "identity", "io", "raft", "types"],
+        &["bounded", "fleet", "identity", "io", "raft", "types"],
         "no log, no votes, no keys: from raft/ it names the messages that it carries, no more",
     ),
-    ("founding.rs", &["transport", "types"], "decides by the probes of the transport"),
-    ("roles.rs", &["types"], "is a function of what the leader sees"),
-    ("roles/", &["types"], "the same"),
+    ("fleet.rs", &[], "only its modules"),
+    ("fleet/", &["bounded", "types"], "facts in, steps out: no links, no log and no engine"),
     ("bootstrap.rs", &["transport", "types"], "decides by the contacts of the transport"),
     (
         "requests.rs",

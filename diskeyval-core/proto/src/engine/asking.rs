@@ -5,12 +5,13 @@ use core::time::Duration;
 
 use super::Engine;
 use super::lifecycle::Phase;
+use super::parts::parts;
 use super::standing::refusal;
 use crate::client::Uplink;
+use crate::fleet::ranking::Departure;
 use crate::io::{Answer, Needs, Read, Request};
 use crate::kv::BackupStream;
 use crate::requests::{AdminAction, PendingWatch, Wanted, check_part};
-use crate::roles::Departure;
 use crate::snapshot::freeze;
 use crate::types::{Asker, Error, Instant, Refusal};
 
@@ -28,7 +29,7 @@ impl Engine {
             Request::Lease { handle, ttl } => self.requests.lease(ticket, handle, ttl, deadline),
             Request::EndLease { handle } => self.requests.end_lease(ticket, handle, None, deadline),
             Request::Lock(entry) => {
-                self.requests.lock(ticket, *entry, self.uplink().map(Uplink::session_ttl), deadline)
+                self.requests.lock(ticket, *entry, self.observer.uplink().map(Uplink::session_ttl), deadline)
             }
             Request::Unlock(handle, key, revision) => {
                 self.requests.end_lease(ticket, handle, Some((key, revision)), deadline);
@@ -66,14 +67,14 @@ impl Engine {
             Request::Recover => self.recover(ticket, deadline),
             Request::RenewLinks => {
                 self.transport.renew();
-                self.renew_uplink();
+                self.observer.renew_uplink(parts!(self));
                 self.requests.answer(ticket, Answer::LinksRenewed);
             }
             Request::Discovered { addresses, trouble } => {
                 self.transport.discovered(addresses, trouble);
                 self.requests.answer(ticket, Answer::Discovered);
             }
-            Request::SpareLeases(handles) => self.prepare_end(ticket, handles),
+            Request::SpareLeases(handles) => self.autopilot.prepare_end(parts!(self), ticket, handles),
             Request::Stop => self.end(ticket, Departure::End),
             Request::Leave => self.end(ticket, Departure::Leave),
         }
@@ -101,7 +102,7 @@ impl Engine {
             Request::Get { key, .. } => Ok(check_part("key", key.len(), self.settings.limits.max_key)?),
             Request::Scan { scan, .. } => scan.check(),
             Request::TransferLeadership { .. } | Request::ChangeMembers { .. }
-                if self.uplink().is_some() && !self.is_member() =>
+                if self.observer.uplink().is_some() && !self.is_member() =>
             {
                 Err(Refusal::NotAdmitted { why: FOR_MEMBERS.into() }.into())
             }

@@ -2,34 +2,33 @@
 //!
 //! The decisions are in `founding.rs` and `roles.rs`. How a node ends is in `handover.rs`.
 
+mod ending;
 mod members;
 mod obstacles;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::net::IpAddr;
 use core::time::Duration;
 
-use super::Engine;
-use super::handover::Handover;
-use super::lifecycle::Phase;
+use super::observer::Observer;
 use crate::client::Uplink;
-use crate::founding::Founding;
-use crate::io::{Effect, Event};
+use crate::engine::parts::{Facts, Parts};
+use crate::fleet::founding::Founding;
+use crate::fleet::ranking::{Departure, Profile, open_places};
+use crate::fleet::replicas::{Introduction, Pace};
 use crate::mutants::{Mutant, is};
-use crate::roles::{Departure, Profile, open_places};
-use crate::transport::{Introduction, Pace, Service};
+use crate::transport::Service;
 use crate::types::{
     Address, Configuration, Discovery, Instant, NodeId, SILENT_GRACE_FACTOR, Seat, Settings, StorageKind,
     is_zone,
 };
+pub use ending::HANDOVER_LIMIT;
+use ending::Handover;
 use members::{Observations, Outlook};
-
-/// The status has so many of the latest decisions.
-const DECISIONS: usize = 8;
 
 /// An empty memory-only replica forgets a cluster of which no address has shown a trace for so long. Names are cached for as long.
 const FORGET_AFTER: Duration = Duration::from_secs(30);
@@ -60,7 +59,6 @@ pub(super) struct Autopilot {
     pub(super) ending_since: Option<Instant>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
     pub(super) has_settled: bool,
-    decisions: VecDeque<String>,
     obstacles: Vec<String>,
 }
 
@@ -81,7 +79,6 @@ impl Autopilot {
             handover: None,
             ending_since: None,
             has_settled: settings.discovery.is_none(),
-            decisions: VecDeque::new(),
             obstacles: Vec::new(),
         }
     }
@@ -93,244 +90,224 @@ fn profile(said: &Introduction, age: Duration) -> Profile {
     Profile { zone: said.zone.clone().filter(|zone| is_zone(zone)), uptime }
 }
 
-impl Engine {
-    /// Returns `false` while a rollout must not go on: this replica has neither been a voter, nor been linked to all voters.
-    pub(crate) fn has_settled(&self) -> bool {
-        self.autopilot.has_settled
-    }
-
-    /// Runs the checks if they are due. Heartbeats, probes and the election timer cause enough turns for them.
-    #[inline]
-    pub(super) fn tick_autopilot(&mut self) {
-        if self.autopilot.check_at.is_some_and(|at| at <= self.now) {
-            self.check_autopilot();
+impl Autopilot {
+    /// Begins the next change of the members, and sets the probes.
+    pub(super) fn steer(&mut self, node: &mut Parts<'_>, observer: &Observer) {
+        self.check_settled(node, observer);
+        let outlook = if node.raft.is_leader() {
+            self.manage_members(node)
+        } else {
+            Some(self.outlook_of_a_follower(node, observer))
+        };
+        // During a change, probes and obstacles stay as they were.
+        if let Some(Outlook { obstacles, pace, focus }) = outlook {
+            node.transport.set_pace(pace, focus);
+            self.report_obstacles(node, observer, obstacles);
         }
     }
 
-    #[inline(never)]
-    fn check_autopilot(&mut self) {
-        self.continue_handover();
-        if matches!(self.phase, Phase::Running) {
-            self.check_founding();
-            self.check_places();
-            self.check_observing();
-            self.check_settled();
-            let outlook = if self.raft.is_leader() {
-                self.manage_members()
-            } else {
-                Some(self.outlook_of_a_follower())
-            };
-            // During a change, probes and obstacles stay as they were.
-            if let Some(Outlook { obstacles, pace, focus }) = outlook {
-                self.transport.set_pace(pace, focus);
-                self.report_obstacles(obstacles);
-            }
-        }
-        let Autopilot { discovery, departures, handover, check_at, .. } = &mut self.autopilot;
-        let is_needed = discovery.is_some() || !departures.is_empty() || handover.is_some();
-        *check_at = is_needed.then(|| self.now + self.settings.heartbeat / 2);
+    pub(super) fn schedule_check(&mut self, at: Instant) {
+        let is_needed = self.discovery.is_some() || !self.departures.is_empty() || self.handover.is_some();
+        self.check_at = is_needed.then_some(at);
     }
 
-    fn founding(&self) -> Option<Founding<'_>> {
+    fn founding<'n>(&self, node: Facts<'n>) -> Option<Founding<'n>> {
         Some(Founding {
-            id: &self.own.id,
-            own: self.transport.own_probe(),
-            replicas: self.transport.replicas()?,
-            voters: self.autopilot.discovery.as_ref()?.voters,
-            grace: self.autopilot.grace,
-            is_one_address: self.autopilot.is_one_address,
-            now: self.now,
+            id: &node.own.id,
+            own: node.transport.own_probe(),
+            replicas: node.transport.replicas()?,
+            voters: self.discovery.as_ref()?.voters,
+            grace: self.grace,
+            is_one_address: self.is_one_address,
+            now: node.now,
         })
     }
 
     /// Founds the cluster if this node may, and gives a founding up if there is a cluster already.
-    fn check_founding(&mut self) {
-        if self.raft.is_bootstrapped() {
+    pub(super) fn check_founding(&mut self, node: &mut Parts<'_>, observer: &Observer) {
+        if node.raft.is_bootstrapped() {
             return;
         }
-        self.remember_or_forget_cluster();
-        let Some(replicas) = self.transport.replicas_mut() else { return };
-        let own = self.raft.log().genesis().map(|genesis| genesis.cluster);
-        replicas.may_found = own.is_none() && !self.seat.is_reset && !self.settings.joins;
+        self.remember_or_forget_cluster(node, observer);
+        let Some(replicas) = node.transport.replicas_mut() else { return };
+        let own = node.raft.log().genesis().map(|genesis| genesis.cluster);
+        replicas.may_found = own.is_none() && !node.seat.is_reset && !node.settings.joins;
         match (own, &replicas.met) {
-            (Some(own), Some((node, other))) if own != *other => {
-                let decision = format!("gives up its founding, since {node} belongs to a cluster");
-                self.raft.drop_bootstrap();
-                self.transport.forget_founding();
-                self.decide(decision);
+            (Some(own), Some((member, other))) if own != *other => {
+                let decision = format!("gives up its founding, since {member} belongs to a cluster");
+                node.raft.drop_bootstrap();
+                node.transport.forget_founding();
+                node.decide(decision);
             }
             (None, _) if replicas.may_found => {
-                let Some(Ok(voters)) = self.founding().map(|founding| founding.check()) else { return };
+                let Some(Ok(voters)) = self.founding(node.facts()).map(|founding| founding.check()) else {
+                    return;
+                };
                 let names: Vec<&str> = voters.iter().map(|seat| seat.id.as_str()).collect();
-                self.decide(format!("founds a cluster with the voters {}", names.join(", ")));
-                self.raft.found(voters);
-                self.transport.replicas_mut().into_iter().for_each(|replicas| replicas.may_found = false);
+                node.decide(format!("founds a cluster with the voters {}", names.join(", ")));
+                node.raft.found(voters);
+                node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.may_found = false);
             }
             _ => {}
         }
     }
 
     /// Returns `true` if this replica has only heard of a cluster, and would not know of it after a restart.
-    fn may_forget_cluster(&self) -> bool {
-        self.settings.storage == StorageKind::Memory
-            && self.raft.log().genesis().is_none()
-            && self.observer.is_none()
+    fn may_forget_cluster(&self, node: Facts<'_>, observer: &Observer) -> bool {
+        node.settings.storage == StorageKind::Memory
+            && node.raft.log().genesis().is_none()
+            && !observer.is_active()
     }
 
-    fn remember_or_forget_cluster(&mut self) {
-        let may_forget = self.may_forget_cluster();
-        let Some(replicas) = self.transport.replicas_mut().filter(|replicas| replicas.met.is_some()) else {
+    fn remember_or_forget_cluster(&mut self, node: &mut Parts<'_>, observer: &Observer) {
+        let may_forget = self.may_forget_cluster(node.facts(), observer);
+        let Some(replicas) = node.transport.replicas_mut().filter(|replicas| replicas.met.is_some()) else {
             return;
         };
         if !may_forget {
-            if self.raft.log().genesis().is_none() && !is(Mutant::DirectoryForgetsCluster) {
-                self.raft.store_mut().forbid_bootstrap();
+            if node.raft.log().genesis().is_none() && !is(Mutant::DirectoryForgetsCluster) {
+                node.raft.store_mut().forbid_bootstrap();
             }
             return;
         }
         let is_gone = replicas.trouble.is_none()
-            && replicas.without_fresh_answer(self.now).next().is_none()
+            && replicas.without_fresh_answer(node.now).next().is_none()
             && replicas.answered().all(|(_, replica)| replica.said.cluster().is_none());
-        let since = replicas.without_cluster_since.unwrap_or(self.now);
+        let since = replicas.without_cluster_since.unwrap_or(node.now);
         replicas.without_cluster_since = is_gone.then_some(since);
-        if is_gone && self.now.since(since) >= FORGET_AFTER && !is(Mutant::WaitsForVanishedCluster) {
+        if is_gone && node.now.since(since) >= FORGET_AFTER && !is(Mutant::WaitsForVanishedCluster) {
             replicas.met = None;
-            self.decide(
+            node.decide(
                 "forgets the cluster that it has met, since no replica belongs to it any more".into(),
             );
         }
     }
 
     /// Returns what a node that does not lead needs of its probes.
-    fn outlook_of_a_follower(&mut self) -> Outlook {
+    fn outlook_of_a_follower(&mut self, node: &mut Parts<'_>, observer: &Observer) -> Outlook {
         let with = |pace, focus| Outlook { obstacles: Vec::new(), pace, focus };
-        if self.uplink().is_some_and(Uplink::is_connected) {
-            let wanted = self.autopilot.discovery.as_ref().map_or(0, |discovery| discovery.voters);
-            let unseen =
-                self.unseen_voters(wanted).filter(|_| !self.autopilot.has_settled).unwrap_or_default();
+        if observer.uplink().is_some_and(Uplink::is_connected) {
+            let wanted = self.discovery.as_ref().map_or(0, |discovery| discovery.voters);
+            let unseen = observer
+                .unseen_voters(node.facts(), wanted)
+                .filter(|_| !self.has_settled)
+                .unwrap_or_default();
             let focus: Vec<Address> = unseen.into_iter().filter_map(|seat| seat.address.clone()).collect();
-            self.transport.learn_addresses(&focus);
+            node.transport.learn_addresses(&focus);
             return with(Pace::Calm, focus);
         }
-        let in_doubt = self.addresses_in_doubt();
-        let Some(replicas) = self.transport.replicas().filter(|_| in_doubt.is_empty()) else {
+        let in_doubt = observer.addresses_in_doubt(node.facts());
+        let Some(replicas) = node.transport.replicas().filter(|_| in_doubt.is_empty()) else {
             return with(Pace::Calm, in_doubt);
         };
         let mut members =
-            replicas.answered().filter(|(_, one)| one.said.cluster().is_some() && one.id != self.own.id);
+            replicas.answered().filter(|(_, one)| one.said.cluster().is_some() && one.id != node.own.id);
         let (member, answer) = members.next().unzip();
         // Mostly it is admitted or served within moments. Dozens of replicas may have started with it.
         let has_just_found =
-            answer.is_some_and(|one| self.now.since(one.since) < replicas.interval() * PATIENCE);
+            answer.is_some_and(|one| node.now.since(one.since) < replicas.interval() * PATIENCE);
         let has_yielded =
-            replicas.yielded_at.is_some_and(|at| self.now.since(at) < replicas.interval() * PATIENCE);
-        let is_outside = !self.is_named() && (replicas.met.is_some() || self.raft.is_bootstrapped());
-        let pace = if self.raft.has_living_leader() || is_outside && has_just_found {
+            replicas.yielded_at.is_some_and(|at| node.now.since(at) < replicas.interval() * PATIENCE);
+        let is_outside = !node.facts().is_named() && (replicas.met.is_some() || node.raft.is_bootstrapped());
+        let pace = if node.raft.has_living_leader() || is_outside && has_just_found {
             Pace::Calm
-        } else if is_outside && (member.is_some() || !self.may_forget_cluster()) || has_yielded {
+        } else if is_outside && (member.is_some() || !self.may_forget_cluster(node.facts(), observer))
+            || has_yielded
+        {
             Pace::Searching
-        } else if self.raft.is_bootstrapped() {
-            let is_linked = |id: &NodeId| *id == self.own.id || self.transport.is_linked(id);
-            if self.raft.configuration().is_majority(0, is_linked) { Pace::Searching } else { Pace::Isolated }
+        } else if node.raft.is_bootstrapped() {
+            let is_linked = |id: &NodeId| *id == node.own.id || node.transport.is_linked(id);
+            if node.raft.configuration().is_majority(0, is_linked) { Pace::Searching } else { Pace::Isolated }
         } else {
             Pace::All
         };
         with(
             pace,
-            member.filter(|_| is_outside && !self.raft.has_living_leader()).into_iter().cloned().collect(),
+            member.filter(|_| is_outside && !node.raft.has_living_leader()).into_iter().cloned().collect(),
         )
     }
 
     /// Notes whether the remaining places are kept for other zones, so that probes can tell waiting replicas.
-    fn check_places(&mut self) {
+    pub(super) fn check_places(&mut self, node: &mut Parts<'_>) {
         let (Some(discovery), Configuration::Seats(_, members)) =
-            (&self.autopilot.discovery, self.raft.configuration())
+            (&self.discovery, node.raft.configuration())
         else {
             return;
         };
-        self.autopilot
-            .introductions
-            .retain(|id, _| members.member(id).is_some() || self.transport.is_linked(id));
-        let zones = self.autopilot.introductions.values().map(|(said, _)| said.zone.as_deref());
+        self.introductions.retain(|id, _| members.member(id).is_some() || node.transport.is_linked(id));
+        let zones = self.introductions.values().map(|(said, _)| said.zone.as_deref());
         let is_full =
             members.learners.len() >= open_places(discovery.voters, zones.chain([discovery.zone.as_deref()]));
-        self.transport.replicas_mut().into_iter().for_each(|replicas| replicas.keeps_places = is_full);
+        node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.keeps_places = is_full);
     }
 
     /// Tells a newly linked member the zone and the uptime of this replica.
-    pub(super) fn introduce_self(&mut self, peer: &NodeId) {
-        if let Some(said) = self.transport.replicas().map(|replicas| replicas.introduction(self.now)) {
-            self.transport.send_service(peer, Service::Introduction(said), &[]);
+    pub(super) fn introduce_self(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
+        if let Some(said) = node.transport.replicas().map(|replicas| replicas.introduction(node.now)) {
+            node.transport.send_service(peer, Service::Introduction(said), &[]);
         }
-        if let Some(name) = self.host_name_of(&self.own.id) {
-            self.transport.send_service(peer, Service::HostName(name), &[]);
+        if let Some(name) = self.host_name_of(node.facts(), &node.own.id) {
+            node.transport.send_service(peer, Service::HostName(name), &[]);
         }
     }
 
     pub(super) fn note_host_name(&mut self, peer: &NodeId, name: String) {
-        let Autopilot { host_names, introductions, .. } = &mut self.autopilot;
+        let Autopilot { host_names, introductions, .. } = self;
         host_names.insert(peer.clone(), name);
         host_names.retain(|id, name| introductions.contains_key(id) && is_zone(name));
     }
 
-    pub(super) fn host_name_of(&self, id: &NodeId) -> Option<String> {
-        match *id == self.own.id {
-            true => self.autopilot.discovery.as_ref()?.host_name.clone(),
-            false => self.autopilot.host_names.get(id).cloned(),
+    pub(super) fn host_name_of(&self, node: Facts<'_>, id: &NodeId) -> Option<String> {
+        match *id == node.own.id {
+            true => self.discovery.as_ref()?.host_name.clone(),
+            false => self.host_names.get(id).cloned(),
         }
     }
 
-    pub(super) fn note_introduction(&mut self, peer: &NodeId, said: Introduction) {
-        if self.autopilot.discovery.is_some() {
+    pub(super) fn note_introduction(&mut self, node: &mut Parts<'_>, peer: &NodeId, said: Introduction) {
+        if self.discovery.is_some() {
             let said = Introduction { zone: profile(&said, Duration::ZERO).zone, ..said };
-            self.autopilot.introductions.insert(peer.clone(), (said, self.now));
+            self.introductions.insert(peer.clone(), (said, node.now));
         }
     }
 
     /// Returns what this node knows about a member: from its link, or else from a probe.
-    fn profile_of(&self, id: &NodeId) -> Option<Profile> {
-        let replicas = self.transport.replicas()?;
-        if *id == self.own.id {
-            return Some(profile(&replicas.introduction(self.now), Duration::ZERO));
+    fn profile_of(&self, node: Facts<'_>, id: &NodeId) -> Option<Profile> {
+        let replicas = node.transport.replicas()?;
+        if *id == node.own.id {
+            return Some(profile(&replicas.introduction(node.now), Duration::ZERO));
         }
-        let told = self.autopilot.introductions.get(id).map(|(said, at)| (said, *at));
+        let told = self.introductions.get(id).map(|(said, at)| (said, *at));
         let probed = || {
             let (_, replica) =
                 replicas.answered().find(|(_, one)| one.id == *id && one.introduction.zone.is_some())?;
             Some((&replica.introduction, replica.probed_at))
         };
-        told.or_else(probed).map(|(said, at)| profile(said, self.now.since(at)))
+        told.or_else(probed).map(|(said, at)| profile(said, node.now.since(at)))
     }
 
-    pub(super) fn zone_of(&self, id: &NodeId) -> Option<String> {
-        self.profile_of(id)?.zone
+    pub(super) fn zone_of(&self, node: Facts<'_>, id: &NodeId) -> Option<String> {
+        self.profile_of(node, id)?.zone
     }
 
-    fn check_settled(&mut self) {
-        if let Some(discovery) = self.autopilot.discovery.as_ref().filter(|_| !self.autopilot.has_settled) {
-            self.autopilot.has_settled =
-                self.unseen_voters(discovery.voters).is_some_and(|unseen| unseen.is_empty());
+    fn check_settled(&mut self, node: &mut Parts<'_>, observer: &Observer) {
+        if let Some(discovery) = self.discovery.as_ref().filter(|_| !self.has_settled) {
+            self.has_settled = observer
+                .unseen_voters(node.facts(), discovery.voters)
+                .is_some_and(|unseen| unseen.is_empty());
         }
-        let (Some(discovery), Some(members)) = (&self.autopilot.discovery, self.state.kv.members()) else {
+        let (Some(discovery), Some(members)) = (&self.discovery, node.state.kv.members()) else {
             return;
         };
-        if self.autopilot.has_settled || !self.seat.admitted {
+        if self.has_settled || !node.seat.admitted {
             return;
         }
         let is_linked =
-            |seat: &Seat| seat.bound.is_some() && self.raft.linked_incarnation(&seat.id) == seat.bound;
+            |seat: &Seat| seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound;
         let is_latest =
-            !members.is_joint() && self.raft.configuration().entry().index <= self.state.kv.applied();
-        self.autopilot.has_settled = members.seat(&self.own.id).is_some()
+            !members.is_joint() && node.raft.configuration().entry().index <= node.state.kv.applied();
+        self.has_settled = members.seat(&node.own.id).is_some()
             || is_latest && members.seats.len() >= discovery.voters && members.seats.iter().all(is_linked)
             || is(Mutant::ReadyBeforeRepair);
-    }
-
-    pub(super) fn decide(&mut self, what: String) {
-        if self.autopilot.decisions.len() == DECISIONS {
-            self.autopilot.decisions.pop_front();
-        }
-        self.autopilot.decisions.push_back(what.clone());
-        self.effects.push_back(Effect::Event(Event::Decision { what }));
     }
 }

@@ -1,6 +1,7 @@
 //! Passes what the transport delivers on to the parts of the engine: links that come and go, and messages.
 
 use super::Engine;
+use super::parts::parts;
 use crate::io::{Effect, Event};
 use crate::raft::Received;
 use crate::requests::Route;
@@ -33,8 +34,8 @@ impl Engine {
                     &mut self.transport,
                 );
                 self.state.clock.note_link();
-                self.introduce_self(&peer);
-                self.tell_handover(&peer);
+                self.autopilot.introduce_self(parts!(self), &peer);
+                self.autopilot.tell_handover(parts!(self), &peer);
             }
             Delivery::UpDamaged(peer) => {
                 self.check_bootstrap();
@@ -50,7 +51,7 @@ impl Engine {
                 self.admin.link_down(&peer);
                 self.autopilot.departures.remove(&peer);
                 self.disk.times.link_down(&peer);
-                if self.uplink().is_none()
+                if self.observer.uplink().is_none()
                     && matches!(self.requests.route(), Some(Route::There(leader, _)) if *leader == peer)
                 {
                     // The leader may or may not have received what was sent over this link, even if the

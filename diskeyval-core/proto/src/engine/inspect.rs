@@ -84,7 +84,7 @@ impl Engine {
 
     /// Returns the last applied entry and the hash of the state, if this node serves as an observer.
     pub fn served_copy(&self) -> Option<(crate::Index, u128)> {
-        self.uplink().map(|_| (self.state.kv.applied(), self.state.kv.hash()))
+        self.observer.uplink().map(|_| (self.state.kv.applied(), self.state.kv.hash()))
     }
 
     /// Returns the records that the last turn has written, and the number of the last one. The numbers

@@ -12,11 +12,13 @@ use super::clients::Clients;
 use super::damaged::{NextIncarnation, take_reset_permission};
 use super::opening::{Disk, Opener, origin};
 use super::own::{EngineSettings, Own, OwnSeat};
+use super::parts::parts;
 use super::recovery::{Recovery, check_healthy, nothing, restored, whole_state, why_nothing};
 use super::reported::Reported;
 use super::state::State;
 use crate::bootstrap::{Bootstrap, BootstrapStatus};
-use crate::io::{Answer, DiskDone, DiskError, Effect, Event, Request};
+use crate::fleet::ranking::Departure;
+use crate::io::{Answer, DiskDone, DiskError, Effect, Event, Input, Request};
 use crate::kv::{Backup, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
 use crate::prng::{Prng, Seed};
@@ -83,7 +85,8 @@ impl Engine {
             requests: PendingRequests::new(settings),
             bootstrap: Bootstrap::new(settings.founding_grace),
             autopilot: Autopilot::new(settings),
-            observer: None,
+            observer: Default::default(),
+            decisions: VecDeque::new(),
             feeds: Default::default(),
             snapshots: Snapshots::new(settings),
             admin: AdminRequests::default(),
@@ -202,6 +205,32 @@ impl Engine {
         self.effects.extend(ops.into_iter().map(|(op, what)| Effect::Disk { op, what }));
     }
 
+    /// Stops the node. It hands its role over first if it leaves, or uses discovery.
+    pub(super) fn end(&mut self, asker: Asker, departure: Departure) {
+        let takes_part = matches!(self.phase, Phase::Running) && self.disk.opening.is_none();
+        if !self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure, takes_part) {
+            self.stop(asker);
+        }
+    }
+
+    /// Runs the checks of the autopilot. Heartbeats, probes and the election timer cause enough turns for them.
+    #[inline(never)]
+    pub(super) fn check_autopilot(&mut self) {
+        self.autopilot
+            .continue_handover(parts!(self), &self.observer)
+            .into_iter()
+            .for_each(|asker| self.stop(asker));
+        if matches!(self.phase, Phase::Running) {
+            let may_observe = self.autopilot.handover.is_none() && !self.recovery.is_under_way();
+            let node = parts!(self);
+            self.autopilot.check_founding(node, &self.observer);
+            self.autopilot.check_places(node);
+            self.observer.check_observing(node, may_observe);
+            self.autopilot.steer(node, &self.observer);
+        }
+        self.autopilot.schedule_check(self.now + self.settings.heartbeat / 2);
+    }
+
     /// Stops the node: a running one first ends the leases of the program, and transfers leadership. Both take an election
     /// timeout at most.
     pub(super) fn stop(&mut self, asker: Asker) {
@@ -210,7 +239,7 @@ impl Engine {
             Phase::Stopping { tickets, .. } => return tickets.push(asker),
             Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
                 self.recovery.close(Error::Unknown(Doubt::Stopped), &mut self.requests);
-                self.end_feed(&CloseReason::Stopping);
+                self.observer.end_feed(parts!(self), &CloseReason::Stopping);
                 self.transport.stop();
                 self.phase = Phase::Stopped;
                 return self.requests.answer(asker, Answer::Stopped);
@@ -262,7 +291,7 @@ impl Engine {
     /// Ends all requests, except for those to stop.
     fn close_requests(&mut self, refusal: &Refusal, fault: Option<&Fault>) {
         self.requests.close(fault);
-        self.end_feed(&CloseReason::Stopping);
+        self.observer.end_feed(parts!(self), &CloseReason::Stopping);
         self.state.close_watches(refusal, &mut self.requests);
         self.snapshots.close(refusal, &mut self.requests);
         self.admin.close(refusal, &mut self.requests);
@@ -274,7 +303,7 @@ impl Engine {
     fn answer_stops(&mut self) -> bool {
         let tickets = match &mut self.phase {
             Phase::Stopping { tickets, .. } => core::mem::take(tickets),
-            _ if self.autopilot.handover.is_some() => self.take_handover_tickets(),
+            _ if self.autopilot.handover.is_some() => self.autopilot.take_handover_tickets(),
             _ => return false,
         };
         for ticket in tickets {
@@ -308,7 +337,7 @@ impl Engine {
             // A later entry may add the node again. If none does, the other members will report the
             // removal.
             self.seat.admitted = false;
-            if members.member(&self.own.id).is_none() && self.uplink().is_none() {
+            if members.member(&self.own.id).is_none() && self.observer.uplink().is_none() {
                 self.requests.session_ended();
             }
         }
@@ -316,7 +345,7 @@ impl Engine {
             if self.seat.admit(self.state.kv.applied()) {
                 self.effects.push_back(Effect::Event(Event::Admitted));
             }
-            if self.uplink().is_none() {
+            if self.observer.uplink().is_none() {
                 self.requests.want_session();
             }
         }
@@ -334,6 +363,18 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    /// Passes an input to the observer, and installs the snapshots that it completes.
+    #[cold]
+    pub(super) fn pass_to_observer(&mut self, input: Input) {
+        let Some(conn) = self.observer.take_input(parts!(self), input) else { return };
+        while let Some(snapshot) = self.observer.receive(parts!(self), conn) {
+            self.transport.set_cluster(snapshot.genesis.cluster);
+            if self.snapshots.install_fed(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
+                self.state_replaced();
+            }
+        }
     }
 
     /// Installs a snapshot that this node has made itself, once it is durable.
@@ -377,7 +418,7 @@ impl Engine {
     pub(super) fn state_replaced(&mut self) {
         self.note_cluster();
         self.state.clock.follow(&self.raft, &self.state.kv);
-        if self.uplink().is_none() && !is(Mutant::AbsorbedWritesForgotten) {
+        if self.observer.uplink().is_none() && !is(Mutant::AbsorbedWritesForgotten) {
             let own =
                 Owner { node: self.own.id.clone(), incarnation: self.own.incarnation, boot: self.own.boot };
             self.requests.absorbed(&self.state.kv, &own);
@@ -426,10 +467,10 @@ impl Engine {
             return self.restart_with(Opening::reset);
         }
         let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
-        self.decide(
+        parts!(self).decide(
             "sets its data aside, since its cluster is gone and the name leads to a recovered one".into(),
         );
-        self.leave_observed_cluster();
+        self.observer.leave_observed_cluster(parts!(self));
         self.snapshots.close(&Refusal::NoQuorum { why: "the cluster is gone".into() }, &mut self.requests);
         let prng = self.transport.fork_prng();
         self.restart(Box::new(NextIncarnation { settings, prng }), Opening::reset);
@@ -444,7 +485,7 @@ impl Engine {
         while let Some((asker, answer)) = self.requests.next_answer() {
             self.pass_on(asker, answer);
         }
-        self.end_feed(&CloseReason::Starting);
+        self.observer.end_feed(parts!(self), &CloseReason::Starting);
         let counted = self.requests.metrics;
         self.requests = PendingRequests::new(&next_incarnation.settings);
         self.requests.metrics = counted;
@@ -504,7 +545,7 @@ impl Engine {
             let recoverer = Recoverer::numbered_from(self.disk.next_op, &mut next_incarnation.prng);
             self.recovery.salvaging = Some(Box::new(recoverer));
             self.recovery.begin(ticket, deadline, None);
-            self.abandon_feed();
+            self.observer.abandon_feed(parts!(self));
             return self.transport.close_all(&CloseReason::Starting);
         }
         let whole = check_healthy(self).and_then(|()| whole_state(&self.own, &self.raft, &self.state.kv));
@@ -512,7 +553,7 @@ impl Engine {
             Ok(whole) => whole,
             Err(refusal) => return self.requests.refuse(ticket, &Request::Recover, refusal),
         };
-        self.abandon_feed();
+        self.observer.abandon_feed(parts!(self));
         self.transport.close_all(&CloseReason::Starting);
         self.deliver_all();
         // These requests were for the former cluster.
@@ -535,7 +576,7 @@ impl Engine {
         };
         match restored {
             Ok((snapshot, report)) => {
-                self.abandon_feed();
+                self.observer.abandon_feed(parts!(self));
                 self.recovery.begin(ticket, deadline, Some(report));
                 self.install(snapshot);
             }

@@ -9,6 +9,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::Engine;
+use super::parts::parts;
 use super::quota::OverQuota;
 use crate::io::{Effect, Event};
 use crate::mutants::{Mutant, is, is_armed, mutate};
@@ -109,7 +110,7 @@ impl Engine {
             | Service::OutOfMemory { .. }
             | Service::ReadAt { .. }
             | Service::ReadRefused { .. }
-                if self.uplink().is_some()
+                if self.observer.uplink().is_some()
                     || !matches!(self.requests.route(), Some(Route::There(leader, _)) if leader == from) => {}
             Service::Refused { seq: 0, why, .. } => self.requests.session_rejected(why),
             Service::Refused { seq, attempt, why: WriteRejection::LogFull } => {
@@ -144,10 +145,10 @@ impl Engine {
                     self.transport.add_reported_members(known);
                 }
             }
-            Service::Ending { leaves } => self.peer_is_ending(from, leaves),
-            Service::Introduction(said) => self.note_introduction(from, said),
-            Service::HostName(name) => self.note_host_name(from, name),
-            Service::NoSuccessor => self.no_successor(from),
+            Service::Ending { leaves } => self.autopilot.peer_is_ending(parts!(self), from, leaves),
+            Service::Introduction(said) => self.autopilot.note_introduction(parts!(self), from, said),
+            Service::HostName(name) => self.autopilot.note_host_name(from, name),
+            Service::NoSuccessor => self.autopilot.no_successor(parts!(self), from),
             Service::Program { version, uses_lease_reads } => {
                 self.peer_facts.note_version(from, version);
                 self.raft.note_lease_reads(from, uses_lease_reads);
@@ -264,9 +265,9 @@ impl Engine {
 
     /// Sends the pending requests to the leader, or appends them to the log if this node leads.
     pub(super) fn send_requests(&mut self) {
-        if self.observer.is_some() {
-            self.follow_member();
-            if self.uplink().is_some() {
+        if self.observer.is_active() {
+            self.observer.follow_member(parts!(self));
+            if self.observer.uplink().is_some() {
                 return;
             }
         }

@@ -200,7 +200,7 @@ pub(super) fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
         None if engine.snapshots.is_installing() => {
             nothing("a state that a leader has sent is not kept yet; try again")
         }
-        None => match engine.uplink().and_then(Uplink::node) {
+        None => match engine.observer.uplink().and_then(Uplink::node) {
             Some(member) => {
                 nothing(&alloc::format!("{member} serves this replica, so it has just had a leader"))
             }

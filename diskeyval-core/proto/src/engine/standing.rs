@@ -70,7 +70,7 @@ pub(super) fn status(engine: &Engine) -> Status {
             .or_else(|| slow.trouble()),
         certificates: None,
         redis_certificates: alloc::vec::Vec::new(),
-        discovery: engine.discovery_status(),
+        discovery: engine.autopilot.discovery_status(engine.facts(), &engine.decisions),
         latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
         history_after: engine.state.watches.history.complete_after(),
         callers: engine.clients.callers(),
@@ -84,7 +84,7 @@ fn as_observed(
     mut members: Vec<MemberStatus>,
     member: Option<&NodeId>,
 ) -> Vec<MemberStatus> {
-    let reported = engine.status_of_member().map(|status| status.members).unwrap_or_default();
+    let reported = engine.observer.status_of_member().map(|status| status.members).unwrap_or_default();
     members.retain(|one| one.part != Part::Stranger || one.node_id == engine.own.id);
     for one in members.iter_mut().filter(|one| one.node_id != engine.own.id) {
         (one.linked, one.trouble) = (member == Some(&one.node_id), None);
@@ -140,8 +140,8 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         version: Some(env!("CARGO_PKG_VERSION").into()),
         lag: lag(&engine.own.id, own_part),
         snapshot_bytes: engine.snapshots.received_bytes(),
-        zone: engine.zone_of(&engine.own.id),
-        host_name: engine.host_name_of(&engine.own.id),
+        zone: engine.autopilot.zone_of(engine.facts(), &engine.own.id),
+        host_name: engine.autopilot.host_name_of(engine.facts(), &engine.own.id),
     };
     let peers = engine.transport.peers().map(|peer| {
         let progress = engine.raft.progress(peer.id);
@@ -173,13 +173,13 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
             version: engine.peer_facts.version_of(peer.id, &engine.transport),
             lag: lag(peer.id, part(configuration, peer.id)),
             snapshot_bytes: engine.snapshots.bytes_sent_to(peer.id),
-            zone: engine.zone_of(peer.id),
-            host_name: engine.host_name_of(peer.id),
+            zone: engine.autopilot.zone_of(engine.facts(), peer.id),
+            host_name: engine.autopilot.host_name_of(engine.facts(), peer.id),
         }
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();
     members.sort_by(|left, right| left.node_id.cmp(&right.node_id));
-    match engine.uplink().filter(|_| !engine.is_named()) {
+    match engine.observer.uplink().filter(|_| !engine.facts().is_named()) {
         Some(uplink) => as_observed(engine, members, uplink.node()),
         None => members,
     }
@@ -194,7 +194,7 @@ pub(super) fn standing(engine: &Engine) -> Standing {
         Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
     }
-    if let Some(standing) = engine.standing_outside() {
+    if let Some(standing) = engine.autopilot.standing_outside(engine.facts(), &engine.observer) {
         return standing;
     }
     if engine.seat.removed_by.is_some() && !engine.is_member() {
@@ -249,11 +249,15 @@ pub(super) fn refusal(engine: &Engine) -> Refusal {
         Standing::Opening if engine.disk.lacks_room() => Refusal::NotAdmitted { why: NO_ROOM.into() },
         Standing::Opening => Refusal::NotAdmitted { why: "it still reads what it has kept".into() },
         Standing::Founding(why) => Refusal::NoQuorum { why },
-        Standing::Waiting(why) if engine.uplink().is_some() && engine.serves_its_state() => {
+        Standing::Waiting(why) if engine.observer.uplink().is_some() && engine.serves_its_state() => {
             Refusal::NoQuorum { why }
         }
         Standing::Observer => Refusal::NoQuorum {
-            why: engine.disk_obstacle().or(engine.uplink().map(Uplink::obstacles)).unwrap_or_default(),
+            why: engine
+                .observer
+                .disk_obstacle(engine.facts())
+                .or(engine.observer.uplink().map(Uplink::obstacles))
+                .unwrap_or_default(),
         },
         Standing::Waiting(why) | Standing::Removed(why) => Refusal::NotAdmitted { why },
         Standing::Damaged(_)

@@ -5,9 +5,9 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
+use crate::fleet::replicas::Probe;
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::frame::{FrameDecoder, TooLarge};
-use crate::transport::replicas::Probe;
 use crate::transport::wire::{Frame, Hello};
 use crate::types::{
     Address, CloseReason, ClusterId, DialId, Incarnation, Index, Instant, NodeId, StorageKind,

@@ -7,8 +7,10 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::link::{Link, Phase};
-use super::replicas::{Introduction, Pace, Probe, ProbeDetails, Replica, ReplicaState, Replicas, order};
 use super::{Dial, MIN_BACK_OFF, Transport, wire};
+use crate::fleet::replicas::{
+    Introduction, Pace, Probe, ProbeDetails, Replica, ReplicaState, Replicas, order,
+};
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};

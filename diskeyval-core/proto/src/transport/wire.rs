@@ -10,10 +10,10 @@ use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
 use crate::bounded::bounded;
+use crate::fleet::replicas::{Introduction, Probe, ProbeDetails};
 use crate::raft::{Directive, Outgoing, Pledge, Received, ReconfigureError, SnapshotChunk, TransferError};
 use crate::transport::client_wire::ClientMessage;
 use crate::transport::frame;
-use crate::transport::replicas::{Introduction, Probe, ProbeDetails};
 use crate::types::entry::{read_batch, write_batch, write_head};
 use crate::types::{
     Address, ClusterId, EntryId, Incarnation, Index, MAX_KNOWN, Member, MemberChange, NodeId, StorageKind,

@@ -5,13 +5,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::engine::Engine;
-use crate::engine::handover::Handover;
-use crate::founding::mismatch;
+use super::Autopilot;
+use super::ending::Handover;
+use crate::engine::parts::{Facts, Parts};
+use crate::fleet::founding::mismatch;
+use crate::fleet::ranking::{Choice, Departure, Health, Newcomer, Observed, Profile, Roles};
+use crate::fleet::replicas::{Pace, Replica, Replicas};
 use crate::mutants::{Mutant, is};
 use crate::raft::Requester;
-use crate::roles::{Choice, Departure, Health, Newcomer, Observed, Profile, Roles};
-use crate::transport::{Pace, Replica, Replicas};
 use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, Term};
 
 /// No request of the program has this number, so nobody gets the result of a change that the leader has chosen.
@@ -56,31 +57,31 @@ pub(super) struct Outlook {
     pub(super) focus: Vec<Address>,
 }
 
-impl Engine {
+impl Autopilot {
     /// Begins the next membership change. Returns `None` while a change is in progress.
-    pub(super) fn manage_members(&mut self) -> Option<Outlook> {
-        let members = self.raft.members_to_change()?.clone();
+    pub(super) fn manage_members(&mut self, node: &mut Parts<'_>) -> Option<Outlook> {
+        let members = node.raft.members_to_change()?.clone();
         for seat in members.members() {
-            if let Some(address) = self.transport.probed_address(&seat.id) {
-                self.raft.note_probed_address(&seat.id, address);
+            if let Some(address) = node.transport.probed_address(&seat.id) {
+                node.raft.note_probed_address(&seat.id, address);
             }
         }
-        self.note_signs(&members);
-        let roles = self.roles(&members);
+        self.note_signs(node, &members);
+        let roles = self.roles(node.facts(), &members);
         if let Some(Choice { change, demoted, decision }) = roles.next_change() {
-            let give_up_at = self.now + self.settings.election_timeout;
-            if self.raft.change_members(OWN_CHANGE, change, give_up_at).is_ok() {
-                self.raft.keep_as_learners(demoted);
-                self.decide(decision);
+            let give_up_at = node.now + node.settings.election_timeout;
+            if node.raft.change_members(OWN_CHANGE, change, give_up_at).is_ok() {
+                node.raft.keep_as_learners(demoted);
+                node.decide(decision);
             }
             return None;
         }
         if roles.without_successor().next().is_none() {
-            self.autopilot.observations.lacks_successor_since = None;
-        } else if !self.may_find_successor(&members) {
-            roles.without_successor().for_each(|id| self.release(id));
+            self.observations.lacks_successor_since = None;
+        } else if !self.may_find_successor(node, &members) {
+            roles.without_successor().for_each(|id| self.release(node, id));
         }
-        let is_found = |seat: &Seat| seat.id == self.own.id || self.transport.is_located(&seat.id);
+        let is_found = |seat: &Seat| seat.id == node.own.id || node.transport.is_located(&seat.id);
         Some(Outlook {
             obstacles: roles.obstacles(),
             pace: if roles.has_room() || !members.members().all(is_found) {
@@ -92,48 +93,48 @@ impl Engine {
         })
     }
 
-    fn roles(&self, members: &Membership) -> Roles {
-        let discovery = self.autopilot.discovery.as_ref();
+    fn roles(&self, node: Facts<'_>, members: &Membership) -> Roles {
+        let discovery = self.discovery.as_ref();
         let replace_after = discovery.map_or(Duration::MAX, |discovery| discovery.replace_after);
         Roles {
             voters: discovery.map_or(0, |discovery| discovery.voters),
-            members: members.members().map(|seat| self.observe(members, seat, replace_after)).collect(),
-            newcomers: self.newcomers(members),
+            members: members.members().map(|seat| self.observe(node, members, seat, replace_after)).collect(),
+            newcomers: self.newcomers(node, members),
             promotes: discovery.is_some(),
             proven_after: replace_after,
-            is_newly_led: self.now.since(self.autopilot.observations.began) < self.settings.election_timeout,
-            is_calm: self.now.since(self.autopilot.observations.calm.1) >= replace_after,
+            is_newly_led: node.now.since(self.observations.began) < node.settings.election_timeout,
+            is_calm: node.now.since(self.observations.calm.1) >= replace_after,
         }
     }
 
     /// Returns `true` until each listed address that is no member's has had its next probe. A new leader may have missed a replica
     /// that has been waiting for room.
-    fn may_find_successor(&mut self, members: &Membership) -> bool {
-        let since = *self.autopilot.observations.lacks_successor_since.get_or_insert(self.now);
+    fn may_find_successor(&mut self, node: &mut Parts<'_>, members: &Membership) -> bool {
+        let since = *self.observations.lacks_successor_since.get_or_insert(node.now);
         let is_unknown =
             |address: &Address| members.members().all(|seat| seat.address.as_ref() != Some(address));
-        self.transport.replicas().is_some_and(|replicas| {
-            self.now.since(since) < replicas.interval() + self.settings.election_timeout
-                && replicas.without_fresh_answer(self.now).any(is_unknown)
+        node.transport.replicas().is_some_and(|replicas| {
+            node.now.since(since) < replicas.interval() + node.settings.election_timeout
+                && replicas.without_fresh_answer(node.now).any(is_unknown)
                 && !is(Mutant::ReleasesBeforeProbes)
         })
     }
 
-    fn note_signs(&mut self, members: &Membership) {
-        let (seen, now) = (&mut self.autopilot.observations, self.now);
-        if seen.term != self.raft.term() {
-            *seen = Observations { term: self.raft.term(), began: now, ..Observations::default() };
+    fn note_signs(&mut self, node: &mut Parts<'_>, members: &Membership) {
+        let (seen, now) = (&mut self.observations, node.now);
+        if seen.term != node.raft.term() {
+            *seen = Observations { term: node.raft.term(), began: now, ..Observations::default() };
         }
-        let entry = self.raft.configuration().entry();
+        let entry = node.raft.configuration().entry();
         if seen.calm.0 != entry {
             seen.calm = (entry, now);
         }
         seen.members.retain(|id, _| members.member(id).is_some());
-        let last = self.raft.log().last().index;
+        let last = node.raft.log().last().index;
         for seat in members.members() {
-            let progress = self.raft.progress(&seat.id);
+            let progress = node.raft.progress(&seat.id);
             // A leader whose disk stores nothing steps down by itself.
-            let (contact, stored) = match seat.id == self.own.id {
+            let (contact, stored) = match seat.id == node.own.id {
                 true => (Some(now), (last, None)),
                 false => {
                     progress.map_or_else(Default::default, |it| (it.last_contact, (it.matched, it.received)))
@@ -142,90 +143,91 @@ impl Engine {
             let new = Signs { heard_at: now, ready_at: None, worked_at: now, stored };
             let signs = seen.members.entry(seat.id.clone()).or_insert(new);
             signs.heard_at = contact.map_or(signs.heard_at, |contact| contact.max(signs.heard_at));
-            if self.raft.is_ready_to_vote(seat) {
+            if node.raft.is_ready_to_vote(seat) {
                 signs.ready_at = Some(signs.heard_at);
             }
             let has_moved = core::mem::replace(&mut signs.stored, stored) != stored || stored.0 >= last;
             // The time of an absence is not the fault of a disk. A member that cannot store the term sends only pings.
-            let is_away = seat.id != self.own.id && !self.transport.is_linked(&seat.id);
-            let has_room = || !self.raft.is_disk_full(&seat.id) || is(Mutant::FullVoterStays);
+            let is_away = seat.id != node.own.id && !node.transport.is_linked(&seat.id);
+            let has_room = || !node.raft.is_disk_full(&seat.id) || is(Mutant::FullVoterStays);
             if is_away || has_room() && (has_moved || is(Mutant::HungVoterStays)) {
                 signs.worked_at = now;
             }
         }
     }
 
-    fn observe(&self, members: &Membership, seat: &Seat, replace_after: Duration) -> Observed {
+    fn observe(
+        &self,
+        node: Facts<'_>,
+        members: &Membership,
+        seat: &Seat,
+        replace_after: Duration,
+    ) -> Observed {
         let (id, is_voter) = (seat.id.clone(), members.seat(&seat.id).is_some());
-        let signs = self.autopilot.observations.members.get(&id);
+        let signs = self.observations.members.get(&id);
         let (silence, idleness) = signs.map_or_else(Default::default, |signs| {
-            (self.now.since(signs.heard_at), self.now.since(signs.worked_at))
+            (node.now.since(signs.heard_at), node.now.since(signs.worked_at))
         });
-        let is_barred = !is_voter && (self.is_duplicate(&id) || self.raft.is_disk_full(&id));
+        let is_barred = !is_voter && (self.is_duplicate(node, &id) || node.raft.is_disk_full(&id));
         let health = if silence >= replace_after {
             Health::Silent
         } else if idleness >= replace_after {
             Health::Unfit
-        } else if is_barred || silence >= self.settings.election_timeout * NEAR {
+        } else if is_barred || silence >= node.settings.election_timeout * NEAR {
             Health::Away
-        } else if silence < self.settings.election_timeout && self.raft.is_ready_to_vote(seat) {
+        } else if silence < node.settings.election_timeout && node.raft.is_ready_to_vote(seat) {
             Health::Ready
         } else if signs
             .and_then(|signs| signs.ready_at)
-            .is_some_and(|at| self.now.since(at) < self.settings.election_timeout)
+            .is_some_and(|at| node.now.since(at) < node.settings.election_timeout)
         {
             Health::Lagging
         } else {
             Health::Near
         };
-        let is_leader = id == self.own.id;
+        let is_leader = id == node.own.id;
         let (ending, priority) = match is_leader {
-            true => (
-                self.autopilot.handover.as_ref().and_then(Handover::announced),
-                self.transport.own_priority(),
-            ),
-            false => {
-                (self.autopilot.departures.get(&id).copied(), self.transport.priority_of(&id).unwrap_or(0))
-            }
+            true => (self.handover.as_ref().and_then(Handover::announced), node.transport.own_priority()),
+            false => (self.departures.get(&id).copied(), node.transport.priority_of(&id).unwrap_or(0)),
         };
         let keeps_vote = ending.is_some_and(|(departure, since)| {
             is_voter
                 && departure == Departure::End
-                && self.now.since(since) < STOP_TOGETHER
+                && node.now.since(since) < STOP_TOGETHER
                 && !is(Mutant::PassesVotesAtOnce)
         });
         let is_found = |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
         let is_absent = seat.bound.is_none()
-            && self.raft.linked_incarnation(&id).is_none()
-            && !self.transport.replicas().is_some_and(is_found);
+            && node.raft.linked_incarnation(&id).is_none()
+            && !node.transport.replicas().is_some_and(is_found);
         // A replica of an earlier release has run since before the rollout of this one.
-        let profile = self.profile_of(&id).unwrap_or(Profile { zone: None, uptime: replace_after });
+        let profile = self.profile_of(node, &id).unwrap_or(Profile { zone: None, uptime: replace_after });
         let departure = ending.map(|(departure, _)| departure);
         Observed { id, is_voter, is_leader, health, departure, keeps_vote, is_absent, priority, profile }
     }
 
-    fn is_duplicate(&self, id: &NodeId) -> bool {
-        self.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some())
+    fn is_duplicate(&self, node: Facts<'_>, id: &NodeId) -> bool {
+        node.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some())
             && !is(Mutant::PromotesCopy)
     }
 
     /// Returns the replicas that this node's own probes have found, and that it could admit.
-    fn newcomers(&self, members: &Membership) -> Vec<Newcomer> {
-        let Some(replicas) = self.transport.replicas() else { return Vec::new() };
-        if !self.transport.is_own_cluster_meant() && !is(Mutant::UnlistedLeaderAdmits) {
+    fn newcomers(&self, node: Facts<'_>, members: &Membership) -> Vec<Newcomer> {
+        let Some(replicas) = node.transport.replicas() else { return Vec::new() };
+        if !node.transport.is_own_cluster_meant() && !is(Mutant::UnlistedLeaderAdmits) {
             return Vec::new();
         }
-        let own = self.transport.own_probe();
+        let own = node.transport.own_probe();
         let fit = replicas.answered().filter(|(address, replica)| {
             members.member(&replica.id).is_none()
                 && (mismatch(address, replica, &own).is_none() || is(Mutant::AdmitsOtherCluster))
-                && !self.is_duplicate(&replica.id)
+                && !self.is_duplicate(node, &replica.id)
         });
         let newcomer = |(address, replica): (&Address, &Replica)| Newcomer {
             id: replica.id.clone(),
             address: address.clone(),
-            profile: super::profile(&replica.introduction, self.now.since(replica.probed_at)),
-            is_fresh: replicas.is_fresh(replica, self.now),
+            profile: super::profile(&replica.introduction, node.now.since(replica.probed_at)),
+            is_fresh: replicas.is_fresh(replica, node.now),
         };
         fit.map(newcomer).collect()
     }

@@ -1,32 +1,40 @@
 //! What keeps a replica from founding, joining or mending a cluster, in words for people.
 
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::engine::Engine;
-use crate::founding::{duplicate, mismatch};
+use super::Autopilot;
+use crate::engine::observer::Observer;
+use crate::engine::parts::{Facts, Parts};
+use crate::fleet::founding::{duplicate, mismatch};
+use crate::fleet::replicas::{Replicas, Target};
 use crate::io::{Effect, Event};
-use crate::transport::{Replicas, Target};
 use crate::types::{Address, DiscoveryStatus, Standing};
 
-impl Engine {
-    pub(super) fn report_obstacles(&mut self, mut obstacles: Vec<String>) {
-        let Some(replicas) = self.transport.replicas() else { return };
-        match self.standing_outside() {
-            Some(Standing::Founding(why) | Standing::Waiting(why)) if !self.raft.is_bootstrapped() => {
+impl Autopilot {
+    pub(super) fn report_obstacles(
+        &mut self,
+        node: &mut Parts<'_>,
+        observer: &Observer,
+        mut obstacles: Vec<String>,
+    ) {
+        let Some(replicas) = node.transport.replicas() else { return };
+        match self.standing_outside(node.facts(), observer) {
+            Some(Standing::Founding(why) | Standing::Waiting(why)) if !node.raft.is_bootstrapped() => {
                 obstacles.push(why)
             }
-            _ => obstacles.extend(self.obstacles_of_a_member(replicas)),
+            _ => obstacles.extend(self.obstacles_of_a_member(node.facts(), replicas)),
         }
-        for why in obstacles.iter().filter(|why| !self.autopilot.obstacles.contains(why)) {
-            self.effects.push_back(Effect::Event(Event::Obstacle { why: why.clone() }));
+        for why in obstacles.iter().filter(|why| !self.obstacles.contains(why)) {
+            node.effects.push_back(Effect::Event(Event::Obstacle { why: why.clone() }));
         }
-        self.autopilot.obstacles = obstacles;
+        self.obstacles = obstacles;
     }
 
-    fn obstacles_of_a_member(&self, replicas: &Replicas) -> Vec<String> {
-        let own = self.transport.own_probe();
+    fn obstacles_of_a_member(&self, node: Facts<'_>, replicas: &Replicas) -> Vec<String> {
+        let own = node.transport.own_probe();
         let mut obstacles: Vec<String> = replicas.trouble.iter().cloned().collect();
         for (address, replica) in replicas.answered() {
             obstacles.extend(mismatch(address, replica, &own));
@@ -37,50 +45,58 @@ impl Engine {
     }
 
     /// Returns the standing of a node with discovery that is no member.
-    pub(in crate::engine) fn standing_outside(&self) -> Option<Standing> {
-        let replicas = self.transport.replicas()?;
-        if self.is_member() {
+    pub(in crate::engine) fn standing_outside(
+        &self,
+        node: Facts<'_>,
+        observer: &Observer,
+    ) -> Option<Standing> {
+        let replicas = node.transport.replicas()?;
+        if node.is_member() {
             return None;
         }
-        if self.uplink().is_some() {
-            return Some(self.observer_trouble().map_or(Standing::Observer, Standing::Waiting));
+        if observer.uplink().is_some() {
+            return Some(observer.trouble(node).map_or(Standing::Observer, Standing::Waiting));
         }
-        let own = self.transport.own_probe();
-        let why = if let Some((one, other)) = replicas.duplicate_of(&self.own.id) {
-            duplicate(&self.own.id, one, other)
-        } else if self.raft.leader().is_some() && self.seat.removed_by.is_none() {
+        let own = node.transport.own_probe();
+        let why = if let Some((one, other)) = replicas.duplicate_of(&node.own.id) {
+            duplicate(&node.own.id, one, other)
+        } else if node.raft.leader().is_some() && node.seat.removed_by.is_none() {
             "the leader admits this node once it has caught up".into()
-        } else if replicas.met.is_some() || self.raft.is_bootstrapped() {
+        } else if replicas.met.is_some() || node.raft.is_bootstrapped() {
             let mismatch =
                 replicas.answered().find_map(|(address, replica)| mismatch(address, replica, &own));
             mismatch.unwrap_or_else(|| NOT_ADMITTED.into())
-        } else if self.raft.log().genesis().is_some() {
+        } else if node.raft.log().genesis().is_some() {
             return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
-        } else if self.settings.joins {
+        } else if node.settings.joins {
             "this node founds no cluster, and has found none yet: start the members".into()
-        } else if self.seat.is_reset {
+        } else if node.seat.is_reset {
             KNEW_A_CLUSTER.into()
         } else {
             return Some(Standing::Founding(
-                self.founding()?.check().err().unwrap_or_else(|| "it founds now".into()),
+                self.founding(node)?.check().err().unwrap_or_else(|| "it founds now".into()),
             ));
         };
         Some(Standing::Waiting(why))
     }
 
-    pub(in crate::engine) fn discovery_status(&self) -> Option<DiscoveryStatus> {
-        let replicas = self.transport.replicas()?;
+    pub(in crate::engine) fn discovery_status(
+        &self,
+        node: Facts<'_>,
+        decisions: &VecDeque<String>,
+    ) -> Option<DiscoveryStatus> {
+        let replicas = node.transport.replicas()?;
         let describe = |(address, target): (&Address, &Target)| match &target.answer {
             Ok(replica) => format!("{address}: {}", replica.id),
             Err(why) => format!("{address}: {why}"),
         };
-        let own = self.transport.own_probe();
+        let own = node.transport.own_probe();
         let other = replicas.answered().find(|(_, replica)| replica.said.is_of_another_cluster_than(&own));
         Some(DiscoveryStatus {
             addresses: replicas.targets.iter().map(describe).collect(),
-            decisions: self.autopilot.decisions.iter().cloned().collect(),
-            obstacles: self.autopilot.obstacles.clone(),
-            voters: self.autopilot.discovery.as_ref()?.voters,
+            decisions: decisions.iter().cloned().collect(),
+            obstacles: self.obstacles.clone(),
+            voters: self.discovery.as_ref()?.voters,
             other_cluster: other.and_then(|(address, replica)| mismatch(address, replica, &own)),
         })
     }

@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 
 use super::{ClientLink, ClientLinks, MOST_UNSENT};
+use crate::fleet::replicas::MAX_ADDRESSES;
 use crate::transport::Transport;
 use crate::transport::client_wire::{ClientMessage, OBSERVERS};
-use crate::transport::replicas::MAX_ADDRESSES;
 use crate::transport::wire::write_client;
 use crate::types::entry::write_batch;
 use crate::types::{ClientKey, CloseReason, ClusterId, ConnId, Index, NodeId, Term};

@@ -15,8 +15,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::replicas::{Probe, Replica, ReplicaState, Replicas};
 use crate::mutants::{Mutant, is};
-use crate::transport::{Probe, Replica, ReplicaState, Replicas};
 use crate::types::{Address, Instant, NodeId, Seat};
 
 /// What a node needs to decide about founding.

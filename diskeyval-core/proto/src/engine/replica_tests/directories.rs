@@ -36,7 +36,7 @@ fn a_restart_and_an_admission_send_nothing_that_the_observer_has() {
     assert_eq!(fleet.world.conns(10).iter().filter(|conn| conns.contains(conn)).count(), 1);
 
     fleet.world.ask(9, Request::Stop, BUDGET);
-    while fleet.engine(10).observer.is_some() {
+    while fleet.engine(10).observer.is_active() {
         fleet.set(0, "load");
     }
     fleet.set(10, "after");
@@ -130,8 +130,8 @@ fn an_observer_with_a_hung_disk_says_so_takes_no_more_and_recovers() {
 fn a_new_observer_is_ready_once_it_has_stored_the_state_and_keeps_its_member_until_then() {
     let mut fleet = Fleet::of(0, true);
     fleet.start();
-    fleet.until(|fleet| fleet.engine(10).uplink().is_some_and(Uplink::is_connected));
-    let conn = fleet.engine(10).uplink().and_then(Uplink::conn);
+    fleet.until(|fleet| fleet.engine(10).observer.uplink().is_some_and(Uplink::is_connected));
+    let conn = fleet.engine(10).observer.uplink().and_then(Uplink::conn);
     fleet.hung = Some((10, Vec::new()));
     let write = fleet.world.ask(10, Request::Write(Command::set("k", "v")), BUDGET * 2);
     fleet.pass(BUDGET);
@@ -139,7 +139,7 @@ fn a_new_observer_is_ready_once_it_has_stored_the_state_and_keeps_its_member_unt
     fleet.heal_disk();
     fleet.until_it_is(10, &Standing::Observer);
     assert!(matches!(fleet.answer(write), Answer::Written(Ok(_))));
-    assert_eq!(fleet.engine(10).uplink().and_then(Uplink::conn), conn);
+    assert_eq!(fleet.engine(10).observer.uplink().and_then(Uplink::conn), conn);
 }
 
 #[test]
@@ -179,8 +179,8 @@ fn a_restarted_member_of_a_full_cluster_never_writes_through_another_one() {
     [0, 1, 9].into_iter().for_each(|node| fleet.kill(node));
     fleet.pass(Duration::from_secs(3));
     fleet.run(9);
-    fleet.until(|fleet| fleet.engine(9).observer.is_some());
-    assert!(fleet.engine(9).uplink().is_none());
+    fleet.until(|fleet| fleet.engine(9).observer.is_active());
+    assert!(fleet.engine(9).observer.uplink().is_none());
     fleet.run(0);
     fleet.set(9, "v");
 }

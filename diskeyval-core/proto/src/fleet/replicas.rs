@@ -18,7 +18,7 @@ use crate::bounded::bounded;
 use crate::mutants::{Mutant, is};
 use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, StorageKind, millis};
 pub(crate) use pace::Pace;
-pub(super) use pace::order;
+pub(crate) use pace::order;
 
 /// Further addresses are ignored, unless they are those of members, and forbid founding.
 pub(crate) const MAX_ADDRESSES: usize = 256;
@@ -163,7 +163,7 @@ pub(crate) struct Replicas {
     /// The cluster of this node keeps its remaining places for other zones.
     pub(crate) keeps_places: bool,
     /// The addresses of the members in the log.
-    pub(super) members: Vec<Address>,
+    pub(crate) members: Vec<Address>,
     zone: Option<String>,
     started_at: Option<Instant>,
     schedule: pace::Schedule,
@@ -173,7 +173,7 @@ pub(crate) struct Replicas {
 }
 
 impl Replicas {
-    pub(super) fn new(
+    pub(crate) fn new(
         zone: Option<String>,
         interval: Duration,
         grace: Duration,
@@ -201,7 +201,7 @@ impl Replicas {
     }
 
     /// Takes the addresses that the names have. With `trouble`, some names have failed, so the former addresses stay.
-    pub(super) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
+    pub(crate) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
         self.started_at.get_or_insert(now);
         self.is_resolved = true;
         let listed: BTreeSet<&Address> = addresses.iter().collect();
@@ -268,7 +268,7 @@ impl Replicas {
     }
 
     /// Takes the addresses that a peer knows.
-    pub(super) fn learn(&mut self, addresses: Vec<(Address, u64)>, now: Instant) {
+    pub(crate) fn learn(&mut self, addresses: Vec<(Address, u64)>, now: Instant) {
         for (address, age) in addresses {
             let age = Duration::from_millis(age);
             if age >= self.grace / 2 || address.check().is_err() || is(Mutant::IgnoresReportedAddresses) {
@@ -302,7 +302,7 @@ impl Replicas {
     }
 
     /// Returns what this node adds to a probe. If not all addresses fit, each probe has others.
-    pub(super) fn details(&self, now: Instant) -> ProbeDetails {
+    pub(crate) fn details(&self, now: Instant) -> ProbeDetails {
         let first = usize::try_from(self.schedule.begun).unwrap_or(0) % self.targets.len().max(1);
         let mut bytes = 0;
         let all = self.targets.iter().cycle().skip(first).take(self.targets.len());
@@ -368,12 +368,12 @@ impl Replicas {
         }
     }
 
-    pub(super) fn is_probe(&self, dial: DialId) -> bool {
+    pub(crate) fn is_probe(&self, dial: DialId) -> bool {
         self.targets.values().any(|target| target.pending == Some(dial))
     }
 
     /// Ends a probe, and returns its address.
-    pub(super) fn end_probe(
+    pub(crate) fn end_probe(
         &mut self,
         dial: DialId,
         answer: Result<(NodeId, Probe, Introduction), String>,

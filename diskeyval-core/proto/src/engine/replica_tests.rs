@@ -3,17 +3,22 @@
 mod comparison;
 mod directories;
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
-use alloc::string::ToString;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::time::Duration;
 
-use super::*;
-use crate::io::{Answer, DiskOp, Effect, Event, Read, Request, Watched};
+use super::Engine;
+use super::parts::parts;
+use crate::client::Uplink;
+use crate::io::{Answer, DiskOp, Effect, Event, Input, Read, Request, Watched};
 use crate::prng::Seed;
 use crate::testkit::{Directory, Node, World, id};
 use crate::types::{
-    Batch, Command, Config, DialError, Error, Expiry, KeyRange, Op, OpId, OpResult, Position, Refusal,
-    Standing, Ticket,
+    Address, Batch, Command, Config, DialError, Error, Expiry, KeyRange, Op, OpId, OpResult, Position,
+    Refusal, Standing, Status, Ticket,
 };
 
 const STEP: Duration = Duration::from_millis(2);
@@ -104,12 +109,10 @@ impl Fleet {
         for node in self.running() {
             if self.deaf == Some(node) {
                 let Node { engine, inbox, .. } = &mut self.world.nodes[node];
-                let uplink =
-                    engine.as_mut().and_then(|engine| Some(&mut engine.observer.as_mut()?.feed.uplink));
-                if let Some(uplink) = uplink {
-                    inbox
-                        .retain(|input| !matches!(input, Input::Received { conn, .. } if uplink.owns(*conn)));
-                }
+                let engine = engine.as_mut().expect("it runs");
+                inbox.retain(|input| {
+                    !(matches!(input, Input::Received { .. }) && engine.observer.owns(parts!(engine), input))
+                });
             }
             let is_due = self.engine(node).deadline().is_some_and(|due| due.at <= self.world.now);
             if (is_due || !self.world.nodes[node].inbox.is_empty()) && self.frozen != Some(node) {
@@ -204,7 +207,7 @@ impl Fleet {
     }
 
     fn member_of(&self, observer: usize) -> usize {
-        let member = self.engine(observer).uplink().and_then(Uplink::node).expect("it is connected");
+        let member = self.engine(observer).observer.uplink().and_then(Uplink::node).expect("it is connected");
         member.as_str()[1..].parse().expect("a number")
     }
 
@@ -278,7 +281,7 @@ fn an_admitted_observer_keeps_its_leases_watches_and_events() {
     fleet.changes(10);
     fleet.free_a_place(10);
     let mut revisions = Vec::new();
-    while fleet.engine(10).observer.is_some() {
+    while fleet.engine(10).observer.is_active() {
         revisions.push(fleet.set(10, "v"));
     }
     fleet.pass(Duration::from_secs(5));
@@ -389,7 +392,7 @@ fn a_failover_moves_nobody() {
         let leader = (0..3).find(|node| fleet.engine(*node).is_leader()).expect("a leader");
         let others: Vec<usize> = (10..14).filter(|node| fleet.member_of(*node) != leader).collect();
         let conns = |fleet: &Fleet| -> Vec<_> {
-            others.iter().map(|node| fleet.engine(*node).uplink()?.conn()).collect()
+            others.iter().map(|node| fleet.engine(*node).observer.uplink()?.conn()).collect()
         };
         let before = conns(&fleet);
         if is_killed {

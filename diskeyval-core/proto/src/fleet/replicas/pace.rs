@@ -52,7 +52,7 @@ impl Schedule {
 }
 
 /// Returns the place of an address for a process. The replicas of a fleet take the addresses in different orders.
-pub(in crate::transport) fn order(address: &Address, boot: u128) -> u64 {
+pub(crate) fn order(address: &Address, boot: u128) -> u64 {
     let seed = u64::try_from(boot >> 64).unwrap_or(0);
     xxh3_64_with_seed(address.host().as_bytes(), seed ^ u64::from(address.port()))
 }
@@ -70,12 +70,7 @@ impl Replicas {
     }
 
     /// A member has probed this node, which is a reason to look again if this node knows none, or knows that one as something else.
-    pub(in crate::transport) fn was_probed_by_member(
-        &mut self,
-        id: &NodeId,
-        cluster: ClusterId,
-        now: Instant,
-    ) {
+    pub(crate) fn was_probed_by_member(&mut self, id: &NodeId, cluster: ClusterId, now: Instant) {
         if self.answered().any(|(_, one)| one.said.cluster() == Some(cluster)) {
             return;
         }
@@ -88,7 +83,7 @@ impl Replicas {
     }
 
     /// Sets the pace. Returns `true` if that is news.
-    pub(in crate::transport) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>, now: Instant) -> bool {
+    pub(crate) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>, now: Instant) -> bool {
         let pace = if pace != Pace::All && is(Mutant::EverybodyProbesAll) { Pace::All } else { pace };
         let is_news = (pace, &focus) != (self.schedule.pace, &self.schedule.focus);
         if pace != self.schedule.pace {
@@ -101,12 +96,12 @@ impl Replicas {
         is_news
     }
 
-    pub(in crate::transport) fn next_probe(&self) -> Option<Instant> {
+    pub(crate) fn next_probe(&self) -> Option<Instant> {
         (!self.targets.is_empty()).then_some(self.schedule.next_at)
     }
 
     /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that a link or this node stands for.
-    pub(in crate::transport) fn begin_probes(
+    pub(crate) fn begin_probes(
         &mut self,
         now: Instant,
         (boot, next_dial): (u128, &mut u64),

@@ -1,0 +1,102 @@
+//! The parts of a node that the autopilot and the observer borrow.
+
+use alloc::collections::VecDeque;
+use alloc::string::String;
+
+use super::own::{EngineSettings, Own, OwnSeat};
+use super::state::State;
+use crate::io::{Effect, Event};
+use crate::raft::Raft;
+use crate::requests::PendingRequests;
+use crate::snapshot::Snapshots;
+use crate::transport::Transport;
+use crate::types::Instant;
+
+/// The status has so many of the latest decisions.
+const DECISIONS: usize = 8;
+
+/// A node, to read.
+#[derive(Clone, Copy)]
+pub(super) struct Facts<'e> {
+    pub(super) now: Instant,
+    pub(super) own: &'e Own,
+    pub(super) settings: &'e EngineSettings,
+    pub(super) seat: &'e OwnSeat,
+    pub(super) snapshots: &'e Snapshots,
+    pub(super) raft: &'e Raft,
+    pub(super) transport: &'e Transport,
+    pub(super) requests: &'e PendingRequests,
+    pub(super) state: &'e State,
+}
+
+impl Facts<'_> {
+    pub(super) fn is_member(self) -> bool {
+        self.seat.is_member(self.state.kv.applied())
+    }
+
+    /// Returns `true` if the cluster may count on this node.
+    pub(super) fn is_named(self) -> bool {
+        let is_in_log =
+            self.raft.configuration().has_name(&self.own.id) && self.raft.log().genesis().is_some();
+        self.is_member() || is_in_log && self.seat.removed_by.is_none()
+    }
+
+    /// Returns `true` if the log gives this replica no place.
+    pub(super) fn is_outside(self) -> bool {
+        !self.is_named() && !self.raft.may_still_be_needed()
+    }
+}
+
+/// A node, to act on.
+pub(super) struct Parts<'e> {
+    pub(super) now: Instant,
+    pub(super) is_damaged: bool,
+    pub(super) own: &'e Own,
+    pub(super) settings: &'e EngineSettings,
+    pub(super) seat: &'e OwnSeat,
+    pub(super) snapshots: &'e Snapshots,
+    pub(super) raft: &'e mut Raft,
+    pub(super) transport: &'e mut Transport,
+    pub(super) requests: &'e mut PendingRequests,
+    pub(super) state: &'e mut State,
+    pub(super) decisions: &'e mut VecDeque<String>,
+    pub(super) effects: &'e mut VecDeque<Effect>,
+}
+
+impl Parts<'_> {
+    pub(super) fn facts(&self) -> Facts<'_> {
+        let Parts { now, own, settings, seat, snapshots, raft, transport, requests, state, .. } = self;
+        Facts { now: *now, own, settings, seat, snapshots, raft, transport, requests, state }
+    }
+
+    /// Reports a decision to the program, and keeps it for the status.
+    pub(super) fn decide(&mut self, what: String) {
+        if self.decisions.len() == DECISIONS {
+            self.decisions.pop_front();
+        }
+        self.decisions.push_back(what.clone());
+        self.effects.push_back(Effect::Event(Event::Decision { what }));
+    }
+}
+
+/// Borrows the [`Parts`] of an engine. A method would borrow its autopilot and its observer, too.
+macro_rules! parts {
+    ($engine:ident) => {
+        &mut $crate::engine::parts::Parts {
+            now: $engine.now,
+            is_damaged: matches!($engine.phase, $crate::engine::Phase::Damaged(..)),
+            own: &$engine.own,
+            settings: &$engine.settings,
+            seat: &$engine.seat,
+            snapshots: &$engine.snapshots,
+            raft: &mut $engine.raft,
+            transport: &mut $engine.transport,
+            requests: &mut $engine.requests,
+            state: &mut $engine.state,
+            decisions: &mut $engine.decisions,
+            effects: &mut $engine.effects,
+        }
+    };
+}
+
+pub(super) use parts;
