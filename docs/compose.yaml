@@ -17,8 +17,8 @@ x-replica: &replica
     default:
       aliases: [node]
   restart: unless-stopped
-  # A replica takes up to 10 s to hand its role over, and 5 s to stop.
-  stop_grace_period: 20s
+  # A replica waits up to 10 s for a successor, and longer while that one copies the state.
+  stop_grace_period: 1m
   # The quota is a quarter of this. 0 is no limit.
   mem_limit: ${REPLICA_MEMORY:-0}
 
@@ -56,7 +56,7 @@ services:
   extra:
     <<: *replica
     scale: 0
-    # Compose stops these replicas first, so they hand their votes to those that keep their data.
+    # Compose stops these replicas first, so any vote that they have returns to a named volume.
     depends_on: [node1, node2, node3]
     environment:
       DISKEYVAL_TEMPORARY: "true"

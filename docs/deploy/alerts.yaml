@@ -20,6 +20,15 @@ groups:
         expr: diskeyval_problems{kind!~"two_clusters|quota_full|full_disk|no_quorum"} > 0
         for: 1m
         annotations: {summary: "A problem has lasted a minute ({{ $labels.kind }}). `ctl health` says what to do."}
+      # Fires for an hour if an id is new and the job has had another one within a week. It ignores `instance`, since all pods may
+      # have been replaced. Give each cluster its own job or namespace.
+      - alert: DiskeyvalNewCluster
+        expr: |
+          group by (job, namespace, cluster_id) (diskeyval_cluster_info)
+          unless on (job, namespace, cluster_id) last_over_time(diskeyval_cluster_info[1w] offset 1h)
+          and on (job, namespace)
+            count by (job, namespace) (group by (job, namespace, cluster_id) (last_over_time(diskeyval_cluster_info[1w]))) > 1
+        annotations: {summary: "The cluster id has changed. Unless you have recovered or restored the cluster, it has started empty: restore a backup."}
       # Remove this rule for a cluster of one or two voters.
       - alert: DiskeyvalNoFailureTolerated
         expr: diskeyval_tolerated_failures == 0 and diskeyval_leader == 1

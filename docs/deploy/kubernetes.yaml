@@ -49,8 +49,8 @@ spec:
       automountServiceAccountToken: false
       # The service would become variables that look like options, such as DISKEYVAL_PORT.
       enableServiceLinks: false
-      # At least --handover-ms (10 s) and 5 s to stop.
-      terminationGracePeriodSeconds: 30
+      # --handover-ms (10 s), a copy of the state, and 5 s to stop.
+      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -75,7 +75,14 @@ spec:
       containers:
         - name: diskeyval
           image: diskeyval:1
+          # Once the cluster exists: kubectl create configmap diskeyval-founded --from-literal=DISKEYVAL_JOIN=true
+          # New pods then never found an empty cluster. Neither `rollout undo` nor `apply` changes that ConfigMap.
+          envFrom:
+            - configMapRef: {name: diskeyval-founded, optional: true}
           env:
+            - name: DISKEYVAL_MACHINE
+              valueFrom:
+                fieldRef: {fieldPath: spec.nodeName}
             # If the pod does not have this label, the variable is empty, and the replica has no zone.
             - name: DISKEYVAL_ZONE
               valueFrom:

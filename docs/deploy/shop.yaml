@@ -11,6 +11,8 @@ spec:
   selector: {app: shop}
   ports:
     - {name: nodes, port: 8050}
+    # For Prometheus: /metrics of each pod.
+    - {name: monitor, port: 3000}
 ---
 # For customers: the pods that serve.
 apiVersion: v1
@@ -36,6 +38,7 @@ kind: Deployment
 metadata:
   name: shop
 spec:
+  # Lower this by one pod at a time: in a larger step, Kubernetes empties whole machines. `apply` also scales to this number.
   replicas: 3
   # An old pod ends only when its successor is ready.
   strategy:
@@ -48,8 +51,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # 5 s of preStop, 5 s for open requests, 40 s for the handover, and 5 s to stop.
-      terminationGracePeriodSeconds: 60
+      # 5 s of preStop, 5 s for open requests, 40 s to wait for a successor, a copy of the state, and 5 s to stop.
+      terminationGracePeriodSeconds: 120
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -75,6 +78,10 @@ spec:
       containers:
         - name: shop
           image: shop:1
+          # Once the cluster exists: kubectl create configmap shop-founded --from-literal=DISKEYVAL_JOIN=true
+          # New pods then never found an empty cluster. Neither `rollout undo` nor `apply` changes that ConfigMap.
+          envFrom:
+            - configMapRef: {name: shop-founded, optional: true}
           env:
             - {name: HTTP, value: "0.0.0.0:3000"}
             - {name: DISKEYVAL_DISCOVER, value: "shop-nodes:8050"}
@@ -82,12 +89,15 @@ spec:
             - {name: DISKEYVAL_DATA, value: /data}
             - {name: DISKEYVAL_TEMPORARY, value: "true"}
             - {name: DISKEYVAL_CONTROL, value: /data/control.sock}
-            # The successor of an evicted pod has yet to start, and a DNS cache can hide it for 30 s.
+            # The successor of an evicted pod has yet to start. Without one, a voter is removed after half of this time.
             - {name: DISKEYVAL_HANDOVER_MS, value: "40000"}
             - {name: DISKEYVAL_ELECTION_TIMEOUT_MS, value: "1000"}
             - {name: DISKEYVAL_HEARTBEAT_MS, value: "200"}
             - {name: DISKEYVAL_PROPOSAL_TIMEOUT_MS, value: "5000"}
             - {name: DISKEYVAL_RPC_TIMEOUT_MS, value: "5000"}
+            - name: DISKEYVAL_MACHINE
+              valueFrom:
+                fieldRef: {fieldPath: spec.nodeName}
             # If the pod does not have this label, the variable is empty, and the replica has no zone.
             - name: DISKEYVAL_ZONE
               valueFrom:

@@ -1,8 +1,9 @@
 """Builds the images of the checks with the shipped Dockerfiles, without an image registry.
 
-    python3 build_images.py DIRECTORY RELEASED [IMAGE...]
+    python3 build_images.py DIRECTORY RELEASED [IMAGE[=PROGRAM]...]
 
 RELEASED is the command of 0.1.3. Each image (diskeyval, released, shop, pause) becomes DIRECTORY/IMAGE.tar.
+With PROGRAM, the image diskeyval or shop gets that file, and nothing is compiled for it.
 """
 
 import os
@@ -14,8 +15,8 @@ from sandbox import REPOSITORY, enter, is_inside, say, sh, start_docker
 HOUR = 3600
 
 
-def download(directory: Path) -> None:
-    """Makes the files of the base images: Debian's packages, this machine's Rust, and the crates of Cargo.lock."""
+def download_bases(directory: Path) -> None:
+    """Makes the files of the base images from Debian's packages, once."""
     directory.mkdir(parents=True, exist_ok=True)
     sources = [*Path("/etc/apt").glob("sources.list"), *Path("/etc/apt/sources.list.d").glob("debian.sources")]
     for name, packages in ("base", "libgcc-s1"), ("compiler", "gcc,libc6-dev"):
@@ -27,6 +28,10 @@ def download(directory: Path) -> None:
                     --customize-hook='rm "$1"/etc/apt/apt.conf.d/[1-9]*' bookworm new.tar {sources[-1]}
                 mv new.tar {name}.tar
             """, seconds=HOUR)
+
+
+def download_crates(directory: Path) -> None:
+    """Collects this machine's Rust, and the crates of Cargo.lock."""
     sh(f"""
         cd {REPOSITORY}
         mkdir -p {directory}/crates/.cargo
@@ -38,27 +43,42 @@ def download(directory: Path) -> None:
     )
 
 
-def import_bases(directory: Path) -> None:
+def import_compiler(directory: Path) -> None:
     jobs = os.environ.get("CARGO_BUILD_JOBS", "default")
     sh(f"""
-        docker import --change 'ENV PATH=/usr/bin:/usr/sbin' {directory}/base.tar local-base
         cp {directory}/compiler.tar rust.tar
         tar -rf rust.tar -C {directory} rust/bin rust/lib -C {directory}/crates .cargo vendor
         docker import --change 'ENV PATH=/rust/bin:/usr/bin CARGO_HOME=/.cargo CARGO_BUILD_JOBS={jobs}' rust.tar local-rust
     """, seconds=HOUR)
 
 
+def skip_compiler(program: Path) -> str:
+    """Returns the name of an image in which `program` is installed already, and `cargo` does nothing."""
+    sh(f"""
+        for name in diskeyval axum_service; do install -D {program} prebuilt/installed/bin/$name; done
+        printf 'FROM local-base\nCOPY installed /installed\nRUN ln -s true /usr/bin/cargo' | docker build --tag prebuilt --file - prebuilt
+    """)
+    return "prebuilt"
+
+
 def main() -> None:
     if len(sys.argv) < 3:
         sys.exit(__doc__)
     directory, released = (Path(argument).resolve() for argument in sys.argv[1:3])
+    wanted = [argument.partition("=") for argument in sys.argv[3:] or ("diskeyval", "released", "pause", "shop")]
+    programs = {name: Path(path).resolve() if path else None for name, _, path in wanted}
+    compiles = any(name in ("diskeyval", "shop") and not program for name, program in programs.items())
     if not is_inside():
-        download(directory)
+        download_bases(directory)
+        if compiles:
+            download_crates(directory)
     enter(directory / "logs/images")
     start_docker()
-    import_bases(directory)
+    sh(f"docker import --change 'ENV PATH=/usr/bin:/usr/sbin' {directory}/base.tar local-base")
+    if compiles:
+        import_compiler(directory)
     # The classic builder needs no plugin.
-    os.environ.update(RUST_IMAGE="local-rust", BASE_IMAGE="local-base", DOCKER_BUILDKIT="0", COMPOSE_BAKE="false")
+    os.environ.update(BASE_IMAGE="local-base", DOCKER_BUILDKIT="0", COMPOSE_BAKE="false")
     recipes = {
         # As at a user's first `up`, Compose has to find out that the image is to be built.
         "diskeyval": f"cd {REPOSITORY}/docs; docker compose up --no-start",
@@ -76,7 +96,8 @@ def main() -> None:
                 --build-arg RUST_IMAGE --build-arg BASE_IMAGE --build-arg PROFILE=demo .
         """,
     }
-    for name in sys.argv[3:] or recipes:
+    for name, program in programs.items():
+        os.environ["RUST_IMAGE"] = skip_compiler(program) if program else "local-rust"
         sh(f"exec &> logs/{name}.log; {recipes[name]}", seconds=HOUR)
         sh(f"docker save --output {directory}/{name}.tar {name}")
         say(f"built {name}")

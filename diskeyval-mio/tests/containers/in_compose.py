@@ -1,13 +1,15 @@
-"""Runs docs/compose.yaml with the commands of the manual, under load.
+"""Runs docs/compose.yaml and the image with the commands of the manual, under load.
 
     python3 in_compose.py DIRECTORY PART
 
-DIRECTORY is that of build_images.py. The parts are restarts, faults, data and upgrades.
+DIRECTORY is that of build_images.py. The parts are restarts, faults, data, upgrades, mixed, image and swarm.
 """
 
 import json
 import os
+import socket
 import sys
+from functools import partial
 from pathlib import Path
 
 from checked_load import Address, RedisLoad, Status, request, voters
@@ -68,17 +70,25 @@ def leader(load: RedisLoad) -> str:
     return next(status["container"] for status in load.settle() if status["role"] == "leader")
 
 
+def wait_for_lasting_voters() -> None:
+    def have_all_votes() -> bool:
+        lasting = [status(container) for container in containers("node")]
+        ids = {replica["nodeId"] for replica in lasting}
+        return all({voter["nodeId"] for voter in voters(replica)} == ids for replica in lasting)
+
+    until("the replicas with named volumes have all votes", have_all_votes, 90)
+
+
 def scale_to_12(load: RedisLoad) -> None:
-    """Scales up, and restarts two named replicas, so that the extra ones have a majority of the votes."""
+    """Scales up, and restarts two named replicas, whose votes go to extra ones and come back."""
     with load.case("scaling to 12", 12):
         sh(task("Scale to 12"))
         load.settle(12)
         load.entrances = PORTS[2:]
         sh("docker stop diskeyval-node1-1 diskeyval-node2-1; docker start diskeyval-node1-1 diskeyval-node2-1")
-        statuses = load.settle(12)
+        load.settle(12)
         load.entrances = PORTS
-        extra = {status["nodeId"] for status in statuses if "extra" in status["container"]}
-        assert sum(voter["nodeId"] in extra for voter in voters(statuses[0])) >= 2
+        wait_for_lasting_voters()
 
 
 def restarts() -> None:
@@ -183,8 +193,85 @@ def upgrades() -> None:
     assert_all_run("current")
 
 
+def mixed() -> None:
+    """Upgrades the named replicas while extra ones wait for their places, so that they come back as observers."""
+    load = first_lines()
+    scale_to_15 = task("Scale to 12").replace("extra=9", "extra=12")
+    with load.case("upgrade beside 12 extra replicas", 15):
+        sh(scale_to_15)
+        load.settle(15)
+        sh("printf 'FROM diskeyval\nLABEL release=next' | DOCKER_BUILDKIT=0 docker build --tag diskeyval -")
+        sh(manual("--no-deps"))
+        assert {inspect(container)["Image"] for container in containers("node")} == {inspect("diskeyval")["Id"]}
+        wait_for_lasting_voters()
+    with load.case("down with 18 MiB and slow links to the named volumes", outage=True):
+        large = {f"large{number}": os.urandom(MIB // 8).hex() for number in range(72)}
+        for key, value in large.items():
+            until("a large write", partial(load.call, PORTS[0], "SET", key, value))
+        for container in containers("node"):
+            link = socket.if_indextoname(int(sh(f"docker exec {container} cat /sys/class/net/eth0/iflink")))
+            sh(f"tc qdisc add dev {link} root tbf rate 10mbit burst 64kb latency 100ms")
+        sh(task("Stop", 1))
+        sh(UP)
+        for key, value in large.items():
+            assert until("a large read", partial(load.call, PORTS[0], "GET", key)) == value, key
+    with load.case("kill of all extra replicas"):
+        sh(task("Scale to 12").replace("extra=9", "extra=3"))
+        load.settle(6)
+        sh("for node in node1 node2 node3; do docker compose up --detach --wait --no-deps --force-recreate $node; done")
+        wait_for_lasting_voters()
+        sh("docker compose kill extra")
+
+
+def image() -> None:
+    secret = sh("docker run --rm diskeyval secret")
+    assert "ended with 2" in fails("docker run --rm diskeyval")
+    assert "'two words'" in fails("docker run --rm diskeyval 'two words'").split("\n", 1)[1]
+    file = Path("options.json").resolve()
+    discovery = {"names": ["127.0.0.1:8050"], "voters": 1}
+    file.write_text(json.dumps({"nodeId": "auto", "host": "127.0.0.1", "port": 8050, "discovery": discovery}))
+    file.chmod(0o644)
+    variables = "--env DISKEYVAL_DISCOVER=127.0.0.1:8050 --env DISKEYVAL_VOTERS=1"
+    for name, options, directory in (
+        ("variables alone", variables, "/data"),
+        ("another directory", f"{variables} --env DISKEYVAL_DATA=/data/other", "/data/other"),
+        ("a mounted file", f"--volume {file}:/etc/diskeyval.json:ro", "/data"),
+    ):
+        sh(f"docker create --name single --read-only --health-interval 1s --env DISKEYVAL_SECRET={secret} {options} diskeyval")
+        for command, answer in ("set greeting hello", "ok"), ("get greeting", "value hello"):
+            sh("docker start single")
+            until("Docker calls it healthy", lambda: inspect("single")["State"]["Health"]["Status"] == "healthy")
+            assert sh(f"docker exec single diskeyval ctl --data {directory} {command}").startswith(answer)
+            sh("docker stop -t 60 single")
+            assert inspect("single")["State"]["ExitCode"] == 0, "SIGTERM has not stopped the node"
+        sh("docker rm --volumes single")
+        say(f"{name}: the node is healthy, stops on SIGTERM, and keeps its data")
+
+
+def swarm() -> None:
+    def tasks() -> list[str]:
+        return containers("diskeyval")
+
+    def gateway_addresses() -> list[Address]:
+        """Returns the addresses of the tasks outside the overlay network, which the sandbox cannot reach."""
+        links = inspect("docker_gwbridge")["Containers"]
+        return [(links[inspect(name)["Id"]]["IPv4Address"].split("/")[0], 6379) for name in tasks()]
+
+    sh("docker swarm init --advertise-addr 127.0.0.1 --listen-addr 127.0.0.1")
+    # Swarm asks no registry for an image that is given by its id.
+    sh(f"IMAGE={inspect('diskeyval')['Id']}\n" + manual("docker service create"))
+    load = RedisLoad(lambda: [status(name) for name in tasks()], gateway_addresses)
+    former = {replica["nodeId"] for replica in load.settle()}
+    load.password, load.entrances = sh(f"docker exec {tasks()[0]} cat /run/secrets/diskeyval-password"), gateway_addresses()
+    with load.case("update in Swarm"):
+        sh("docker service update --force diskeyval")
+        assert {replica["nodeId"] for replica in load.settle()} == former
+    health = sh(f"docker exec {tasks()[0]} diskeyval ctl --data /data health")
+    assert f"All voters are on the machine {socket.gethostname()}." in health, health
+
+
 def main() -> None:
-    parts = {part.__name__: part for part in (restarts, faults, data, upgrades)}
+    parts = {part.__name__: part for part in (restarts, faults, data, upgrades, mixed, image, swarm)}
     if len(sys.argv) != 3 or sys.argv[2] not in parts:
         sys.exit(__doc__)
     directory = Path(sys.argv[1]).resolve()

@@ -2,16 +2,25 @@
 
     python3 in_kubernetes.py DIRECTORY PART
 
-DIRECTORY is that of build_images.py. The parts are statefulset and backups, and for the model service deployment and scaling.
+DIRECTORY is that of build_images.py. The parts are statefulset and backups, and for the model service deployment, scaling
+and machines.
 """
 
 import json
+import re
 import sys
 import time
+from functools import partial
 from pathlib import Path
 
-from checked_load import Address, Load, RedisLoad, ShopLoad, Status, voters
-from local_kubernetes import add_machine, get, grow_to_three_zones, start_control_plane
+from checked_load import Address, Load, RedisLoad, ShopLoad, Status, request, voters
+from local_kubernetes import (
+    add_machine,
+    get,
+    grow_to_three_machines,
+    grow_to_three_zones,
+    start_control_plane,
+)
 from sandbox import enter, fails, manual, released_file, say, sh, start, task, until
 
 ROLLED_OUT = "kubectl rollout status statefulset diskeyval"
@@ -53,6 +62,29 @@ def assert_three_zones(load: Load, count: int = 3) -> None:
     chosen = voters(next(status for status in replicas if status["role"] == "leader"))
     assert all(voter.get("zone") == zones[voter["nodeId"]] for voter in chosen), chosen
     assert len({voter["zone"] for voter in chosen}) == 3, chosen
+
+
+def voting_machines(load: Load, count: int) -> set[str]:
+    replicas = load.settle(count)
+    chosen = {voter["nodeId"] for voter in voters(replicas[0])}
+    return {status["machine"] for status in replicas if status["nodeId"] in chosen}
+
+
+def health(load: Load) -> str:
+    return sh(f"kubectl exec {leader(load)['pod']} -- diskeyval ctl --data /data health")
+
+
+def assert_one_machine(load: Load) -> None:
+    until("health names the machine", lambda: "All voters are on the machine m1." in health(load), 60)
+
+
+def assert_exported_ids(app: str, expected: list[str]) -> None:
+    """Asserts that each pod has these cluster ids in its metrics."""
+    (port,) = (port["targetPort"] for port in get(f"service {app}-nodes")["spec"]["ports"] if port["name"] == "monitor")
+    for address in addresses(app, port):
+        _, metrics = until("a pod has metrics", partial(request, address, "GET", "/metrics"))
+        exported = re.findall(r'^diskeyval_cluster_info\{cluster_id="(.*)"\} 1$', metrics, re.MULTILINE)
+        assert exported == expected, f"{address} exports {exported}, not {expected}"
 
 
 def assert_no_restart(app: str) -> None:
@@ -127,6 +159,8 @@ def backups(images: list[Path]) -> None:
     load = install()
     with load.case("one machine without a zone"):
         assert [voter.get("zone") for voter in voters(leader(load))] == [None] * 3
+        assert_one_machine(load)
+        assert_exported_ids("diskeyval", [leader(load)["clusterId"]])
     grow_to_three_zones(images)
 
     def back_up() -> None:
@@ -147,6 +181,7 @@ def backups(images: list[Path]) -> None:
     for _ in range(2):
         load.backup_and_restore(back_up, restore)
         assert_three_zones(load)
+        assert sh("kubectl exec diskeyval-0 -- printenv DISKEYVAL_JOIN") == "true"
 
 
 def install_shop() -> ShopLoad:
@@ -160,9 +195,11 @@ def deployment(images: list[Path]) -> None:
     load = install_shop()
     with load.case("one machine without a zone"):
         former = {status["nodeId"] for status in load.settle()}
+        assert_one_machine(load)
+        assert_exported_ids("shop", [leader(load)["clusterId"]])
     grow_to_three_zones(images)
     with load.case("rollout into three zones"):
-        sh(manual("DISKEYVAL_JOIN"))
+        sh("kubectl rollout restart deployment shop; kubectl rollout status deployment shop")
         assert not former & {status["nodeId"] for status in load.settle()}
         assert_three_zones(load)
     with load.case("crash of the leader, and a backup"):
@@ -172,9 +209,12 @@ def deployment(images: list[Path]) -> None:
         assert victim["nodeId"] in {status["nodeId"] for status in load.settle()}
         sh("""kubectl exec deployment/shop -- diskeyval ctl --data /data backup - |
             kubectl exec -i deployment/shop -- diskeyval backup verify -""")
+        assert "seat/0" in sh("kubectl exec deployment/shop -- diskeyval ctl --data /data export '' --local")
     with load.case("loss of the leader with its disk"):
         lose([leader(load)["pod"]])
         sh("kubectl rollout status deployment shop")
+    with load.case("rollback to the revision that has founded the cluster"):
+        sh("kubectl rollout undo deployment shop --to-revision 1; kubectl rollout status deployment shop")
     lose_all_pods()
 
 
@@ -197,11 +237,37 @@ def scaling(images: list[Path]) -> None:
     assert_no_restart("shop")
 
 
+def machines(images: list[Path]) -> None:
+    """Scales without zones, as in a cluster with the default feature gates. The votes begin on one machine."""
+    load = install_shop()
+    grow_to_three_machines(images)
+    with load.case("scaling to 11 without zones", 11):
+        scale("deployment", "shop", 11)
+        until("the votes are on three machines", lambda: len(voting_machines(load, 11)) == 3)
+    with load.case("scaling back to 3, one pod at a time"):
+        sh(manual("--replicas $count"))
+        assert voting_machines(load, 3) == {"m1", "m2", "m3"}
+        assert "All voters" not in until("the cluster is healthy", lambda: health(load))
+    with load.case("loss of the pods on the machine of the leader"):
+        machine = leader(load)["machine"]
+        sh(f"kubectl cordon {machine}")
+        lose([pod["metadata"]["name"] for pod in pods("shop") if pod["spec"]["nodeName"] == machine])
+    sh("""
+        sed -i '/^  replicas:/d' docs/deploy/shop.yaml
+        kubectl apply set-last-applied -f docs/deploy/shop.yaml
+        kubectl apply -f docs/deploy/shop.yaml
+    """)
+    assert get("deployment shop")["spec"]["replicas"] == 3
+    # There is no metrics server, so this only validates the file.
+    sh("kubectl apply -f docs/deploy/shop-autoscaler.yaml")
+
+
 def lose_all_pods() -> None:
     lose([pod["metadata"]["name"] for pod in pods("shop")])
     # Longer than the DNS cache and the founding take.
     assert "timed out" in fails("kubectl rollout status deployment shop --timeout 60s")
     assert [status["clusterId"] for status in statuses("shop")] == [None] * 3
+    assert_exported_ids("shop", [])
     say("loss of all pods: the new ones found no empty cluster")
     began = time.monotonic()
     sh(f"kubectl delete pod {pods('shop')[0]['metadata']['name']}")
@@ -214,6 +280,7 @@ def main() -> None:
         "backups": (backups, ["diskeyval"]),
         "deployment": (deployment, ["shop"]),
         "scaling": (scaling, ["shop"]),
+        "machines": (machines, ["shop"]),
     }
     if len(sys.argv) != 3 or sys.argv[2] not in parts:
         sys.exit(__doc__)

@@ -168,7 +168,11 @@ def add_machine(number: int, images: list[Path]) -> None:
     say(f"the machine {name} runs")
 
 
-def grow_to_three_zones(images: list[Path]) -> None:
+def grow_to_three_machines(images: list[Path]) -> None:
     for number in 2, 3:
         add_machine(number, images)
+
+
+def grow_to_three_zones(images: list[Path]) -> None:
+    grow_to_three_machines(images)
     sh(f"for name in m1 m2 m3; do kubectl label node $name {ZONE}=zone-$name; done")

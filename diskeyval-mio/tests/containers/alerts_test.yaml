@@ -1,0 +1,37 @@
+# promtool test rules alerts_test.yaml
+rule_files: [../../../docs/deploy/alerts.yaml]
+evaluation_interval: 5m
+tests:
+  - name: all pods are replaced, and found another cluster
+    interval: 5m
+    input_series:
+      - {series: 'diskeyval_cluster_info{job="shop", instance="a", cluster_id="old"}', values: 1x23 stale}
+      - {series: 'diskeyval_cluster_info{job="shop", instance="b", cluster_id="new"}', values: _x24 1x24}
+      - {series: 'diskeyval_cluster_info{job="shop", instance="c", cluster_id="new"}', values: _x24 1x24}
+    alert_rule_test:
+      - {alertname: DiskeyvalNewCluster, eval_time: 115m}
+      - alertname: DiskeyvalNewCluster
+        eval_time: 120m
+        exp_alerts: &fires
+          - exp_labels: {job: shop, cluster_id: new}
+            exp_annotations:
+              summary: "The cluster id has changed. Unless you have recovered or restored the cluster, it has started empty: restore a backup."
+      - {alertname: DiskeyvalNewCluster, eval_time: 175m, exp_alerts: *fires}
+      - {alertname: DiskeyvalNewCluster, eval_time: 185m}
+  - name: a node returns with another id after two days
+    interval: 5m
+    input_series:
+      - {series: 'diskeyval_cluster_info{job="shop", instance="a", cluster_id="old"}', values: 1x3 stale}
+      - {series: 'diskeyval_cluster_info{job="shop", instance="a", cluster_id="new"}', values: _x576 1x3}
+    alert_rule_test:
+      - {alertname: DiskeyvalNewCluster, eval_time: 2d, exp_alerts: *fires}
+  - name: a first start, new pods after an outage, and clusters elsewhere are quiet
+    interval: 5m
+    input_series:
+      - {series: 'diskeyval_cluster_info{job="shop", instance="a", cluster_id="old"}', values: 1x3 stale}
+      - {series: 'diskeyval_cluster_info{job="shop", instance="b", cluster_id="old"}', values: _x24 1x3}
+      - {series: 'diskeyval_cluster_info{job="mail", instance="c", cluster_id="mail"}', values: _x24 1x3}
+      - {series: 'diskeyval_cluster_info{job="shop", namespace="test", instance="d", cluster_id="test"}', values: _x24 1x3}
+    alert_rule_test:
+      - {alertname: DiskeyvalNewCluster, eval_time: 5m}
+      - {alertname: DiskeyvalNewCluster, eval_time: 125m}
