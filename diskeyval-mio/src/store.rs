@@ -350,7 +350,7 @@ impl<K> Store<K> {
     /// Stops the node and waits until it has stopped. The node transfers leadership, ends pending calls with
     /// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and closes its connections. Afterwards its
     /// directory is free for another node. A node with [`Discovery`](crate::Discovery) first hands its role over to another replica,
-    /// which adds at most [`handover`](crate::Discovery::handover), 10 s by default.
+    /// and gives up after [`handover`](crate::Discovery::handover) without progress, 10 s by default.
     ///
     /// **All locks and leases are released at once**, also those that are not dropped yet. So first stop the work that they protect.
     ///

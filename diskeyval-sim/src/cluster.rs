@@ -11,6 +11,7 @@ mod disks;
 mod events;
 mod faults;
 mod guests;
+mod handovers;
 mod healing;
 mod load;
 mod members;

@@ -2,7 +2,11 @@
 
 pub mod choice;
 #[cfg(feature = "testing")]
+pub(crate) mod disasters;
+#[cfg(feature = "testing")]
 pub mod draw;
+#[cfg(feature = "testing")]
+pub(crate) mod events;
 #[cfg(feature = "testing")]
 pub mod faults;
 #[cfg(feature = "testing")]

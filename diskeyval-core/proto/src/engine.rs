@@ -372,8 +372,8 @@ impl Engine {
         self.autopilot.has_settled
     }
 
-    pub(crate) fn handover_limit(&self) -> core::time::Duration {
-        self.autopilot.handover_limit()
+    pub(crate) fn is_handing_over(&self) -> bool {
+        self.autopilot.handover.is_some()
     }
 
     /// Returns the requests of clients, and the parts of this node that serve them.

@@ -195,7 +195,8 @@ impl Word {
                 Service::Program { .. }
                 | Service::Lags { .. }
                 | Service::Introduction(_)
-                | Service::HostName(_),
+                | Service::HostName(_)
+                | Service::Placement(_),
                 _,
             ) => true,
             Frame::Goodbye { .. }
@@ -272,6 +273,9 @@ impl Word {
                 | Service::Lags { .. }
                 | Service::Introduction(_)
                 | Service::HostName(_)
+                | Service::Placement(_)
+                | Service::Overdue
+                | Service::Progress
                 | Service::Replicated { .. }
                 | Service::NotReconfigured { .. } => Claim::Other,
             },

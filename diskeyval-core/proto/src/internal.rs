@@ -21,6 +21,7 @@ pub use self::shared_map::SharedMap;
 use crate::engine::Engine;
 pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader};
 pub use crate::explain::problems::{Problem, ProblemKind, problems, tolerated_failures};
+pub use crate::fleet::founding::FORGETS_CLUSTER;
 pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
@@ -97,7 +98,7 @@ extend!(EngineExt for Engine {
     fn prepare_apply(&self) { self.prepare_apply() }
     fn reader(&self) -> Option<Reader> { self.reader() }
     fn has_settled(&self) -> bool { self.has_settled() }
-    fn handover_limit(&self) -> core::time::Duration { self.handover_limit() }
+    fn is_handing_over(&self) -> bool { self.is_handing_over() }
     fn memory_bytes(&self) -> Option<usize> { self.memory_bytes() }
     fn local_state(&self) -> LocalState { self.local_state() }
 });

@@ -249,6 +249,9 @@ pub enum Request {
     /// so each lasts until [`Request::EndLease`], or for its time to live. Answered by [`Answer::LeasesSpared`].
     #[doc(hidden)]
     SpareLeases(Vec<u64>),
+    /// Where the replicas of the names reach this one. Answered at once by [`Answer::Discovered`].
+    #[doc(hidden)]
+    OwnAddress(Option<Address>),
 }
 
 /// What a request needs. A node that no longer has it refuses the request.

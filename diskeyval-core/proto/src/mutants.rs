@@ -326,7 +326,7 @@ mutants! {
     ProbedAddressUnused, "probed-address-unused", "A3", "A member is dialled only at the address that the log has.";
     SilentLearnerStays, "silent-learner-stays", "A3", "A learner that is silent is never removed.";
     AbsentLearnerStays, "absent-learner-stays", "A2", "A learner that has never joined keeps its place while a replica waits.";
-    ReleasesBeforeProbes, "releases-before-probes", "A2", "A leader lets voters stop without a successor before it has probed the replicas that wait.";
+    ReleasesBeforeProbes, "releases-before-probes", "A2", "A lasting voter stops with its vote although a replica could succeed it.";
     LinkedStrangerIsNotProbed, "linked-stranger-is-not-probed", "A3", "A removed replica that still has a link is not probed, and so never admitted again.";
     AdmitsOtherCluster, "admits-other-cluster", "A4", "The leader adds a replica of another cluster as a learner.";
     SilenceShrinks, "silence-shrinks", "A5", "A silent voter is removed without a successor.";
@@ -334,7 +334,15 @@ mutants! {
     EndsWithoutHandover, "ends-without-handover", "A2", "A replica stops without handing its role over.";
     AdmitsAtLevelOne, "admits-at-level-one", "A2", "A new cluster with discovery admits replicas before it takes locks.";
     ReadyBeforeRepair, "ready-before-repair", "A2", "A new learner is ready although a voter is missing.";
-    ReleasesWhileVoterLags, "releases-while-voter-lags", "A2", "A voter that leaves stops before its removal, because another one lags for a moment.";
+    EarlyRemoval, "early-removal", "A2", "A temporary voter that ends is removed at once, without a successor.";
+    FixedDeadline, "fixed-deadline", "A2", "A voter gives up after `handoverMs`, although a successor is catching up.";
+    SurplusVoterStays, "surplus-voter-stays", "A2", "A voter stops with its vote although `voters` was lowered.";
+    TemporaryKeepsVote, "temporary-keeps-vote", "A6", "A lasting replica ranks no higher than a temporary one.";
+    OwnAddressUnreported, "own-address-unreported", "A3", "A replica that the name does not list keeps its address to itself.";
+    DialsStoredAddresses, "dials-stored-addresses", "A4", "A clone with a name of its own dials the members in its log.";
+    LinksToClones, "links-to-clones", "A4", "A member links to an unlisted process without looking for a listed one of that id.";
+    ChunksAreRepeated, "chunks-are-repeated", "F2", "A leader sends chunks of a snapshot again that are still on their way.";
+    UnstoredFeed, "unstored-feed", "A7", "An observer keeps the entries of its member only in memory.";
     FastestGetsTheVote, "fastest-gets-the-vote", "A6", "The best successor is passed over because it lags for a moment.";
     NewestGetsTheVote, "newest-gets-the-vote", "A6", "A learner that has just started is promoted before one that has run for long.";
     SuccessorIgnoresZones, "successor-ignores-zones", "A6", "A successor is chosen without regard to the zones of the other voters.";

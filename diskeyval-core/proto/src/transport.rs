@@ -9,6 +9,7 @@
 mod client_tag;
 pub(crate) mod client_wire;
 mod clients;
+mod clones;
 mod damaged;
 mod dials;
 mod frame;
@@ -135,6 +136,8 @@ struct Peer {
     dial: Dial,
     back_off: Duration,
     link: Option<ConnId>,
+    /// The process of the last link.
+    boot: Option<u128>,
     state: PeerState,
     trouble: Option<String>,
     /// The reason why the last short-lived link ended. The same reason is not reported again.
@@ -170,6 +173,8 @@ pub(crate) enum PeerState {
 #[derive(Clone, Debug, Hash)]
 pub(crate) enum Delivery {
     Up(NodeId, Incarnation),
+    /// The link that follows leads to another process than the last one.
+    Restarted(NodeId),
     /// A link to a node with damaged files is up. It may only receive a reset permission and the member
     /// list.
     UpDamaged(NodeId),

@@ -42,7 +42,7 @@ pub use config::{
     MAX_MEMBERS, Peer, Persistence, Redis, RedisTls, Secret, Settings, Tls, TlsFiles,
 };
 pub(crate) use config::{MAX_BATCH, MAX_FRAME, StorageKind};
-pub(crate) use config::{SILENT_GRACE_FACTOR, default_handover, is_zone};
+pub(crate) use config::{SILENT_GRACE_FACTOR, default_handover, is_machine, is_zone};
 pub(crate) use entry::{Content, Entry, Genesis, Owner, Payload, SessionId, Write};
 pub use error::{
     CloseReason, ConfigError, Damage, DialError, Doubt, Error, Fault, Hindrance, Obstacle, Refusal,

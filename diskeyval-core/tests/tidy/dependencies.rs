@@ -130,7 +130,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ),
     (
         "internal.rs",
-        &["engine", "explain", "io", "kv", "record", "store", "tls", "types"],
+        &["engine", "explain", "fleet", "io", "kv", "record", "store", "tls", "types"],
         "what the host and the Redis server need",
     ),
     ("internal/", &["inspect", "kv", "testkit", "types"], "the same"),

@@ -18,6 +18,7 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("HostName", "only shown in the status, beside the id from the certificate"),
     ("Introduction.zone", "the failure domain of the node that the certificate names"),
     ("LedBy.id", "who leads, as the member of an observer knows: for the program, and never for a decision"),
+    ("Placement.machine", "the machine of the node that the certificate names"),
     ("NotYet", "for people"),
     ("ProbeDetails.addresses", "where other replicas may be: hints for probes"),
     ("Lagging", "why leadership was not handed over, or the members not changed: who lags"),

@@ -267,7 +267,7 @@ def swarm() -> None:
         sh("docker service update --force diskeyval")
         assert {replica["nodeId"] for replica in load.settle()} == former
     health = sh(f"docker exec {tasks()[0]} diskeyval ctl --data /data health")
-    assert f"All voters are on the machine {socket.gethostname()}." in health, health
+    assert f"all voters are on the machine {socket.gethostname()}" in health, health
 
 
 def main() -> None:

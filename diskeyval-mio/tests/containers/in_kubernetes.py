@@ -75,7 +75,7 @@ def health(load: Load) -> str:
 
 
 def assert_one_machine(load: Load) -> None:
-    until("health names the machine", lambda: "All voters are on the machine m1." in health(load), 60)
+    until("health names the machine", lambda: "all voters are on the machine m1" in health(load), 60)
 
 
 def assert_exported_ids(app: str, expected: list[str]) -> None:

@@ -6,6 +6,7 @@
 use core::time::Duration;
 
 use super::{Due, Time, World};
+use crate::schedule::steps::StepKind;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Cue {
@@ -72,6 +73,10 @@ impl World<'_> {
                 self.restart_misled(node);
             }
         }
+    }
+
+    pub(crate) fn plans_faults(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.what, StepKind::Fault(_)))
     }
 
     /// Returns whether a fault of the plan has hit.

@@ -218,6 +218,8 @@ impl World<'_> {
     pub(super) fn undo_in(&mut self, after: Duration, undo: Undo) {
         if !matches!(undo, Undo::MustHaveStopped(_) | Undo::Exit { .. }) {
             *self.disturbed_until = self.disturbed_until.max(self.now + after);
+            // A replica that a fault holds up catches up afterwards.
+            self.fleet.lag.1 = self.fleet.lag.1.max(self.now + after);
         }
         let phase = self.phase;
         self.schedule_in(after, Due::Undo(phase, undo));
@@ -377,9 +379,10 @@ impl World<'_> {
     pub(super) fn ask_to_stop(&mut self, node: usize, request: Request, lasting: Duration) {
         let leaves = matches!(request, Request::Leave);
         self.say(&[node], || format!("{} is asked to {}", name(node), if leaves { "leave" } else { "stop" }));
-        if leaves || self.stops_for_good() {
-            self.conduct.replicas.is_asked_to_leave();
+        if leaves {
+            self.conduct.replicas.allow_fewer_copies();
         }
+        self.see_request_to_end(node);
         let this = &mut self.nodes[node];
         this.stopping = true;
         let context = this.driver.as_ref().filter(|driver| !driver.has_ended()).map(Driver::context);
@@ -404,10 +407,11 @@ impl World<'_> {
         let handover = options::handover(&self.variants);
         self.nodes[node].stopped = self.nodes[node].driver.as_ref().is_some_and(Driver::has_ended);
         self.conduct.stops.is_asked(node, self.nodes[node].clock.reckon(self.now));
-        self.ask(node, request, handover + STOP_WITHIN);
+        let grace = self.fleet.grace.unwrap_or(handover + STOP_WITHIN);
+        self.ask(node, request, grace);
         self.undo_in(handover + self.setting.election_timeout * 5 / 2, Undo::MustHaveStopped(node));
         let life = self.nodes[node].life;
-        self.undo_in(handover + STOP_WITHIN, Undo::Exit { node, life, lasting });
+        self.undo_in(grace, Undo::Exit { node, life, lasting });
     }
 
     /// Asks a node to transfer leadership away from the current leader, if there is another node.
@@ -443,6 +447,10 @@ impl World<'_> {
             && self.is_awake(node)
             && this.thawed_at < self.now
         {
+            if self.may_prolong_handover() {
+                self.coverage.count("discovery: a handover takes longer than `handoverMs`");
+                return self.undo_in(Duration::from_secs(1), Undo::MustHaveStopped(node));
+            }
             self.judge(self.conduct.stops.still_runs(node, this.clock.reckon(self.now)));
         }
     }
@@ -450,6 +458,7 @@ impl World<'_> {
     /// Ends the process of a node that has stopped gracefully.
     pub(super) fn has_stopped(&mut self, node: usize) {
         self.coverage.count("stop: graceful");
+        self.see_exit(node);
         self.nodes[node].stopped = true;
         let (life, lasting) = (self.nodes[node].life, Duration::from_millis(200));
         self.undo_in(Duration::from_millis(1), Undo::Exit { node, life, lasting });

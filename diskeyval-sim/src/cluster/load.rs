@@ -70,6 +70,7 @@ impl World<'_> {
                     let node = *self.noise.pick(&ready);
                     self.write_value(node, self.own_answers.len() % 16, 0);
                 }
+                self.see_lags();
                 self.judge(self.conduct.replicas.check_pause(self.now));
                 self.schedule_in(STEADY_PAUSE, Due::Load(load));
             }

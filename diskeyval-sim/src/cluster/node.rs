@@ -4,7 +4,7 @@ use core::time::Duration;
 use diskeyval_core::host::NodeInfo;
 
 use diskeyval_core::inspect::{Members, Vitals};
-use diskeyval_core::{Engine, EntryId, Incarnation, Input, Request, Settings};
+use diskeyval_core::{Engine, EntryId, Incarnation, Input, Instant, Request, Settings};
 use diskeyval_host::Driven;
 use diskeyval_host::simulation::Driver;
 
@@ -38,7 +38,11 @@ pub(super) struct Node {
     pub(super) opened: bool,
     /// It was asked to stop.
     pub(super) stopping: bool,
-    /// That request and the time until the next start, while the program may release its locks.
+    /// It or its program was asked to end, whether it was open then, and the time of its first turn after that.
+    pub(super) is_ending: bool,
+    pub(super) was_open_at_end: bool,
+    pub(super) ending_since: Option<Instant>,
+    /// The request to stop and the time until the next start, while the program may release its locks.
     pub(super) delayed_stop: Option<(Request, Duration)>,
     /// It has stopped, but its process still runs.
     pub(super) stopped: bool,
@@ -97,6 +101,9 @@ impl Node {
             wakes_at: None,
             opened: false,
             stopping: false,
+            is_ending: false,
+            was_open_at_end: false,
+            ending_since: None,
             delayed_stop: None,
             stopped: false,
             last: None,

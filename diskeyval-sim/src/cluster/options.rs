@@ -89,13 +89,13 @@ pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hos
     complete(config, setting, variants, node)
 }
 
-/// Returns the options of a replica with discovery. They differ only in the zone, and the id is what a process would draw or read.
+/// Returns the options of a replica with discovery. The id is what a process would draw or read.
 pub(super) fn of_replica(
     setting: &Setting,
     variants: &Variants,
     id: &NodeId,
     host: &str,
-    zone: Option<usize>,
+    (zone, is_temporary, voters): (Option<usize>, bool, usize),
 ) -> Options {
     let discovery = variants.discovery.expect("only such runs have replicas");
     let name = if discovery.scenario == Scenario::Alone { host } else { NAME };
@@ -104,7 +104,7 @@ pub(super) fn of_replica(
     config.founding_grace = discovery.patience() / 10;
     config.rpc_timeout = (config.rpc_timeout / discovery.haste).max(Duration::from_secs(1));
     if let Some(options) = &mut config.discovery {
-        (options.voters, options.temporary) = (discovery.voters(), discovery.temporary);
+        (options.voters, options.temporary) = (voters, is_temporary);
         (options.replace_after, options.handover) = (discovery.patience(), HANDOVER);
         options.zone = zone.map(|zone| format!("zone-{zone}"));
     }

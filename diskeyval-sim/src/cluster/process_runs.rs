@@ -104,6 +104,7 @@ impl World<'_> {
         this.frozen = false;
         this.silent = is_silent;
         (this.stopping, this.delayed_stop) = (false, None);
+        (this.is_ending, this.ending_since) = (false, None);
         this.inbox.clear();
         this.wakes_at = None;
         self.ready.retain(|other| *other != node);

@@ -7,7 +7,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use diskeyval_core::inspect::Members;
-use diskeyval_core::{Address, Incarnation, NodeId, Request};
+use diskeyval_core::{Address, Incarnation, Index, NodeId, Request};
 use diskeyval_host::simulation::{Signalled, node_of_superblock};
 
 use super::load::Load;
@@ -28,6 +28,12 @@ pub(crate) struct Fleet {
     cluster: usize,
     /// Whether that cluster has committed anything.
     pub(crate) is_founded: bool,
+    /// The option `voters` of new processes.
+    pub(crate) voters: usize,
+    /// The time from a request to stop until the kill, unless that is the usual one.
+    pub(crate) grace: Option<Duration>,
+    /// The highest commit index at the last look, and when a replica last lacked that entry.
+    pub(super) lag: Unhashed<(Index, Time)>,
     /// What each replica has decided.
     pub(crate) decisions: Unhashed<Vec<(usize, String)>>,
     /// How many connections all nodes have begun.
@@ -42,6 +48,7 @@ struct Replica {
     node: usize,
     environment: Environment,
     zone: Option<usize>,
+    is_temporary: bool,
     /// The platform starts its process again if that ends.
     should_run: bool,
     is_deleted: bool,
@@ -61,6 +68,7 @@ impl World<'_> {
     /// Begins a run with discovery.
     pub(super) fn begin_replicas(&mut self, discovery: Discovery) {
         self.narrate(|| "replicas with drawn ids find each other by discovery".into());
+        self.set_voters(discovery.voters());
         self.go_on_with(Load::Steady);
         if discovery.scenario == Scenario::Steady {
             for _ in 0..discovery.replicas {
@@ -94,6 +102,7 @@ impl World<'_> {
             node,
             environment,
             zone,
+            is_temporary: self.stops_for_good(),
             should_run: false,
             is_deleted: false,
             resolved: None,
@@ -107,9 +116,27 @@ impl World<'_> {
         NodeId::new(&format!("{drawn:03}-{}", name(self.nodes.len()))).expect("an id")
     }
 
+    fn options_of(&self, replica: usize, id: &NodeId, host: &str) -> options::Options {
+        let own =
+            (self.zone_of(replica), self.is_temporary(replica) && !self.setting.memory, self.fleet.voters);
+        options::of_replica(&self.setting, &self.variants, id, host, own)
+    }
+
+    pub(crate) fn set_voters(&mut self, voters: usize) {
+        let former = core::mem::replace(&mut self.fleet.voters, voters);
+        self.conduct.replicas.expect_voters(if self.fleet.is_founded { former.min(voters) } else { voters });
+    }
+
+    /// Gives the next process of a replica the present options, and this kind of directory.
+    pub(crate) fn configure_replica(&mut self, replica: usize, is_temporary: bool) {
+        self.fleet.replicas[replica].is_temporary = is_temporary;
+        let node = self.node_of(replica);
+        self.nodes[node].settings = self.options_of(replica, &self.id(node), &self.host_of(replica)).0;
+    }
+
     /// Makes a replica a new node.
     fn add_node_of(&mut self, replica: usize, id: NodeId, host: String) -> usize {
-        let options = options::of_replica(&self.setting, &self.variants, &id, &host, self.zone_of(replica));
+        let options = self.options_of(replica, &id, &host);
         let node = self.add_node(id.clone(), options, host);
         (self.nodes[node].replica, self.fleet.replicas[replica].node) = (Some(replica), node);
         let cluster = match self.fleet.replicas[replica].environment.number {
@@ -141,6 +168,10 @@ impl World<'_> {
         self.say(&[node], || format!("{} speaks the protocol of release 0.1.3", name(node)));
         self.nodes[node].settings.set_highest_protocol(4);
         self.nodes[node].is_downgraded = true;
+        if self.is_temporary(replica) {
+            // That release leaves at once.
+            self.conduct.replicas.allow_fewer_copies();
+        }
     }
 
     /// Starts the process of a replica, and again whenever it ends.
@@ -176,8 +207,9 @@ impl World<'_> {
         if self.fleet.replicas[replica].should_run {
             self.kill_replica(replica);
         }
-        self.say(&[node], || format!("{} is deleted", name(node)));
-        self.fleet.replicas[replica].is_deleted = true;
+        if !core::mem::replace(&mut self.fleet.replicas[replica].is_deleted, true) {
+            self.say(&[node], || format!("{} is deleted", name(node)));
+        }
         self.fleet.dns.delete(self.now, replica);
     }
 
@@ -257,6 +289,7 @@ impl World<'_> {
         if self.fleet.replicas[replica].resolved.as_ref() != Some(&addresses) && !self.nodes[node].frozen {
             self.fleet.replicas[replica].resolved = Some(addresses.clone());
             let trouble = addresses.is_empty().then(|| "the name does not resolve".into());
+            self.ask(node, Request::OwnAddress(Some(options::address_at(&self.nodes[node].host))), BUDGET);
             self.ask(node, Request::Discovered { addresses, trouble }, BUDGET);
         }
         self.schedule_in(Duration::from_secs(1) / discovery.haste, Due::Resolve { node, life });
@@ -271,8 +304,7 @@ impl World<'_> {
             let other = self.names.iter().position(|name| name == id);
             other.is_some_and(|other| self.environment_of(other) != Some(own))
         };
-        let voters = self.variants.discovery.map_or(0, Discovery::voters);
-        self.judge(self.conduct.replicas.check_members(members, voters, is_foreign));
+        self.judge(self.conduct.replicas.check_members(members, is_foreign));
     }
 
     /// Notes a decision of a replica, which may be the cue for the steps of the plan.
@@ -308,6 +340,14 @@ impl World<'_> {
     /// Returns whether a replica that is asked to stop leaves the cluster, since nothing of it comes back.
     pub(crate) fn stops_for_good(&self) -> bool {
         self.setting.memory || self.variants.discovery.is_some_and(|discovery| discovery.temporary)
+    }
+
+    pub(crate) fn is_temporary(&self, replica: usize) -> bool {
+        self.fleet.replicas[replica].is_temporary
+    }
+
+    pub(crate) fn has_sound_disk(&self, replica: usize) -> bool {
+        !self.nodes[self.node_of(replica)].has_damaged_disk
     }
 
     pub(crate) fn host_of(&self, replica: usize) -> String {
@@ -367,7 +407,7 @@ impl World<'_> {
     }
 
     /// Returns the latest members that a replica of the first environment has in its log.
-    fn latest_members(&self) -> Option<&Members> {
+    pub(super) fn latest_members(&self) -> Option<&Members> {
         self.latest_members_among(|_| true)
     }
 

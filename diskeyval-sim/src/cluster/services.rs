@@ -68,6 +68,7 @@ impl World<'_> {
         let signalled =
             self.nodes[node].driver.as_ref().map_or(Signalled::Nobody, |it| it.context().signal());
         if signalled == Signalled::Program {
+            self.see_request_to_end(node);
             self.say(&[node], || format!("{} gets SIGTERM", name(node)));
             let life = self.nodes[node].life;
             self.undo_in(GRACE, Undo::EndOfGrace { node, life });

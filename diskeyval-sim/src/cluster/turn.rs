@@ -47,6 +47,7 @@ impl World<'_> {
         {
             recorders.turn(node, (self.now, clock), &inputs, &effects, engine);
         }
+        self.see_wait(node, clock);
         for effect in scratch.output.effects.drain(..) {
             match effect {
                 Effect::Send { conn, bytes } => self.send(node, End::of(conn.0), bytes, &mut scratch.words),

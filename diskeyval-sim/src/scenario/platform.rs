@@ -2,7 +2,10 @@
 //!
 //! Without faults, each wait has a time limit from its beginning. Once a fault has hit, the limit counts from the end of all faults.
 
+mod aftermath;
+mod clones;
 mod endings;
+mod events;
 mod fleets;
 mod mishaps;
 mod names;
@@ -19,7 +22,7 @@ use diskeyval_host::simulation;
 use super::run::{RECONNECT, finish_replicas};
 use crate::cluster::{Environment, World};
 use crate::schedule::choice::Choices;
-use crate::schedule::steps::{Discovery, HANDOVER, MAX_MEMBERS};
+use crate::schedule::steps::{Discovery, HANDOVER, MAX_MEMBERS, VOTERS};
 use crate::trace::notes::name;
 use crate::trace::observe::{Time, Violation};
 
@@ -33,8 +36,8 @@ const SERVING_TIMEOUT: Duration = Duration::from_secs(1);
 /// Why a scenario ends early.
 enum Stop {
     Violated(Violation),
-    /// The platform and the faults together have taken a majority for good. Nothing is expected to mend that.
-    LostMajority,
+    /// The plan is a disaster, and has taken a majority for good.
+    Disaster,
 }
 
 impl From<Violation> for Stop {
@@ -52,20 +55,26 @@ struct Platform<'p, 'w> {
     choices: Choices<'static>,
     /// Readiness is a program's `wait_serving`, and not `/ready`.
     asks_program: bool,
+    /// The option `voters` before it was changed.
+    former_voters: usize,
 }
 
 /// Runs the scenario of a plan to its end.
 pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Violation> {
     let mut choices = Choices::from_seed(!world.setting.noise);
-    let mut platform = Platform { asks_program: choices.chance(1, 2), world, discovery, choices };
-    match scenarios::run(&mut platform).and_then(|()| platform.finish()) {
-        Ok(()) => Ok(()),
+    let mut platform =
+        Platform { asks_program: choices.chance(1, 2), former_voters: 0, world, discovery, choices };
+    if platform.world.variants.is_disaster {
+        platform.world.coverage.count("discovery: the plan is a disaster");
+    }
+    let result = match scenarios::run(&mut platform).and_then(|()| platform.finish()) {
+        Err(Stop::Disaster) => aftermath::run(&mut platform),
+        result => result,
+    };
+    match result {
+        Ok(()) | Err(Stop::Disaster) => Ok(()),
         Err(Stop::Violated(Violation { rule, what })) => {
             Err(Violation { rule, what: format!("{}: {what}", discovery.scenario.name()) })
-        }
-        Err(Stop::LostMajority) => {
-            world.coverage.count("discovery: platform and faults together have taken the majority");
-            Ok(())
         }
     }
 }
@@ -181,8 +190,8 @@ impl Platform<'_, '_> {
         loop {
             // Blank replicas may then found an empty cluster, which takes them at least a second.
             if self.world.has_lost_all_data() {
-                return Err(match self.world.has_had_faults() {
-                    true => Stop::LostMajority,
+                return Err(match self.world.variants.is_disaster {
+                    true => Stop::Disaster,
                     false => Violation::new("A6", "no replica that has data is left").into(),
                 });
             }
@@ -267,13 +276,13 @@ impl Platform<'_, '_> {
         let all = members(&status, |part| part != Part::Stranger);
         let inside: Vec<usize> =
             running.iter().copied().filter(|replica| all.contains(&self.id_of(*replica))).collect();
-        // With zones, a place is kept for each further zone that could have a voter.
-        let zones = self.zones_of(&inside).len();
-        let kept = if zones == 0 { 0 } else { self.discovery.voters().saturating_sub(zones) };
-        let is_mended = all.len() >= running.len().min(MAX_MEMBERS - kept)
+        // A running voter keeps its vote when `voters` is lowered.
+        let wanted = self.world.fleet.voters;
+        let voters = running.len().min(wanted)..=wanted.max(self.former_voters);
+        let count = members(&status, |part| part == Part::Voter).len();
+        let is_mended = all.len() >= running.len().min(count + MAX_MEMBERS - VOTERS)
             && inside.len() == all.len()
-            && members(&status, |part| part == Part::Voter).len()
-                == running.len().min(self.discovery.voters());
+            && voters.contains(&count);
         is_mended.then_some(inside)
     }
 
@@ -285,7 +294,7 @@ impl Platform<'_, '_> {
             if platform.mended_members(environment).is_none() {
                 return Ok(false);
             }
-            Ok(all.len() < platform.discovery.voters() || platform.count_ready(&all)? == all.len())
+            Ok(all.len() < platform.world.fleet.voters || platform.count_ready(&all)? == all.len())
         })
     }
 
@@ -296,8 +305,8 @@ impl Platform<'_, '_> {
     /// Says what all replicas see. The rule is A6 if the majority is lost.
     fn stuck_by(&self, rule: &'static str, what: &str) -> Stop {
         let keeps_majority = self.world.keeps_majority_of_replicas(None);
-        if self.world.has_had_faults() && !keeps_majority {
-            return Stop::LostMajority;
+        if self.world.variants.is_disaster && !keeps_majority {
+            return Stop::Disaster;
         }
         let describe = |node: usize| {
             let status = self.world.engine(node)?.status();

@@ -383,6 +383,8 @@ pub(crate) struct Variants {
     pub(crate) extras: Vec<ExtraSetting>,
     /// Without this, the nodes have fixed peers.
     pub(crate) discovery: Option<Discovery>,
+    /// The plan may lose its cluster.
+    pub(crate) is_disaster: bool,
     /// The numbers of the clients outside the cluster.
     pub(crate) outside_clients: Vec<u64>,
     /// Clients may get answers from two clusters.
@@ -403,6 +405,7 @@ impl Variants {
         Variants {
             extras: ExtraSetting::all_of(&plan.deeds).collect(),
             discovery: Discovery::of(plan),
+            is_disaster: super::disasters::is_disaster(plan),
             outside_clients: Plan::outside_clients(&plan.deeds),
             may_have_two_clusters: plan.parts(),
             applies_later: !variant.is_multiple_of(7),

@@ -17,12 +17,12 @@ use signal_hook::{flag, low_level};
 use tracing::{info, warn};
 
 use crate::sync::lock;
-use crate::{Blocking, Link, StartError, log, shut_down, wait, within};
+use crate::{Blocking, Handle, Link, StartError, log, shut_down, wait, within};
 pub(crate) use receiver::{EndedBy, Receiver};
 
 const SIGNALS: [c_int; 2] = [SIGINT, SIGTERM];
 
-/// How long a node may take to stop after its handover. It takes longer only if its driver does not run.
+/// A node that ends may hand over for any time, but it answers within this one, unless its driver does not run.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
 
 static PROCESS: Mutex<Process> = Mutex::new(Process { receiver: None, links: Vec::new() });
@@ -159,10 +159,13 @@ fn end_all(links: &[Arc<Link>]) {
         if shutdowns.is_empty() { Poll::Ready(()) } else { Poll::Pending }
     }));
     for link in links {
-        let limit = link.handover.get().copied().unwrap_or_default() + STOP_LIMIT;
-        let ended = link.published.wait(|state| state.end.as_ref().map(drop));
-        if wait(within(&Blocking, limit, ended)).is_none() {
-            warn!(target: log::SIGNALS, "a node has not ended within {limit:?}: keep its driver running until it has");
+        let handle = Handle::new(link.clone(), STOP_LIMIT);
+        let ended = || link.published.wait(|state| state.end.as_ref().map(drop));
+        while wait(within(&Blocking, STOP_LIMIT, ended())).is_none() {
+            if wait(within(&Blocking, STOP_LIMIT, handle.status())).is_none() {
+                warn!(target: log::SIGNALS, "a node has not ended, and does not answer: keep its driver running until it has ended");
+                break;
+            }
         }
     }
 }

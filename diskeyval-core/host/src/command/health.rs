@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Problem, problems, tolerated_failures};
-use diskeyval_proto::{Error, Read, Standing, Status, Versioned};
+use diskeyval_proto::{Error, MemberStatus, Part, Read, Standing, Status, Versioned};
 
 use super::text;
 
@@ -14,9 +14,24 @@ pub(crate) struct Verdict {
     pub(crate) tolerated_failures: Option<usize>,
     /// Which node leads, if one does.
     leader: Option<String>,
+    /// Which machine or zone has all voters, if one does. That is no problem: many clusters have only one.
+    shared_place: Option<String>,
 }
 
 const UNHEALTHY: &str = "unhealthy";
+
+fn shared_place(status: &Status) -> Option<String> {
+    let voters: Vec<_> =
+        status.members.iter().filter(|member| matches!(member.part, Part::Voter | Part::Coming)).collect();
+    let [first, _, ..] = voters[..] else { return None };
+    let shared = |place: fn(&MemberStatus) -> Option<&String>| {
+        place(first).filter(|_| voters.iter().all(|voter| place(voter) == place(first)))
+    };
+    let machine = shared(|voter| voter.machine.as_ref()).map(|name| format!(" on the machine {name}"));
+    let zone = shared(|voter| voter.zone.as_ref()).map(|name| format!(" in the zone {name}"));
+    let places: String = machine.into_iter().chain(zone).collect();
+    (!places.is_empty()).then(|| format!("all voters are{places}"))
+}
 
 impl Verdict {
     pub(crate) fn of(status: &Status) -> Verdict {
@@ -32,6 +47,7 @@ impl Verdict {
         let leader = status.leader.as_ref().filter(|_| !matches!(status.standing, Standing::Removed(_)));
         Verdict {
             word,
+            shared_place: shared_place(status),
             problems,
             tolerated_failures: tolerated_failures(status),
             leader: leader.map(|leader| format!("{leader} leads in term {}", status.term)),
@@ -50,7 +66,13 @@ impl Verdict {
 
     /// Returns the answer of `health`. Scripts look for its first word, and for `nothing is wrong` at its end.
     pub(crate) fn line(&self) -> String {
-        let facts: Vec<String> = self.leader.clone().into_iter().chain(self.tolerance()).collect();
+        let facts: Vec<String> = self
+            .leader
+            .clone()
+            .into_iter()
+            .chain(self.shared_place.clone())
+            .chain(self.tolerance())
+            .collect();
         if self.problems.is_empty() && self.word != UNHEALTHY {
             return format!("{}: {}, and nothing is wrong", self.word, facts.join(", "));
         }
@@ -121,6 +143,22 @@ mod tests {
         (status.leader, status.role) = (None, RoleName::Follower);
         assert!(verdict(&status).starts_with("unhealthy: no leader"), "{}", verdict(&status));
         assert!(!verdict(&status).contains("tolerates"), "{}", verdict(&status));
+    }
+
+    #[test]
+    fn one_machine_or_zone_with_all_voters_is_named_and_changes_no_verdict() {
+        let mut status = node(1);
+        status
+            .members
+            .iter_mut()
+            .for_each(|one| (one.machine, one.zone) = (Some("m".into()), Some("z".into())));
+        let expected =
+            |place: &str| verdict(&node(1)).replace(", the", &format!(", all voters are {place}, the"));
+        assert_eq!(verdict(&status), expected("on the machine m in the zone z"));
+        status.members[2].machine = Some("other".into());
+        assert_eq!(verdict(&status), expected("in the zone z"));
+        status.members[2].zone = None;
+        assert_eq!(verdict(&status), verdict(&node(1)));
     }
 
     #[test]

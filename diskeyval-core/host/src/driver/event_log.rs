@@ -118,6 +118,9 @@ impl EventLog {
                 warn!(target: log::EVENTS, %node, whose, days_left, "a certificate ends soon: renew it");
             }
             Event::NotAdmitted { why } => warn!(target: log::EVENTS, %node, why, "this node does not serve"),
+            Event::Decision { what, .. } if what == diskeyval_proto::internal::FORGETS_CLUSTER => {
+                warn!(target: log::EVENTS, %node, "this node {what}")
+            }
             Event::Decision { what, .. } => info!(target: log::EVENTS, %node, "this node {what}"),
             Event::Obstacle { why, .. } => info!(target: log::EVENTS, %node, "{why}"),
             Event::Admitted => info!(target: log::EVENTS, %node, "this node is admitted, and serves"),

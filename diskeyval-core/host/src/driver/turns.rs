@@ -225,7 +225,6 @@ impl<R: Requester> Turns<R> {
     ) -> Turns<R> {
         let engine = engine.into();
         let recorders = Recorders::none(node.clone());
-        let handover = engine.as_node().map_or(Duration::ZERO, EngineExt::handover_limit);
         Turns {
             memory: engine.as_node().and_then(|node| MemoryGauge::new(node.memory_bytes()?)),
             event_log: EventLog::new(node.clone()),
@@ -242,7 +241,7 @@ impl<R: Requester> Turns<R> {
             latencies: Latencies::default(),
             ended: Vec::new(),
             // The engine stops within an election timeout, which is at most twice the configured one, after its handover.
-            stop_timeout: handover.max(diskeyval_proto::internal::HANDOVER_LIMIT)
+            stop_timeout: diskeyval_proto::internal::HANDOVER_LIMIT
                 + election_timeout * 2
                 + Duration::from_secs(1),
             stop_by: None,
@@ -477,6 +476,9 @@ impl<R: Requester> Turns<R> {
         }
         if let Some(engine) = self.engine.as_node() {
             engine.prepare_apply();
+            if let Some(stop_by) = self.stop_by.as_mut().filter(|_| engine.is_handing_over()) {
+                *stop_by = now + self.stop_timeout;
+            }
             self.recorders.after_turn(engine, self.opening == Opening::Done);
         }
         if end.is_none() && self.stop_by.is_some_and(|at| at <= now) {

@@ -49,12 +49,15 @@ pub fn discover(config: &Config, link: &Arc<Link>, local_addr: SocketAddr) -> Re
     link.handover.get_or_init(|| handover);
     let handle = Handle::new(link.clone(), RESOLVE_INTERVAL);
     let thread = thread::Builder::new().name(format!("dkv-{}-dns", handle.id()));
+    let advertised = config.advertise.clone();
     let follow = move || {
         let mut known = None;
         loop {
             let found = resolve_all(&names, local_addr, resolve, source_towards);
             if known.as_ref() != Some(&found) {
                 let (addresses, trouble) = known.insert(found).clone();
+                let own = own_address(&addresses, advertised.as_ref(), local_addr, source_towards);
+                drop(handle.ask(Request::OwnAddress(own), |_| Some(Ok(()))));
                 drop(handle.ask(Request::Discovered { addresses, trouble }, |_| Some(Ok(()))));
             }
             if wait(handle.within(RESOLVE_INTERVAL, handle.wait_end())).is_some() {
@@ -100,6 +103,22 @@ fn resolve_all(
     addresses.sort();
     addresses.dedup();
     (addresses, trouble)
+}
+
+/// Returns the address at which the listed replicas reach this one. Replicas on other machines get no loopback address.
+fn own_address(
+    listed: &[Address],
+    advertised: Option<&Address>,
+    own: SocketAddr,
+    source_towards: impl Fn(&SocketAddr) -> Option<IpAddr>,
+) -> Option<Address> {
+    let listed =
+        without_loopback(listed.iter().filter_map(|address| address.to_string().parse().ok()).collect());
+    let ip = if own.ip().is_unspecified() { listed.iter().find_map(source_towards) } else { Some(own.ip()) };
+    let address = advertised.cloned().or_else(|| address_of(&SocketAddr::new(ip?, own.port())))?;
+    let is_local =
+        address.host() == "localhost" || address.to_string().parse().is_ok_and(|at| is_loopback(&at));
+    (!is_local || listed.first().is_some_and(is_loopback)).then_some(address)
 }
 
 fn is_loopback(address: &SocketAddr) -> bool {
@@ -188,6 +207,27 @@ mod tests {
             found("::", "10.0.0.2 10.0.0.1||10.0.0.2 ::ffff:10.0.0.3"),
             "10.0.0.1 10.0.0.2 10.0.0.3 trouble"
         );
+    }
+
+    #[test]
+    fn a_replica_reports_an_address_that_the_listed_ones_can_reach() {
+        for (listed, advertised, listens, reported) in [
+            ("10.0.0.1:1", "", "[::]:2", "10.0.0.9:2"),
+            ("10.0.0.1:1", "", "10.0.0.5:2", "10.0.0.5:2"),
+            ("10.0.0.1:1", "outer:3", "[::]:2", "outer:3"),
+            ("127.0.0.1:1", "", "127.0.0.2:2", "127.0.0.2:2"),
+            ("127.0.0.1:1 10.0.0.1:1", "", "127.0.0.2:2", ""),
+            ("10.0.0.1:1", "localhost:3", "[::]:2", ""),
+        ] {
+            let listed: Vec<Address> = listed.split(' ').map(|one| one.parse().expect(one)).collect();
+            let own = own_address(
+                &listed,
+                advertised.parse().ok().as_ref(),
+                listens.parse().expect(listens),
+                |_| "10.0.0.9".parse().ok(),
+            );
+            assert_eq!(own, reported.parse().ok(), "{listed:?}, {advertised}, {listens}");
+        }
     }
 
     #[test]

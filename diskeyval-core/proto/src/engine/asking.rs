@@ -8,7 +8,7 @@ use super::lifecycle::Phase;
 use super::parts::parts;
 use super::standing::refusal;
 use crate::client::Uplink;
-use crate::fleet::ranking::Departure;
+use crate::fleet::handover::Departure;
 use crate::io::{Answer, Needs, Read, Request};
 use crate::kv::BackupStream;
 use crate::requests::{AdminAction, PendingWatch, Wanted, check_part};
@@ -72,6 +72,12 @@ impl Engine {
             }
             Request::Discovered { addresses, trouble } => {
                 self.transport.discovered(addresses, trouble);
+                self.requests.answer(ticket, Answer::Discovered);
+            }
+            Request::OwnAddress(address) => {
+                if let Some(replicas) = self.transport.replicas_mut() {
+                    replicas.names.own_address = address;
+                }
                 self.requests.answer(ticket, Answer::Discovered);
             }
             Request::SpareLeases(handles) => self.autopilot.prepare_end(parts!(self), ticket, handles),

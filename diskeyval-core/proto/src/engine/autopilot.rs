@@ -1,6 +1,6 @@
 //! Runs a cluster whose replicas find each other by discovery: founds it, keeps its roles filled, and says what it does.
 //!
-//! The decisions are in `founding.rs` and `roles.rs`. How a node ends is in `handover.rs`.
+//! The rules are in `fleet/`. This part collects their facts, and carries their steps out.
 
 mod ending;
 mod members;
@@ -17,21 +17,19 @@ use core::time::Duration;
 use super::observer::Observer;
 use crate::client::Uplink;
 use crate::engine::parts::{Facts, Parts};
-use crate::fleet::founding::Founding;
-use crate::fleet::ranking::{Departure, Profile, open_places};
-use crate::fleet::replicas::{Introduction, Pace};
+use crate::fleet::founding::{FORGETS_CLUSTER, Founding};
+use crate::fleet::handover::Notice;
+use crate::fleet::ranking::Profile;
+use crate::fleet::replicas::{Introduction, Pace, Placement};
 use crate::mutants::{Mutant, is};
 use crate::transport::Service;
 use crate::types::{
-    Address, Configuration, Discovery, Instant, NodeId, SILENT_GRACE_FACTOR, Seat, Settings, StorageKind,
+    Address, Discovery, Instant, NodeId, SILENT_GRACE_FACTOR, Seat, Settings, StorageKind, is_machine,
     is_zone,
 };
 pub use ending::HANDOVER_LIMIT;
-use ending::Handover;
+use ending::{Ending, Successors};
 use members::{Observations, Outlook};
-
-/// An empty memory-only replica forgets a cluster of which no address has shown a trace for so long. Names are cached for as long.
-const FORGET_AFTER: Duration = Duration::from_secs(30);
 
 /// For so many intervals, a replica relies on a member that it has found, or on a founder that has probed it.
 const PATIENCE: u32 = 3;
@@ -52,9 +50,10 @@ pub(super) struct Autopilot {
     introductions: BTreeMap<NodeId, (Introduction, Instant)>,
     /// The hosts of those replicas. A name stays while its member is silent, which is when people need it.
     host_names: BTreeMap<NodeId, String>,
-    /// The linked members that are ending, and since when.
-    pub(super) departures: BTreeMap<NodeId, (Departure, Instant)>,
-    pub(super) handover: Option<Handover>,
+    /// The linked members that are ending.
+    departures: BTreeMap<NodeId, Notice>,
+    successors: Successors,
+    pub(super) handover: Option<Ending>,
     /// Since when the program is asked to release its locks. That wait is a part of the time for the handover.
     pub(super) ending_since: Option<Instant>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
@@ -77,6 +76,7 @@ impl Autopilot {
             host_names: BTreeMap::new(),
             departures: BTreeMap::new(),
             handover: None,
+            successors: Successors::default(),
             ending_since: None,
             has_settled: settings.discovery.is_none(),
             obstacles: Vec::new(),
@@ -84,16 +84,31 @@ impl Autopilot {
     }
 }
 
-/// Returns the profile of a replica that has introduced itself so long ago.
-fn profile(said: &Introduction, age: Duration) -> Profile {
-    let uptime = Duration::from_millis(said.uptime).saturating_add(age);
-    Profile { zone: said.zone.clone().filter(|zone| is_zone(zone)), uptime }
+/// Returns `true` if the data of this node goes with it.
+fn is_temporary(node: Facts<'_>) -> bool {
+    node.transport.replicas().is_some_and(|replicas| replicas.placement.is_temporary)
+}
+
+/// Returns the profile of a replica that has introduced itself so long ago. One of an earlier release lasts as long as this node.
+fn profile(node: Facts<'_>, said: &Introduction, age: Duration) -> Profile {
+    let placement = said.placement.as_ref();
+    Profile {
+        zone: said.zone.clone().filter(|zone| is_zone(zone)),
+        machine: placement.and_then(|it| it.machine.clone()).filter(|machine| is_machine(machine)),
+        is_temporary: placement.map_or(is_temporary(node), |it| it.is_temporary),
+        uptime: Duration::from_millis(said.uptime).saturating_add(age),
+    }
 }
 
 impl Autopilot {
     /// Begins the next change of the members, and sets the probes.
     pub(super) fn steer(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         self.check_settled(node, observer);
+        let waits_for_disk = observer.disk_obstacle(node.facts()).is_some();
+        node.transport
+            .replicas_mut()
+            .into_iter()
+            .for_each(|replicas| replicas.placement.waits_for_disk = waits_for_disk);
         let outlook = if node.raft.is_leader() {
             self.manage_members(node)
         } else {
@@ -168,18 +183,8 @@ impl Autopilot {
             if node.raft.log().genesis().is_none() && !is(Mutant::DirectoryForgetsCluster) {
                 node.raft.store_mut().forbid_bootstrap();
             }
-            return;
-        }
-        let is_gone = replicas.trouble.is_none()
-            && replicas.without_fresh_answer(node.now).next().is_none()
-            && replicas.answered().all(|(_, replica)| replica.said.cluster().is_none());
-        let since = replicas.without_cluster_since.unwrap_or(node.now);
-        replicas.without_cluster_since = is_gone.then_some(since);
-        if is_gone && node.now.since(since) >= FORGET_AFTER && !is(Mutant::WaitsForVanishedCluster) {
-            replicas.met = None;
-            node.decide(
-                "forgets the cluster that it has met, since no replica belongs to it any more".into(),
-            );
+        } else if replicas.forget_vanished_cluster(node.now) {
+            node.decide(FORGETS_CLUSTER.into());
         }
     }
 
@@ -192,8 +197,18 @@ impl Autopilot {
                 .unseen_voters(node.facts(), wanted)
                 .filter(|_| !self.has_settled)
                 .unwrap_or_default();
+            // The log of a clone also has addresses of production, and its member has no links to those.
+            let status = (!unseen.is_empty()).then(|| observer.status_of_member()).flatten();
+            let is_linked = |seat: &&Seat| {
+                status
+                    .iter()
+                    .flat_map(|status| &status.members)
+                    .any(|one| one.node_id == seat.id && one.linked)
+            };
+            let linked: Vec<Address> =
+                unseen.iter().copied().filter(is_linked).filter_map(|seat| seat.address.clone()).collect();
             let focus: Vec<Address> = unseen.into_iter().filter_map(|seat| seat.address.clone()).collect();
-            node.transport.learn_addresses(&focus);
+            node.transport.learn_addresses(&linked);
             return with(Pace::Calm, focus);
         }
         let in_doubt = observer.addresses_in_doubt(node.facts());
@@ -209,7 +224,9 @@ impl Autopilot {
         let has_yielded =
             replicas.yielded_at.is_some_and(|at| node.now.since(at) < replicas.interval() * PATIENCE);
         let is_outside = !node.facts().is_named() && (replicas.met.is_some() || node.raft.is_bootstrapped());
-        let pace = if node.raft.has_living_leader() || is_outside && has_just_found {
+        let pace = if self.looks_for_successor(node.facts()) {
+            Pace::All
+        } else if node.raft.has_living_leader() || is_outside && has_just_found {
             Pace::Calm
         } else if is_outside && (member.is_some() || !self.may_forget_cluster(node.facts(), observer))
             || has_yielded
@@ -227,25 +244,17 @@ impl Autopilot {
         )
     }
 
-    /// Notes whether the remaining places are kept for other zones, so that probes can tell waiting replicas.
-    pub(super) fn check_places(&mut self, node: &mut Parts<'_>) {
-        let (Some(discovery), Configuration::Seats(_, members)) =
-            (&self.discovery, node.raft.configuration())
-        else {
+    /// Exchanges introductions with a newly linked member. Its process may run another release than the last one.
+    pub(super) fn introduce_self(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
+        let Some(said) = node.transport.replicas().map(|replicas| replicas.introduction(node.now)) else {
             return;
         };
-        self.introductions.retain(|id, _| members.member(id).is_some() || node.transport.is_linked(id));
-        let zones = self.introductions.values().map(|(said, _)| said.zone.as_deref());
-        let is_full =
-            members.learners.len() >= open_places(discovery.voters, zones.chain([discovery.zone.as_deref()]));
-        node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.keeps_places = is_full);
-    }
-
-    /// Tells a newly linked member the zone and the uptime of this replica.
-    pub(super) fn introduce_self(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
-        if let Some(said) = node.transport.replicas().map(|replicas| replicas.introduction(node.now)) {
-            node.transport.send_service(peer, Service::Introduction(said), &[]);
-        }
+        let introduces_itself = node.transport.send_service(peer, Service::Introduction(said.clone()), &[]);
+        node.transport.send_service(peer, Service::Placement(said.placement.unwrap_or_default()), &[]);
+        self.introductions.retain(|id, _| match id == peer {
+            true => introduces_itself,
+            false => node.raft.configuration().has_name(id) || node.transport.is_linked(id),
+        });
         if let Some(name) = self.host_name_of(node.facts(), &node.own.id) {
             node.transport.send_service(peer, Service::HostName(name), &[]);
         }
@@ -266,8 +275,15 @@ impl Autopilot {
 
     pub(super) fn note_introduction(&mut self, node: &mut Parts<'_>, peer: &NodeId, said: Introduction) {
         if self.discovery.is_some() {
-            let said = Introduction { zone: profile(&said, Duration::ZERO).zone, ..said };
+            let said = Introduction { zone: said.zone.filter(|zone| is_zone(zone)), ..said };
             self.introductions.insert(peer.clone(), (said, node.now));
+        }
+    }
+
+    pub(super) fn note_placement(&mut self, peer: &NodeId, said: Placement) {
+        if let Some((known, _)) = self.introductions.get_mut(peer) {
+            known.placement =
+                Some(Placement { machine: said.machine.filter(|machine| is_machine(machine)), ..said });
         }
     }
 
@@ -275,19 +291,24 @@ impl Autopilot {
     fn profile_of(&self, node: Facts<'_>, id: &NodeId) -> Option<Profile> {
         let replicas = node.transport.replicas()?;
         if *id == node.own.id {
-            return Some(profile(&replicas.introduction(node.now), Duration::ZERO));
+            return Some(profile(node, &replicas.introduction(node.now), Duration::ZERO));
         }
         let told = self.introductions.get(id).map(|(said, at)| (said, *at));
         let probed = || {
-            let (_, replica) =
-                replicas.answered().find(|(_, one)| one.id == *id && one.introduction.zone.is_some())?;
+            let (_, replica) = replicas
+                .answered()
+                .find(|(_, one)| one.id == *id && one.introduction != Introduction::default())?;
             Some((&replica.introduction, replica.probed_at))
         };
-        told.or_else(probed).map(|(said, at)| profile(said, node.now.since(at)))
+        told.or_else(probed).map(|(said, at)| profile(node, said, node.now.since(at)))
     }
 
     pub(super) fn zone_of(&self, node: Facts<'_>, id: &NodeId) -> Option<String> {
         self.profile_of(node, id)?.zone
+    }
+
+    pub(super) fn machine_of(&self, node: Facts<'_>, id: &NodeId) -> Option<String> {
+        self.profile_of(node, id)?.machine
     }
 
     fn check_settled(&mut self, node: &mut Parts<'_>, observer: &Observer) {

@@ -37,6 +37,7 @@ impl Engine {
                 self.autopilot.introduce_self(parts!(self), &peer);
                 self.autopilot.tell_handover(parts!(self), &peer);
             }
+            Delivery::Restarted(peer) => self.raft.note_new_process(&peer),
             Delivery::UpDamaged(peer) => {
                 self.check_bootstrap();
                 self.raft.link_up_damaged(&peer);
@@ -49,7 +50,7 @@ impl Engine {
                 }
                 self.peer_facts.link_down(&peer);
                 self.admin.link_down(&peer);
-                self.autopilot.departures.remove(&peer);
+                self.autopilot.link_down(parts!(self), &peer);
                 self.disk.times.link_down(&peer);
                 if self.observer.uplink().is_none()
                     && matches!(self.requests.route(), Some(Route::There(leader, _)) if *leader == peer)

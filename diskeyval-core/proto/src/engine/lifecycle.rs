@@ -17,7 +17,7 @@ use super::recovery::{Recovery, check_healthy, nothing, restored, whole_state, w
 use super::reported::Reported;
 use super::state::State;
 use crate::bootstrap::{Bootstrap, BootstrapStatus};
-use crate::fleet::ranking::Departure;
+use crate::fleet::handover::Departure;
 use crate::io::{Answer, DiskDone, DiskError, Effect, Event, Input, Request};
 use crate::kv::{Backup, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
@@ -150,6 +150,9 @@ impl Engine {
                 // The first hello must already contain the cluster id.
                 self.note_cluster();
                 self.transport.set_ready(recalled.incarnation);
+                if let Some(replicas) = self.transport.replicas_mut() {
+                    replicas.set_stored(self.raft.addresses_in_log().cloned().collect(), self.now);
+                }
                 self.members_applied();
                 self.begin();
             }
@@ -224,7 +227,7 @@ impl Engine {
             let may_observe = self.autopilot.handover.is_none() && !self.recovery.is_under_way();
             let node = parts!(self);
             self.autopilot.check_founding(node, &self.observer);
-            self.autopilot.check_places(node);
+            self.autopilot.report_progress(node, self.disk.next_op);
             self.observer.check_observing(node, may_observe);
             self.autopilot.steer(node, &self.observer);
         }

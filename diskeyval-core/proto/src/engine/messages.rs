@@ -148,7 +148,10 @@ impl Engine {
             Service::Ending { leaves } => self.autopilot.peer_is_ending(parts!(self), from, leaves),
             Service::Introduction(said) => self.autopilot.note_introduction(parts!(self), from, said),
             Service::HostName(name) => self.autopilot.note_host_name(from, name),
-            Service::NoSuccessor => self.autopilot.no_successor(parts!(self), from),
+            Service::Placement(said) => self.autopilot.note_placement(from, said),
+            Service::Overdue => self.autopilot.peer_is_overdue(from),
+            Service::Progress => self.autopilot.note_progress(parts!(self), from),
+            Service::NoSuccessor => {}
             Service::Program { version, uses_lease_reads } => {
                 self.peer_facts.note_version(from, version);
                 self.raft.note_lease_reads(from, uses_lease_reads);

@@ -27,8 +27,8 @@ use crate::io::{Input, Origin};
 use crate::kv::{LEAP, Snapshot};
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    Address, CloseReason, ClusterId, Configuration, ConnId, Deadline, Instant, NodeId, Seat, Status, Term,
-    Timer,
+    Address, CloseReason, ClusterId, Configuration, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat,
+    Status, Term, Timer,
 };
 pub(super) use feeds::Feeds;
 use subscription::{Subscriber, Subscription};
@@ -153,7 +153,7 @@ impl Observer {
         let (replicas, own) = (node.transport.replicas()?, node.transport.own_probe().cluster());
         let is_called =
             node.raft.has_living_leader() || node.is_member() && !node.transport.has_no_member_link();
-        if is_called || is(Mutant::NobodyObserves) {
+        if is_called || node.transport.original().is_some() || is(Mutant::NobodyObserves) {
             return None;
         }
         let is_full = |(_, one, cluster): &(&Address, &Replica, ClusterId)| {
@@ -163,8 +163,10 @@ impl Observer {
                 && node.transport.is_meant(*cluster)
         };
         let by_probe = node.transport.found_members().find(is_full).map(|(.., cluster)| cluster);
+        // A learner that has given its place to another replica need not wait for a probe.
+        let was_full = matches!(node.raft.configuration(), Configuration::Seats(_, members) if members.learners.len() + 1 >= MAX_LEARNERS);
         by_probe
-            .or(own.filter(|_| replicas.keeps_places && node.is_outside()))
+            .or(own.filter(|_| was_full && node.is_outside()))
             .filter(|_| !(node.is_named() && is(Mutant::RemovedFounderWaits)))
     }
 

@@ -10,7 +10,7 @@ use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::snapshot::Snapshots;
 use crate::transport::Transport;
-use crate::types::Instant;
+use crate::types::{Configuration, Instant, Membership};
 
 /// The status has so many of the latest decisions.
 const DECISIONS: usize = 8;
@@ -29,7 +29,15 @@ pub(super) struct Facts<'e> {
     pub(super) state: &'e State,
 }
 
-impl Facts<'_> {
+impl<'e> Facts<'e> {
+    /// Returns the latest members in the log.
+    pub(super) fn members(self) -> Option<&'e Membership> {
+        match self.raft.configuration() {
+            Configuration::Seats(_, members) => Some(members),
+            Configuration::ByName(_) => None,
+        }
+    }
+
     pub(super) fn is_member(self) -> bool {
         self.seat.is_member(self.state.kv.applied())
     }

@@ -2,6 +2,7 @@
 
 mod comparison;
 mod directories;
+mod names;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -34,6 +35,8 @@ struct Fleet {
     /// What arrives from members at this node is lost.
     deaf: Option<usize>,
     frozen: Option<usize>,
+    /// The name omits this node.
+    unlisted: Option<usize>,
     has_disks: bool,
     disks: Vec<Directory>,
     /// The node whose disk hangs, and the operations that wait there.
@@ -88,8 +91,13 @@ impl Fleet {
 
     fn list(&mut self) {
         let address = |host: String| Address::new(&host, 1).expect("an address");
-        let addresses: Vec<Address> = self.running().map(|node: usize| address(format!("h{node}"))).collect();
+        let addresses: Vec<Address> = self
+            .running()
+            .filter(|node| self.unlisted != Some(*node))
+            .map(|node: usize| address(format!("h{node}")))
+            .collect();
         for node in self.running() {
+            self.world.ask(node, Request::OwnAddress(Some(address(format!("h{node}")))), BUDGET);
             self.world.ask(node, Request::Discovered { addresses: addresses.clone(), trouble: None }, BUDGET);
         }
     }

@@ -141,6 +141,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         lag: lag(&engine.own.id, own_part),
         snapshot_bytes: engine.snapshots.received_bytes(),
         zone: engine.autopilot.zone_of(engine.facts(), &engine.own.id),
+        machine: engine.autopilot.machine_of(engine.facts(), &engine.own.id),
         host_name: engine.autopilot.host_name_of(engine.facts(), &engine.own.id),
     };
     let peers = engine.transport.peers().map(|peer| {
@@ -174,6 +175,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
             lag: lag(peer.id, part(configuration, peer.id)),
             snapshot_bytes: engine.snapshots.bytes_sent_to(peer.id),
             zone: engine.autopilot.zone_of(engine.facts(), peer.id),
+            machine: engine.autopilot.machine_of(engine.facts(), peer.id),
             host_name: engine.autopilot.host_name_of(engine.facts(), peer.id),
         }
     });

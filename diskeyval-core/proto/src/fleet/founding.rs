@@ -1,4 +1,7 @@
-//! Whether a replica that has found others by discovery may found a cluster with them.
+//! Rule 4: any replica that knows of data forbids founding.
+//!
+//! Such a replica is not blank. It probes the listed addresses for as long as it runs, and reports its own (`names.rs`). A blank
+//! replica that meets data stops being blank: for good if it has a directory, and otherwise until that data is gone.
 //!
 //! A blank node founds when all this has held throughout the grace period:
 //!
@@ -9,6 +12,9 @@
 //!
 //! Of two nodes that would found, one has probed the other. Either that one was no longer blank, or the higher id has yielded.
 
+#[cfg(test)]
+mod tests;
+
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -18,6 +24,27 @@ use core::time::Duration;
 use super::replicas::{Probe, Replica, ReplicaState, Replicas};
 use crate::mutants::{Mutant, is};
 use crate::types::{Address, Instant, NodeId, Seat};
+
+/// An empty memory-only replica forgets a cluster of which no address has shown a trace for so long. Names are cached for as long.
+const FORGET_AFTER: Duration = Duration::from_secs(30);
+
+/// The decision to do so. The data of that cluster is lost, so the log warns.
+pub const FORGETS_CLUSTER: &str =
+    "forgets the cluster that it has met, since no replica belongs to it any more";
+
+impl Replicas {
+    /// Forgets the cluster that an empty memory-only replica has met, once its data is gone. Returns `true` at that moment.
+    pub(crate) fn forget_vanished_cluster(&mut self, now: Instant) -> bool {
+        let is_gone = self.trouble.is_none()
+            && self.without_fresh_answer(now).next().is_none()
+            && self.answered().all(|(_, replica)| !replica.has_data());
+        let since = self.without_cluster_since.unwrap_or(now);
+        self.without_cluster_since = is_gone.then_some(since);
+        self.met
+            .take_if(|_| is_gone && now.since(since) >= FORGET_AFTER && !is(Mutant::WaitsForVanishedCluster))
+            .is_some()
+    }
+}
 
 /// What a node needs to decide about founding.
 pub(crate) struct Founding<'f> {

@@ -1,15 +1,17 @@
-//! Which membership change the leader makes next, so that the cluster has fit voters, spread over its zones.
+//! Rule 2: one ranking chooses the voters among all replicas.
+//!
+//! The order is: fit and staying, lasting, proven, spread over zones and then over machines, a voter already, a member already,
+//! priority, uptime. The leader makes the first of these changes that can begin at once:
 //!
 //! 1. Voters that are silent, unfit or ending are replaced, and missing ones are added, in one step. An unfit one stays a learner.
-//! 2. Learners that are silent or ending are removed. A learner that has never joined gives its place to a replica that waits.
-//! 3. A replica that is no member becomes a learner. The last places are kept for zones that lack members.
-//! 4. In a calm cluster, one voter changes places with a learner if that spreads the voters more evenly.
+//! 2. Learners that are silent or ending are removed.
+//! 3. A learner takes the vote of a voter that ranks lower: at once if only its directory lasts, and otherwise in a calm cluster.
+//! 4. A replica becomes a learner. If it should vote and finds no place, the worst learner becomes an observer.
 //!
-//! A healthy member is never removed, and silence never lowers the number of voters.
+//! Each swap gains in fitness, lasting or spread, so the votes come to rest. A running voter loses its vote only by a swap.
 
 #[cfg(test)]
-mod tests;
-mod zones;
+pub(super) mod tests;
 
 use alloc::format;
 use alloc::string::String;
@@ -17,18 +19,9 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::time::Duration;
 
+use super::handover::Departure;
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{Address, MAX_LEARNERS, Member, MemberChange, NodeId};
-pub(crate) use zones::open_places;
-
-/// How a node ends.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Departure {
-    /// It may come back with its data, so it stays a voter unless it has a successor.
-    End,
-    /// It does not come back.
-    Leave,
-}
 
 /// What the leader sees of a member, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -51,6 +44,9 @@ pub(crate) enum Health {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Profile {
     pub(crate) zone: Option<String>,
+    pub(crate) machine: Option<String>,
+    /// Its data ends with its process, or with its replica.
+    pub(crate) is_temporary: bool,
     pub(crate) uptime: Duration,
 }
 
@@ -63,6 +59,10 @@ pub(crate) struct Observed {
     pub(crate) departure: Option<Departure>,
     /// It has only just begun to end, and the other replicas may be about to end, too.
     pub(crate) keeps_vote: bool,
+    /// It has waited for half of its handover.
+    pub(crate) is_overdue: bool,
+    /// It runs an earlier release, which loses its leases with its place.
+    pub(crate) keeps_place: bool,
     /// It has never joined, and no probe finds it. A replica may end between its last probe and its admission.
     pub(crate) is_absent: bool,
     pub(crate) priority: u8,
@@ -70,7 +70,7 @@ pub(crate) struct Observed {
 }
 
 impl Observed {
-    fn is_going(&self) -> bool {
+    pub(super) fn is_going(&self) -> bool {
         self.departure.is_some() && !self.keeps_vote || self.health >= Health::Unfit
     }
 
@@ -92,6 +92,8 @@ pub(crate) struct Newcomer {
     pub(crate) profile: Profile,
     /// It has answered a probe lately.
     pub(crate) is_fresh: bool,
+    /// Its disk works.
+    pub(crate) is_fit: bool,
 }
 
 /// A change that the leader has chosen.
@@ -116,7 +118,7 @@ impl Choice {
 }
 
 /// The cluster as its leader sees it, while no change is in progress.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Roles {
     /// The wanted number of voters.
     pub(crate) voters: usize,
@@ -132,17 +134,51 @@ pub(crate) struct Roles {
     pub(crate) is_newly_led: bool,
 }
 
+/// How a replica fits beside others. The lowest is the best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_temporary: bool,
+    is_new: bool,
+    /// How many of the others are in its zone, and on its machine.
+    crowds: [isize; 2],
+}
+
+/// A replica that could get a vote.
+#[derive(Clone, Copy)]
+struct Candidate<'r> {
+    id: &'r NodeId,
+    profile: &'r Profile,
+    member: Option<&'r Observed>,
+}
+
+impl<'r> Candidate<'r> {
+    fn learner(member: &'r Observed) -> Candidate<'r> {
+        Candidate { id: &member.id, profile: &member.profile, member: Some(member) }
+    }
+
+    fn newcomer(one: &'r Newcomer) -> Candidate<'r> {
+        Candidate { id: &one.id, profile: &one.profile, member: None }
+    }
+
+    /// Returns what decides between equal ranks. It never moves a vote.
+    fn tie_break(self) -> impl Ord {
+        let uptime = self.profile.uptime;
+        mutate!(uptime, NewestGetsTheVote => Duration::MAX - uptime);
+        let known = self.member.map(|member| (Reverse(member.priority), member.health));
+        (known.is_none(), known, Reverse(uptime), self.id)
+    }
+}
+
 impl Roles {
     /// Returns the first change that can begin at once.
     pub(crate) fn next_change(&self) -> Option<Choice> {
-        self.change_voters(Health::Ready)
+        self.change_voters()
             .or_else(|| self.remove_learner())
-            .or_else(|| self.make_room())
-            .or_else(|| self.admit())
-            .or_else(|| self.spread())
+            .or_else(|| self.swap())
+            .or_else(|| if self.has_room() { self.admit() } else { self.make_room() })
     }
 
-    fn present_voters(&self) -> impl Iterator<Item = &Observed> + Clone {
+    pub(super) fn present_voters(&self) -> impl Iterator<Item = &Observed> + Clone {
         self.members.iter().filter(|member| member.is_voter)
     }
 
@@ -155,29 +191,29 @@ impl Roles {
         self.learners().filter(move |learner| self.promotes && learner.health <= at_least && stays(learner))
     }
 
-    fn is_proven(&self, profile: &Profile) -> bool {
-        profile.uptime >= self.proven_after
+    /// Returns the rank of a replica beside these members.
+    fn rank<'r>(&self, profile: &Profile, others: impl Iterator<Item = &'r Observed>) -> Rank {
+        let is_new = profile.uptime < self.proven_after;
+        mutate!(is_new, NewestGetsTheVote => !is_new);
+        let crowds = others.map(|other| &other.profile).fold([0, 0], |[zone, machine], other| {
+            let shares_machine = profile.machine.is_some() && other.machine == profile.machine;
+            [zone + isize::from(other.zone == profile.zone), machine + isize::from(shares_machine)]
+        });
+        Rank { is_temporary: profile.is_temporary && !is(Mutant::TemporaryKeepsVote), is_new, crowds }
     }
 
-    /// Returns the learner that joins these voters best. This is the one ranking of successors. A learner that lags is worth
-    /// waiting for.
+    /// Returns the learner that joins these voters best. A learner that lags is worth waiting for.
     fn best_successor(&self, voters: &[&Observed]) -> Option<&Observed> {
         let at_least = Health::Lagging;
         mutate!(at_least, FastestGetsTheVote => Health::Ready);
+        let others = voters.iter().copied().filter(|_| !is(Mutant::SuccessorIgnoresZones));
         let free = self.successors(at_least).filter(|learner| !is_among(voters, learner));
         free.min_by_key(|learner| {
-            let Observed { id, priority, profile, .. } = learner;
-            let (is_new, uptime) = (!self.is_proven(profile), profile.uptime);
-            let age = (is_new, uptime);
-            mutate!(age, NewestGetsTheVote => (!is_new, Duration::MAX - uptime));
-            let crowd = zones::count(voters.iter().copied(), profile);
-            mutate!(crowd, SuccessorIgnoresZones => 0);
-            (age.0, crowd, Reverse(*priority), learner.health, Reverse(age.1), id)
+            (self.rank(&learner.profile, others.clone()), Candidate::learner(learner).tie_break())
         })
     }
 
-    /// The new voters need a majority whose health is `at_least`.
-    fn change_voters(&self, at_least: Health) -> Option<Choice> {
+    fn change_voters(&self) -> Option<Choice> {
         if self.is_newly_led && self.successors(Health::Near).any(|learner| learner.health == Health::Near) {
             return None;
         }
@@ -196,18 +232,7 @@ impl Roles {
             next.push(successor);
         }
         next.extend(failed.into_iter().skip(promoted.len()).filter(|_| !is(Mutant::SilenceShrinks)));
-        let may_return = voters().filter(|voter| voter.is_going() && voter.departure == Some(Departure::End));
-        let missing = if self.promotes { self.voters.saturating_sub(next.len()) } else { usize::MAX };
-        next.extend(may_return.take(missing));
-        // The last voter has to stay, and so do those without which the others are no majority.
-        let has_majority = |next: &[&Observed]| {
-            next.iter().filter(|voter| voter.health <= at_least).count() > next.len() / 2
-        };
-        for ending in voters().filter(|voter| voter.departure.is_some()) {
-            if !has_majority(&next) && !is_among(&next, ending) {
-                next.push(ending);
-            }
-        }
+        let next = self.with_ending_voters(next);
         let replaced = || voters().filter(|voter| !is_among(&next, voter));
         let removed: Vec<String> = replaced().map(Observed::why_it_goes).collect();
         let decision = match (&removed.join(", ")[..], &promoted.join(", ")[..]) {
@@ -224,42 +249,96 @@ impl Roles {
     }
 
     fn remove_learner(&self) -> Option<Choice> {
-        let goes = |learner: &&Observed| match learner.departure {
-            Some(Departure::End) => self.promotes,
-            Some(Departure::Leave) => true,
-            None => learner.health == Health::Silent && !is(Mutant::SilentLearnerStays),
+        let goes = |learner: &&Observed| {
+            learner.departure.is_some() || learner.health == Health::Silent && !is(Mutant::SilentLearnerStays)
         };
         let learner = self.learners().find(goes)?;
         let decision = format!("removes the learner {}", learner.why_it_goes());
         Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
     }
 
-    /// Returns `true` if any replica can become a learner, whatever its zone.
+    /// Returns what the cluster gains if a replica takes the vote of a voter. The lowest is the most; `None` is no gain.
+    fn gain(&self, former: &Observed, next: &Profile) -> Option<impl Ord + use<>> {
+        let others = self.present_voters().filter(|voter| voter.id != former.id && !voter.is_going());
+        let (before, after) =
+            (Rank { is_new: false, ..self.rank(&former.profile, others.clone()) }, self.rank(next, others));
+        let lasts_longer = before.is_temporary && !after.is_temporary;
+        // An unknown zone or machine may be any.
+        let is_known = next.zone.is_some() == former.profile.zone.is_some()
+            && (next.machine.is_some() || after.crowds[0] < before.crowds[0]);
+        let spreads = is_known && after < before && !is(Mutant::VotesStayInOneZone)
+            || after == before && next.zone.is_some() && is(Mutant::VotesFlap);
+        let crowds = [0, 1].map(|nth| after.crowds[nth] - before.crowds[nth]);
+        (former.is_going() || lasts_longer || spreads).then_some((
+            !former.is_going(),
+            !lasts_longer,
+            Rank { crowds, ..after },
+        ))
+    }
+
+    /// Returns the voter and the candidate whose swap gains most.
+    fn best_swap<'r>(
+        &'r self,
+        candidates: impl Iterator<Item = Candidate<'r>>,
+    ) -> Option<(&'r Observed, Candidate<'r>)> {
+        let pairs = candidates.flat_map(|next| self.present_voters().map(move |former| (former, next)));
+        let ranked = pairs.filter_map(|(former, next)| {
+            let worst =
+                (former.health <= Health::Lagging, former.is_leader, former.priority, former.profile.uptime);
+            Some(((self.gain(former, next.profile)?, next.tie_break(), worst), (former, next)))
+        });
+        ranked.min_by(|one, other| one.0.cmp(&other.0)).map(|(_, swap)| swap)
+    }
+
+    /// Returns `true` if a swap may begin now. A better spread waits for calm.
+    fn is_due(&self, (former, next): &(&Observed, Candidate<'_>)) -> bool {
+        let is_steady = |voter: &Observed| voter.health == Health::Ready && voter.departure.is_none();
+        former.is_going()
+            || former.profile.is_temporary && !next.profile.is_temporary
+            || self.is_calm && self.present_voters().all(is_steady)
+    }
+
+    fn swap(&self) -> Option<Choice> {
+        let best = self.best_swap(self.successors(Health::Ready).map(Candidate::learner));
+        let (former, successor) = best.filter(|swap| !swap.0.is_going() && self.is_due(swap))?;
+        let next: Vec<&Observed> =
+            self.present_voters().filter(|voter| voter.id != former.id).chain(successor.member).collect();
+        let why = match (&successor.profile.zone, &successor.profile.machine) {
+            _ if former.profile.is_temporary != successor.profile.is_temporary => {
+                ", whose directory lasts".into()
+            }
+            (Some(zone), _) if successor.profile.zone != former.profile.zone => {
+                format!(" in the zone {zone}")
+            }
+            (_, machine) => format!(" on the machine {}", machine.as_deref().unwrap_or_default()),
+        };
+        let decision = format!("moves the vote of {} to {}{why}", former.id, successor.id);
+        has_majority(&next).then(|| Choice::of_voters(&next, alloc::vec![former.id.clone()], decision))
+    }
+
+    /// Returns the replica without a place that should vote rather than any learner, and whether that swap is due.
+    pub(crate) fn wanted_newcomer(&self) -> Option<(&Newcomer, bool)> {
+        let newcomers = self.newcomers.iter().filter(|one| one.is_fit).map(Candidate::newcomer);
+        let swap = self.best_swap(self.successors(Health::Away).map(Candidate::learner).chain(newcomers))?;
+        Some((self.newcomers.iter().find(|one| one.id == *swap.1.id)?, self.is_due(&swap)))
+    }
+
+    /// Returns `true` if a replica can become a learner.
     pub(crate) fn has_room(&self) -> bool {
-        let zones = self.members.iter().map(|member| member.profile.zone.as_deref());
-        self.learners().count() < open_places(self.voters, zones)
+        self.learners().count() < MAX_LEARNERS
     }
 
-    fn make_room(&self) -> Option<Choice> {
-        let newcomer = self.newcomers.iter().find(|newcomer| newcomer.is_fresh && !self.has_room())?;
-        let learner = self.learners().find(|learner| learner.is_absent && !is(Mutant::AbsentLearnerStays))?;
-        let decision =
-            format!("removes the learner {} (it has never joined) to admit {}", learner.id, newcomer.id);
-        Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
-    }
-
-    /// Returns the replicas for which there is a place.
-    pub(crate) fn admissible(&self) -> impl Iterator<Item = &Newcomer> {
-        let (has_room, has_reserve) = (self.has_room(), self.learners().count() < MAX_LEARNERS);
-        self.newcomers.iter().filter(move |one| has_room || has_reserve && self.lacks_members(&one.profile))
+    /// Returns the replica that gets the next place.
+    fn best_newcomer(&self) -> Option<&Newcomer> {
+        let wanted = self.wanted_newcomer().map(|(one, _)| &one.id);
+        self.newcomers.iter().filter(|one| one.is_fresh).min_by_key(|one| {
+            let rank = self.rank(&one.profile, self.members.iter());
+            (Some(&one.id) != wanted, !one.is_fit, rank, Candidate::newcomer(one).tie_break())
+        })
     }
 
     fn admit(&self) -> Option<Choice> {
-        let Newcomer { id, address, .. } =
-            self.admissible().filter(|one| one.is_fresh).min_by_key(|one| {
-                let crowd = zones::count(self.members.iter(), &one.profile);
-                (!self.is_proven(&one.profile), crowd, Reverse(one.profile.uptime), &one.id)
-            })?;
+        let Newcomer { id, address, .. } = self.best_newcomer()?;
         let member = Member { node: id.clone(), address: Some(address.clone()) };
         Some(Choice::new(
             MemberChange::AddLearner { member },
@@ -267,15 +346,22 @@ impl Roles {
         ))
     }
 
-    /// Returns the members that are ending and need not wait, because nobody can succeed them. Call this if there is no change.
-    pub(crate) fn without_successor(&self) -> impl Iterator<Item = &NodeId> {
-        let may_come = self.successors(Health::Near).next().is_some();
-        // A voter that stops before its removal still counts, so it waits until those that stay have caught up.
-        let may_change = || self.change_voters(Health::Near).is_some() && !is(Mutant::ReleasesWhileVoterLags);
-        self.members
-            .iter()
-            .filter(move |member| member.departure.is_some() && !may_come && !may_change())
-            .map(|member| &member.id)
+    fn make_room(&self) -> Option<Choice> {
+        let is_absent = |learner: &Observed| learner.is_absent && !is(Mutant::AbsentLearnerStays);
+        let worst = self.learners().filter(|learner| !learner.keeps_place).max_by_key(|learner| {
+            let rank = self.rank(&learner.profile, self.members.iter());
+            (is_absent(learner), learner.health > Health::Near, rank, Candidate::learner(learner).tie_break())
+        })?;
+        let (next, why) = if is_absent(worst) {
+            (self.best_newcomer()?, "it has never joined")
+        } else {
+            let wanted = self
+                .wanted_newcomer()
+                .filter(|(one, is_due)| one.is_fresh && *is_due && !is(Mutant::NoPlaceForZones));
+            (wanted?.0, "it goes on as an observer")
+        };
+        let decision = format!("removes the learner {} ({why}) to admit {}", worst.id, next.id);
+        Some(Choice::new(MemberChange::Remove { node: worst.id.clone() }, decision))
     }
 
     /// Returns what the leader cannot mend.
@@ -292,6 +378,10 @@ impl Roles {
     }
 }
 
-fn is_among(members: &[&Observed], one: &Observed) -> bool {
+pub(super) fn has_majority(voters: &[&Observed]) -> bool {
+    voters.iter().filter(|voter| voter.health == Health::Ready).count() > voters.len() / 2
+}
+
+pub(super) fn is_among(members: &[&Observed], one: &Observed) -> bool {
     members.iter().any(|member| member.id == one.id)
 }

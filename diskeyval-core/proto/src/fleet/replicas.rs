@@ -5,7 +5,7 @@
 
 mod pace;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -14,6 +14,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::names::Names;
 use crate::bounded::bounded;
 use crate::mutants::{Mutant, is};
 use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, StorageKind, millis};
@@ -61,6 +62,21 @@ impl Probe {
 pub(crate) struct Introduction {
     pub(crate) zone: Option<String>,
     pub(crate) uptime: u64,
+    /// It follows in a frame of its own, since protocol version 6.
+    #[serde(skip)]
+    pub(crate) placement: Option<Placement>,
+}
+
+/// Where the data of a replica is.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Placement {
+    pub(crate) machine: Option<String>,
+    /// It is memory-only, or its directory goes with it.
+    pub(crate) is_temporary: bool,
+    /// It is an observer, and its disk holds it up.
+    pub(crate) waits_for_disk: bool,
+    /// The cluster of which it has data, also as an observer.
+    pub(crate) cluster: Option<ClusterId>,
 }
 
 /// What follows a [`Probe`], since protocol version 5. Earlier versions close the connection without reading it.
@@ -85,6 +101,10 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
+    pub(crate) fn has_data(&self) -> bool {
+        self.said.cluster().or_else(|| self.introduction.placement.as_ref()?.cluster).is_some()
+    }
+
     /// Returns `true` if it says that its cluster takes no more learners.
     pub(crate) fn is_full(&self) -> bool {
         matches!(self.said.state, ReplicaState::InCluster { is_full: true, .. })
@@ -99,7 +119,11 @@ pub(crate) struct Target {
     /// When there was the last sign that the address belongs to the replicas.
     seen_at: Instant,
     /// The process that has answered while the name listed the address, or first. Another one may belong to anything.
-    boot: Option<u128>,
+    pub(super) boot: Option<u128>,
+    /// When the last probe that has ended began.
+    pub(super) checked_at: Option<Instant>,
+    /// A probe has to begin at this time or later, at any pace.
+    pub(super) wanted_since: Option<Instant>,
     /// The probe in progress.
     pending: Option<DialId>,
     /// When the last probe began.
@@ -129,11 +153,22 @@ impl Target {
             source,
             seen_at,
             boot: None,
+            checked_at: None,
+            wanted_since: None,
             pending: None,
             probed_at: None,
             ended_at: None,
             is_known: false,
         }
+    }
+
+    /// Returns `true` if the name lists the address, or has listed it for the process there.
+    pub(super) fn is_listed(&self) -> bool {
+        self.source != Source::Reported
+    }
+
+    pub(super) fn has_answered_as(&self, id: &NodeId) -> bool {
+        self.answer.as_ref().is_ok_and(|one| one.id == *id)
     }
 
     /// Returns the time since the last sign of the address.
@@ -147,7 +182,7 @@ pub(crate) struct Replicas {
     pub(crate) targets: BTreeMap<Address, Target>,
     /// Why the list of addresses may be incomplete.
     pub(crate) trouble: Option<String>,
-    is_resolved: bool,
+    pub(super) is_resolved: bool,
     /// When the addresses have last changed, or a node has probed this one that may found a cluster or has begun to.
     pub(crate) disturbed_at: Instant,
     /// When such a node has last probed this one.
@@ -160,16 +195,19 @@ pub(crate) struct Replicas {
     pub(crate) may_found: bool,
     /// This node is ending, so nobody should admit it.
     pub(crate) is_hidden: bool,
-    /// The cluster of this node keeps its remaining places for other zones.
-    pub(crate) keeps_places: bool,
+    pub(crate) names: Names,
+    /// What this node says about its data.
+    pub(crate) placement: Placement,
     /// The addresses of the members in the log.
     pub(crate) members: Vec<Address>,
+    /// Some id has answered as several processes.
+    has_namesakes: bool,
     zone: Option<String>,
     started_at: Option<Instant>,
-    schedule: pace::Schedule,
+    pub(super) schedule: pace::Schedule,
     interval: Duration,
     grace: Duration,
-    rpc_timeout: Duration,
+    pub(super) rpc_timeout: Duration,
 }
 
 impl Replicas {
@@ -189,9 +227,11 @@ impl Replicas {
             without_cluster_since: None,
             may_found: false,
             is_hidden: false,
-            keeps_places: false,
+            names: Names::default(),
+            placement: Placement::default(),
             members: Vec::new(),
             zone,
+            has_namesakes: false,
             started_at: None,
             schedule: pace::Schedule::default(),
             interval: interval.min(Duration::from_secs(1)),
@@ -200,13 +240,15 @@ impl Replicas {
         }
     }
 
-    /// Takes the addresses that the names have. With `trouble`, some names have failed, so the former addresses stay.
+    /// Takes the addresses that the names have. With `trouble`, some names have failed. If all have, the former addresses stay.
     pub(crate) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
         self.started_at.get_or_insert(now);
         self.is_resolved = true;
         let listed: BTreeSet<&Address> = addresses.iter().collect();
+        let has_failed = trouble.is_some() && listed.is_empty();
+        self.names.stored.retain(|address| !listed.contains(address));
         let is_omitted = |address: &Address, target: &Target| {
-            target.source == Source::Listed && trouble.is_none() && !listed.contains(address)
+            target.source == Source::Listed && !has_failed && !listed.contains(address)
         };
         for (_, target) in self.targets.iter_mut().filter(|(address, target)| is_omitted(address, target)) {
             (target.source, target.seen_at) = (Source::WasListed, now);
@@ -298,20 +340,24 @@ impl Replicas {
     }
 
     pub(crate) fn introduction(&self, now: Instant) -> Introduction {
-        Introduction { zone: self.zone.clone(), uptime: millis(now.since(self.started_at.unwrap_or(now))) }
+        let uptime = millis(now.since(self.started_at.unwrap_or(now)));
+        Introduction { zone: self.zone.clone(), uptime, placement: Some(self.placement.clone()) }
     }
 
     /// Returns what this node adds to a probe. If not all addresses fit, each probe has others.
-    pub(crate) fn details(&self, now: Instant) -> ProbeDetails {
+    pub(crate) fn details(&self, own: &Probe, now: Instant) -> ProbeDetails {
         let first = usize::try_from(self.schedule.begun).unwrap_or(0) % self.targets.len().max(1);
         let mut bytes = 0;
-        let all = self.targets.iter().cycle().skip(first).take(self.targets.len());
+        let own = self.unlisted_own_address(own.boot).filter(|_| own.state != ReplicaState::Blank);
+        let others = self.targets.iter().cycle().skip(first).take(self.targets.len());
+        let others = others.map(|(address, target)| (address, millis(target.age(now))));
+        let all = own.map(|address| (address, 0)).into_iter().chain(others);
         let fitting = all.take_while(|(address, _)| {
             // The length, the port and the age take at most so much.
             bytes += address.host().len() + 16;
             bytes <= MAX_REPORTED
         });
-        let addresses = fitting.map(|(address, target)| (address.clone(), millis(target.age(now)))).collect();
+        let addresses = fitting.map(|(address, age)| (address.clone(), age)).collect();
         ProbeDetails { introduction: self.introduction(now), addresses }
     }
 
@@ -339,7 +385,7 @@ impl Replicas {
     /// Returns `true` unless the name means another cluster: some listed address answers as another one, and none as this one. A copy
     /// that was restored elsewhere has the same secret, and must not take the replicas of production.
     pub(crate) fn is_meant(&self, cluster_name: &str, belongs: impl Fn(&Replica) -> bool) -> bool {
-        let listed = self.targets.values().filter(|target| target.source != Source::Reported);
+        let listed = self.targets.values().filter(|target| target.is_listed());
         let answers = listed.clone().filter_map(|target| target.answer.as_ref().ok());
         let mut answers = answers.filter(|replica| replica.said.cluster_name == cluster_name);
         answers.clone().any(belongs)
@@ -350,7 +396,7 @@ impl Replicas {
 
     /// Returns the addresses of two processes with this id that have been running at the same time.
     pub(crate) fn duplicate_of(&self, id: &NodeId) -> Option<(&Address, &Address)> {
-        let same_id = self.answered().filter(|(_, replica)| replica.id == *id);
+        let same_id = self.has_namesakes.then(|| self.preferred())?.filter(|(_, replica)| replica.id == *id);
         same_id.clone().find_map(|(address, one)| {
             let overlaps = |other: &Replica| one.probed_at > other.since && other.probed_at > one.since;
             let other =
@@ -362,7 +408,7 @@ impl Replicas {
     /// Forgets what a replica has answered, because it is ending.
     pub(crate) fn forget(&mut self, id: &NodeId) {
         for target in self.targets.values_mut() {
-            if target.answer.as_ref().is_ok_and(|replica| replica.id == *id) {
+            if target.has_answered_as(id) {
                 (target.answer, target.is_known) = (Err("it is ending".into()), false);
             }
         }
@@ -370,6 +416,10 @@ impl Replicas {
 
     pub(crate) fn is_probe(&self, dial: DialId) -> bool {
         self.targets.values().any(|target| target.pending == Some(dial))
+    }
+
+    pub(crate) fn is_probe_of_unlisted(&self, dial: DialId) -> bool {
+        self.targets.values().any(|target| target.pending == Some(dial) && !target.is_listed())
     }
 
     /// Ends a probe, and returns its address.
@@ -382,7 +432,7 @@ impl Replicas {
         let longest_gap = self.interval * 2 + self.rpc_timeout;
         let (address, target) = self.targets.iter_mut().find(|(_, target)| target.pending == Some(dial))?;
         let probed_at = target.probed_at?;
-        (target.pending, target.ended_at) = (None, Some(now));
+        (target.pending, target.ended_at, target.checked_at) = (None, Some(now), Some(probed_at));
         self.schedule.wake();
         target.answer = answer.map(|(id, said, introduction)| {
             if target.source == Source::Listed || target.boot.is_none_or(|boot| boot == said.boot) {

@@ -131,6 +131,11 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
         Service::Introduction(said) => write!(f, "my zone is {}", said.zone.as_deref().unwrap_or("unknown")),
         Service::Lags { lags } => write!(f, "{} members lag", lags.len()),
         Service::Replicated { up_to } => write!(f, "all members hold {up_to}"),
+        Service::Placement(said) => {
+            f.write_str(if said.is_temporary { "my data is temporary" } else { "my data lasts" })
+        }
+        Service::Overdue => f.write_str("half of my time is over"),
+        Service::Progress => f.write_str("a successor makes progress"),
         Service::NoSuccessor => f.write_str("you have no successor"),
         Service::Limits { quota: Some(quota), .. } => write!(f, "my quota is {quota}"),
         Service::Limits { quota: None, .. } => f.write_str("my quota is as before"),

@@ -147,6 +147,7 @@ pub fn node(number: usize) -> Status {
         snapshot_bytes: None,
         zone: None,
         host_name: None,
+        machine: None,
         matched: leads.then_some(Index(100)),
         heard: None,
     };

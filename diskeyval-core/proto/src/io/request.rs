@@ -51,9 +51,12 @@ impl Request {
 
     pub(crate) fn needs(&self) -> Needs {
         match self {
-            Request::View | Request::Status | Request::Stop | Request::Leave | Request::Discovered { .. } => {
-                Needs::Nothing
-            }
+            Request::View
+            | Request::Status
+            | Request::Stop
+            | Request::Leave
+            | Request::Discovered { .. }
+            | Request::OwnAddress(_) => Needs::Nothing,
             Request::RenewLinks
             | Request::Get { read: Read::Local, .. }
             | Request::LookUp(_, Read::Local)
@@ -112,6 +115,7 @@ impl Request {
             | Request::Status
             | Request::RenewLinks
             | Request::Discovered { .. }
+            | Request::OwnAddress(_)
             | Request::Leave
             | Request::Stop => false,
         }
@@ -142,7 +146,7 @@ impl Request {
             // There are no links any more that use the former certificates.
             Request::RenewLinks => Answer::LinksRenewed,
             Request::Stop | Request::Leave => Answer::Stopped,
-            Request::Discovered { .. } => Answer::Discovered,
+            Request::Discovered { .. } | Request::OwnAddress(_) => Answer::Discovered,
         }
     }
 }

@@ -342,7 +342,7 @@ impl Common {
 
     /// Appends an entry in memory. A configuration is in force from here on.
     #[inline(always)]
-    fn place(&mut self, entry: Entry) -> Index {
+    pub(super) fn place(&mut self, entry: Entry) -> Index {
         let term = entry.term;
         let members = match &entry.payload {
             Payload::Genesis(genesis) => Some(genesis.members.clone()),

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::leader::Follower;
 use super::{Raft, Role, Transition};
 use crate::types::{Address, ClusterId, Configuration, Entry, Genesis, Membership, NodeId, Payload, Seat};
 
@@ -32,6 +33,22 @@ impl Raft {
     /// Returns `true` if this node leads, and the admitted process of a member is linked and has caught up.
     pub(crate) fn is_ready_to_vote(&self, seat: &Seat) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.is_ready_to_vote(&self.common, seat))
+    }
+
+    /// Returns the addresses of all members in the log, former ones too.
+    pub(crate) fn addresses_in_log(&self) -> impl Iterator<Item = &Address> {
+        let seats = self.common.known.memberships.iter().flat_map(|(_, members)| members.members());
+        seats.filter_map(|seat| seat.address.as_ref())
+    }
+
+    /// Lets another process of a member show that it has the entries that the last one lacked. That one may have been a copy.
+    pub(crate) fn note_new_process(&mut self, id: &NodeId) {
+        if let Role::Leader(leader) = &mut self.role
+            && let Some(progress) = leader.lost_entries.remove(id)
+            && leader.follower(id).is_none()
+        {
+            leader.followers.insert(id.clone(), Follower { linked: false, progress });
+        }
     }
 
     /// Stores the address at which a probe has found a member. The leader writes it to the log.

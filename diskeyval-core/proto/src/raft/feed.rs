@@ -52,7 +52,11 @@ impl Raft {
         if self.common.log.last().index > commit {
             self.common.truncate_after(commit);
         }
-        self.common.push(entry);
+        if is(Mutant::UnstoredFeed) {
+            self.common.place(entry)
+        } else {
+            self.common.push(entry)
+        };
         self.common.raise_commit(index);
         Ok(())
     }

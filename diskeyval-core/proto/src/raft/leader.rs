@@ -62,8 +62,8 @@ pub(super) struct Leader {
     pub(super) stable_since: Instant,
     /// The last time that a follower stored something new, or had nothing left to store.
     pub(super) moved_at: Instant,
-    /// Followers that lost entries they had acknowledged. They no longer count in this term.
-    lost_entries: BTreeMap<NodeId, Incarnation>,
+    /// Followers that lost entries they had acknowledged. Their processes no longer count in this term.
+    pub(super) lost_entries: BTreeMap<NodeId, Progress>,
 }
 
 /// A linked or formerly linked process of a member: its admitted incarnation, or another one that waits for
@@ -139,7 +139,7 @@ impl Leader {
         self.seats_in_order = None;
         let configuration = common.configuration();
         let former = self.remove_follower(peer);
-        let is_lost = self.lost_entries.get(peer) == Some(&incarnation);
+        let is_lost = self.lost_entries.get(peer).is_some_and(|lost| lost.incarnation == incarnation);
         if !configuration.has_name(peer) || is_lost || !common.understands(peer) {
             return;
         }
@@ -195,7 +195,7 @@ impl Leader {
 
     /// Returns `true` if the linked process of a member has lost entries that it acknowledged in this term.
     pub(super) fn has_lost_entries(&self, common: &Common, id: &NodeId) -> bool {
-        let incarnation = self.lost_entries.get(id);
+        let incarnation = self.lost_entries.get(id).map(|lost| &lost.incarnation);
         incarnation.is_some() && common.peers.links.get(id) == incarnation
     }
 
@@ -388,7 +388,7 @@ impl Leader {
             Pledge::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
                 self.remove_follower(from);
-                self.lost_entries.insert(from.clone(), incarnation);
+                self.lost_entries.insert(from.clone(), Progress::new(incarnation, matched, self.first));
                 return Err(CloseReason::WentBack { acknowledged: matched });
             }
             Pledge::Conflict { probed, hint, .. } => {

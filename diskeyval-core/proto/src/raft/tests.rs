@@ -349,6 +349,20 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
     settle(&mut raft);
     assert!(raft.commit() < index);
     assert!(raft.has_lost_entries(&id("b")) && !raft.has_lost_entries(&id("c")), "the status says so");
+
+    // That process may have been a copy. The next one has to have the same entries.
+    for has_entries in [false, true] {
+        raft.link_down(&id("b"));
+        raft.note_new_process(&id("b"));
+        raft.link_up(&id("b"), Incarnation(2));
+        let reply = match has_entries {
+            true => Pledge::Appended { term: Term(1), matched: index },
+            false => Pledge::Conflict { term: Term(1), probed: Index(1), hint },
+        };
+        assert_eq!(raft.receive(&id("b"), Received::Pledge(reply)).is_ok(), has_entries);
+        settle(&mut raft);
+        assert_eq!(raft.commit() == index, has_entries);
+    }
 }
 
 #[test]

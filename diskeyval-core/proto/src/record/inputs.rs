@@ -86,6 +86,7 @@ pub(super) enum RecordedRequest<'i> {
     ),
     /// Since version 4.
     SpareLeases(Vec<u64>),
+    OwnAddress(Option<Address>),
 }
 
 fn write_batch<S: Serializer>(batch: &Batch, serializer: S) -> Result<S::Ok, S::Error> {
@@ -176,6 +177,7 @@ impl<'i> RecordedRequest<'i> {
             Request::Stop => RecordedRequest::Stop,
             Request::LookUp(keys, read) => RecordedRequest::LookUp(keys.clone(), *read),
             Request::SpareLeases(handles) => RecordedRequest::SpareLeases(handles.clone()),
+            Request::OwnAddress(address) => RecordedRequest::OwnAddress(address.clone()),
             Request::Leave => RecordedRequest::Leave,
             Request::Discovered { addresses, trouble } => {
                 RecordedRequest::Discovered(addresses.clone(), trouble.clone())
@@ -225,6 +227,7 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::Stop => Request::Stop,
             RecordedRequest::LookUp(keys, read) => Request::LookUp(keys, read),
             RecordedRequest::SpareLeases(handles) => Request::SpareLeases(handles),
+            RecordedRequest::OwnAddress(address) => Request::OwnAddress(address),
             RecordedRequest::Leave => Request::Leave,
             RecordedRequest::Discovered(addresses, trouble) => Request::Discovered { addresses, trouble },
         })

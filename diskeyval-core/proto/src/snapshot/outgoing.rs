@@ -14,6 +14,7 @@ use bytes::Bytes;
 
 use super::freeze;
 use crate::kv::{Corrupted, Encoder, Machine};
+use crate::mutants::{Mutant, is};
 use crate::raft::{Raft, Replication, SnapshotChunk};
 use crate::types::{
     ClusterId, EntryId, Fault, Incarnation, Index, Instant, MAX_BATCH, NodeId, Settings, Term,
@@ -190,6 +191,8 @@ impl Transfers {
     ) {
         let Some(outgoing) = self.outgoing.get_mut(from) else { return };
         if last == outgoing.encoder.last() && outgoing.acknowledge_up_to(offset) {
+            // Chunks of earlier transfers may still be on their way. Sending them again would fill a narrow link.
+            outgoing.is_asking &= outgoing.transfer_id != transfer_id && !is(Mutant::ChunksAreRepeated);
             outgoing.last_answer = now;
         } else if outgoing.transfer_id == transfer_id {
             // The follower has another snapshot, or has lost this one. The transfer starts again.
@@ -246,7 +249,7 @@ impl Outgoing {
             return false;
         }
         self.unacked.drain(..arrived);
-        (self.acked, self.is_asking, self.sent) = (end, false, self.sent.saturating_sub(arrived));
+        (self.acked, self.sent) = (end, self.sent.saturating_sub(arrived));
         true
     }
 

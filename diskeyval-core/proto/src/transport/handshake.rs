@@ -5,8 +5,9 @@ use core::cmp::Ordering;
 
 use super::damaged::DAMAGED;
 use super::link::{Partner, Phase, check_hello};
-use super::wire::{self, Frame, Hello};
+use super::wire::{self, Frame, Hello, Service};
 use super::{ClientMessage, Delivery, Dial, MAX_BACK_OFF, PeerState, Transport};
+use crate::fleet::names::Authenticity;
 use crate::identity::Identity;
 use crate::io::{Event, Origin};
 use crate::mutants::{Mutant, is, mutate};
@@ -47,6 +48,13 @@ impl Transport {
     }
 
     pub(super) fn receive_frame(&mut self, conn: ConnId, frame: Frame) -> Result<(), CloseReason> {
+        if let Frame::Hello(hello) | Frame::Welcome { hello, .. } = &frame
+            && self.links.get(&conn).is_some_and(|link| link.who == hello.node)
+            && let Some(why) = self.doubt_about(hello)
+        {
+            self.shut(conn, why, true);
+            return Ok(());
+        }
         let Some(link) = self.links.get_mut(&conn) else { return Ok(()) };
         if !matches!(frame, Frame::Raft(_) | Frame::Service(..) | Frame::Ping) {
             self.idle = None;
@@ -70,11 +78,12 @@ impl Transport {
                 let from = link.who.clone();
                 self.answer_probe(conn, &from, probe);
             }
-            (Phase::AwaitProbe { dial, said: None }, Frame::Probe(probe)) => {
-                link.phase = Phase::AwaitProbe { dial: *dial, said: Some(probe.into()) };
-                if !self.has_probe_details() {
-                    self.shut(conn, CloseReason::Replaced, false);
-                }
+            (Phase::AwaitProbe { said: None, .. }, Frame::Probe(probe)) => {
+                let from = link.who.clone();
+                self.take_answer(conn, &from, probe);
+            }
+            (Phase::AwaitProbe { said: Some(_), .. }, Frame::Service(Service::Placement(placement), _)) => {
+                self.take_placement(conn, placement)
             }
             (Phase::AwaitProbe { said: Some(_), .. }, Frame::ProbeDetails(details)) => {
                 self.take_details(conn, details)
@@ -198,7 +207,7 @@ impl Transport {
     /// Completes the handshake. There is one link for each pair of nodes. If there are two, the one with
     /// more certificate renewals is kept, as both ends count them alike. Otherwise it is the newer one if
     /// the same node has dialled both, and else the one that the node with the smaller id has dialled. A
-    /// process that was replaced by its next run always loses its link.
+    /// living link yields to another process with the same directory only if it leads to a copy.
     fn establish(&mut self, conn: ConnId, partner: Partner) -> Result<(), CloseReason> {
         if partner.version < self.hello.versions.0 {
             // The cluster was upgraded during the handshake.
@@ -207,6 +216,11 @@ impl Transport {
         let Some(link) = self.links.get(&conn) else { return Ok(()) };
         let (who, dialled_by_us) = (link.who.clone(), link.dialled_by_us);
         let former = self.peers.get(&who).and_then(|peer| peer.link);
+        let other =
+            self.partner_of(&who).filter(|it| it.boot != partner.boot).map(|it| (it.incarnation, it.boot));
+        let leads_to_copy = other.is_some_and(|(incarnation, boot)| {
+            matches!(self.check_process(&who, incarnation, boot), Authenticity::Copy(_))
+        });
         if let Some((former, old)) = former.and_then(|former| Some((former, self.links.get(&former)?))) {
             let holder = old.partner().unwrap_or(&partner);
             // The admitted incarnation takes precedence. Without a member list, the claims in the hellos
@@ -234,8 +248,7 @@ impl Transport {
                 return Err(CloseReason::NameInUse { holder: holder.incarnation });
             }
             // A copy of a directory has the same incarnation.
-            let is_copy = self.replicas().is_some_and(|replicas| replicas.duplicate_of(&who).is_some());
-            if holder.boot != partner.boot && is_copy && is_alive {
+            if holder.incarnation == partner.incarnation && other.is_some() && is_alive && !leads_to_copy {
                 return Err(CloseReason::NameInUse { holder: holder.incarnation });
             }
             let dialled_by_smaller = dialled_by_us == (self.hello.node < who);
@@ -260,6 +273,9 @@ impl Transport {
             return Ok(());
         };
         let (is_damaged, incarnation) = (partner.damaged, partner.incarnation);
+        if peer.boot.replace(partner.boot).is_some_and(|former| former != partner.boot) {
+            self.delivered.push_back(Delivery::Restarted(who.clone()));
+        }
         link.establish(partner, MAX_FRAME);
         link.last_received = self.now;
         link.established_at = self.now;

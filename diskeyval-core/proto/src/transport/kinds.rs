@@ -101,12 +101,13 @@ impl Frame {
                 Service::Watching { .. } => 35,
                 Service::Limits { .. } => 36,
                 Service::OutOfMemory { .. } => 37,
-                Service::Ending { .. } => 39,
+                Service::Ending { .. } | Service::Overdue | Service::Progress => 39,
                 Service::NoSuccessor => 40,
                 Service::Program { .. } => 41,
                 Service::Replicated { .. } => 42,
                 Service::Lags { .. } => 43,
                 Service::Introduction(_) | Service::HostName(_) => 45,
+                Service::Placement(_) => 44,
             },
         }
     }

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
-use crate::fleet::replicas::Probe;
+use crate::fleet::replicas::{Introduction, Probe};
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::frame::{FrameDecoder, TooLarge};
 use crate::transport::wire::{Frame, Hello};
@@ -61,7 +61,7 @@ pub(super) enum Phase {
     AwaitConfirm(Partner),
     /// This node has sent its part of a probe. `dial` is `None` if the peer has dialled. Once the peer has `said` who it is, its
     /// details may follow.
-    AwaitProbe { dial: Option<DialId>, said: Option<Box<Probe>> },
+    AwaitProbe { dial: Option<DialId>, said: Option<Box<(Probe, Introduction)>> },
     /// The handshake is complete.
     Up(Partner),
 }

@@ -7,24 +7,31 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::link::{Link, Phase};
-use super::{Dial, MIN_BACK_OFF, Transport, wire};
+use super::{Dial, MIN_BACK_OFF, Service, Transport, wire};
 use crate::fleet::replicas::{
-    Introduction, Pace, Probe, ProbeDetails, Replica, ReplicaState, Replicas, order,
+    Introduction, Pace, Placement, Probe, ProbeDetails, Replica, ReplicaState, Replicas, order,
 };
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, SILENT_GRACE_FACTOR,
-    Settings,
+    Settings, StorageKind,
 };
 
 /// The first protocol version in which details follow a probe.
 const DETAILS_SINCE: u16 = 5;
 
+/// The first one in which a placement follows those.
+const PLACEMENT_SINCE: u16 = 6;
+
 pub(super) fn replicas_of(settings: &Settings) -> Option<Box<Replicas>> {
-    let (zone, interval) = (settings.discovery.as_ref()?.zone.clone(), settings.founding_grace);
-    Some(Box::new(Replicas::new(zone, interval, interval * SILENT_GRACE_FACTOR, settings.rpc_timeout)))
+    let (discovery, interval) = (settings.discovery.as_ref()?, settings.founding_grace);
+    let mut replicas =
+        Replicas::new(discovery.zone.clone(), interval, interval * SILENT_GRACE_FACTOR, settings.rpc_timeout);
+    replicas.placement.machine = discovery.machine.clone().or(discovery.host_name.clone());
+    replicas.placement.is_temporary = discovery.temporary || settings.storage == StorageKind::Memory;
+    Some(Box::new(replicas))
 }
 
 impl Transport {
@@ -87,7 +94,7 @@ impl Transport {
         self.forget_founding();
         (self.hello.seated, self.members.applied, self.hello.versions.0) = (None, None, wire::VERSIONS.0);
         if let Some(replicas) = &mut self.replicas {
-            (replicas.members, replicas.keeps_places) = (Vec::new(), false);
+            replicas.members = Vec::new();
         }
     }
 
@@ -129,10 +136,8 @@ impl Transport {
                 && self.peers.values().all(|peer| peer.link.is_none())
         };
         let learners = self.members.latest.as_ref().map_or(0, |(_, members)| members.learners.len());
-        let is_full =
-            learners >= MAX_LEARNERS || self.replicas().is_some_and(|replicas| replicas.keeps_places);
         let state = match self.hello.cluster {
-            Some(id) => ReplicaState::InCluster { id, is_full },
+            Some(id) => ReplicaState::InCluster { id, is_full: learners >= MAX_LEARNERS },
             None if self.replicas().is_some_and(is_blank) => ReplicaState::Blank,
             None => ReplicaState::Waiting,
         };
@@ -153,7 +158,7 @@ impl Transport {
             false => self.boot_of(id).filter(|_| self.address_of(id).is_none()),
         };
         let is_it = |replica: &Replica| replica.id == *id && Some(replica.said.boot) == boot;
-        self.replicas()?.answered().find(|(_, replica)| is_it(replica)).map(|(address, _)| address)
+        self.replicas()?.preferred().find(|(_, replica)| is_it(replica)).map(|(address, _)| address)
     }
 
     /// Forgets the members of a founding that was given up.
@@ -212,19 +217,44 @@ impl Transport {
         self.hello.versions.1 >= DETAILS_SINCE
     }
 
-    /// Sends this node's part of a probe.
+    /// Sends the first frame of a probe.
     fn send_probe(&mut self, conn: ConnId, next: Phase) {
-        let details = self.replicas().map(|replicas| replicas.details(self.now)).unwrap_or_default();
-        let (mut own, details) = (self.own_probe(), Some(details).filter(|_| self.has_probe_details()));
+        let mut own = self.own_probe();
         // Replicas take `InCluster` for a member. Only another cluster has to know that it cannot admit an observer.
-        let is_foreign = matches!(&next, Phase::AwaitProbe { said: Some(said), .. } if said.is_of_another_cluster_than(&own));
+        let is_foreign = matches!(&next, Phase::AwaitProbe { said: Some(said), .. } if said.0.is_of_another_cluster_than(&own));
         if self.is_outside && !is_foreign {
             own.state = ReplicaState::Waiting;
         }
         let Some(link) = self.links.get_mut(&conn) else { return };
         link.phase = next;
         wire::write_probe(&mut link.out, own);
-        details.into_iter().for_each(|details| wire::write_probe_details(&mut link.out, details));
+    }
+
+    /// Sends the other frames, once the peer has said who it is. A replica that has just met a cluster so reports its address at once.
+    fn send_details(&mut self, conn: ConnId) {
+        if !self.has_probe_details() {
+            return self.shut(conn, CloseReason::Replaced, false);
+        }
+        let mut details =
+            self.replicas().map(|replicas| replicas.details(&self.own_probe(), self.now)).unwrap_or_default();
+        let placement = Placement {
+            cluster: self.hello.cluster,
+            ..details.introduction.placement.take().unwrap_or_default()
+        };
+        let Some(link) = self.links.get_mut(&conn) else { return };
+        wire::write_probe_details(&mut link.out, details);
+        if self.hello.versions.1 >= PLACEMENT_SINCE {
+            wire::write_service(&mut link.out, Service::Placement(placement), &[]);
+        }
+    }
+
+    /// Takes the first frame of the answer to a probe of this node.
+    pub(super) fn take_answer(&mut self, conn: ConnId, from: &NodeId, answer: Probe) {
+        self.note_data(from, &answer, None);
+        if let Some(Link { phase: Phase::AwaitProbe { said, .. }, .. }) = self.links.get_mut(&conn) {
+            *said = Some(Box::new((answer, Introduction::default())));
+        }
+        self.send_details(conn);
     }
 
     pub(super) fn probe_failed(&mut self, dial: DialId, why: &impl ToString) {
@@ -236,11 +266,12 @@ impl Transport {
 
     /// Answers the probe of another node.
     pub(super) fn answer_probe(&mut self, conn: ConnId, from: &NodeId, said: Probe) {
-        if self.replicas().is_some_and(|replicas| replicas.is_hidden) {
+        // No member may admit a replica that ends. Its successors still have to find the cluster.
+        if self.replicas().is_some_and(|replicas| replicas.is_hidden) && said.cluster().is_some() {
             self.links.remove(&conn);
             return self.refuse_quietly(conn, CloseReason::Stopping);
         }
-        self.note_replica(from, &said);
+        self.note_data(from, &said, None);
         if let (Some(replicas), Some(cluster)) = (&mut self.replicas, said.cluster()) {
             replicas.was_probed_by_member(from, cluster, self.now);
         }
@@ -255,10 +286,11 @@ impl Transport {
                 replicas.yielded_at = Some(self.now);
             }
         }
-        self.send_probe(conn, Phase::AwaitProbe { dial: None, said: Some(said.into()) });
-        if !self.has_probe_details() {
-            self.shut(conn, CloseReason::Replaced, false);
-        }
+        self.send_probe(
+            conn,
+            Phase::AwaitProbe { dial: None, said: Some(Box::new((said, Introduction::default()))) },
+        );
+        self.send_details(conn);
     }
 
     /// Returns `true` if a replica could be in one cluster with this node.
@@ -266,35 +298,47 @@ impl Transport {
         said.cluster_name == self.hello.cluster_name && !said.is_of_another_cluster_than(&self.own_probe())
     }
 
-    /// Takes the last frame of a probe, at either end.
+    /// Takes the details of a probe, at either end.
     pub(super) fn take_details(&mut self, conn: ConnId, details: ProbeDetails) {
-        self.idle = None;
-        self.send_queued(conn);
-        let Some(Link { who, phase: Phase::AwaitProbe { dial, said: Some(said) }, .. }) =
-            self.links.remove(&conn)
+        let Some(Link { phase: Phase::AwaitProbe { said: Some(said), .. }, .. }) = self.links.get_mut(&conn)
         else {
             return;
         };
-        self.effects.push_back(Effect::Close { conn, why: CloseReason::Replaced });
-        let is_ours = self.is_ours(&said);
-        if let Some(replicas) = self.replicas.as_mut().filter(|_| is_ours) {
+        said.1 = details.introduction;
+        let probe = said.0.clone();
+        if self.is_ours(&probe)
+            && let Some(replicas) = &mut self.replicas
+        {
             replicas.learn(details.addresses, self.now);
         }
-        if let Some(dial) = dial {
-            self.probe_answered(dial, who, *said, details.introduction);
+        if self.hello.versions.1 < PLACEMENT_SINCE {
+            self.shut(conn, CloseReason::Replaced, false);
         }
     }
 
-    /// A probe has ended without details. Earlier versions send none.
+    /// Takes the last frame of a probe, at either end.
+    pub(super) fn take_placement(&mut self, conn: ConnId, placement: Placement) {
+        let Some(Link { who, phase: Phase::AwaitProbe { said: Some(said), .. }, .. }) =
+            self.links.get_mut(&conn)
+        else {
+            return;
+        };
+        let (from, probe, observed) = (who.clone(), said.0.clone(), placement.cluster);
+        said.1.placement = Some(placement);
+        self.note_data(&from, &probe, observed);
+        self.shut(conn, CloseReason::Replaced, false);
+    }
+
+    /// A probe has ended. Earlier versions close the connection after fewer frames.
     pub(super) fn probe_closed(
         &mut self,
         dial: Option<DialId>,
         id: NodeId,
-        said: Option<Box<Probe>>,
+        said: Option<Box<(Probe, Introduction)>>,
         why: &CloseReason,
     ) {
         match (dial, said) {
-            (Some(dial), Some(said)) => self.probe_answered(dial, id, *said, Introduction::default()),
+            (Some(dial), Some(said)) => self.probe_answered(dial, id, said.0, said.1),
             (Some(dial), None) => self.probe_failed(dial, why),
             (None, _) => {}
         }
@@ -302,9 +346,11 @@ impl Transport {
 
     /// Takes the answer to a probe of this node.
     fn probe_answered(&mut self, dial: DialId, id: NodeId, said: Probe, introduction: Introduction) {
-        self.note_replica(&id, &said);
         let is_ours = self.is_ours(&said);
         let Some(replicas) = &mut self.replicas else { return };
+        if !is_ours && replicas.is_probe_of_unlisted(dial) {
+            return self.probe_failed(dial, &"it is not listed, and belongs to another cluster");
+        }
         let Some(address) = replicas.end_probe(dial, Ok((id.clone(), said, introduction)), self.now) else {
             return;
         };
@@ -324,9 +370,9 @@ impl Transport {
         listed.insert(id, address);
     }
 
-    fn note_replica(&mut self, id: &NodeId, said: &Probe) {
-        if let (Some(replicas), ReplicaState::InCluster { id: cluster, .. }) =
-            (&mut self.replicas, said.state)
+    /// Notes that a replica has data: as a member, or of the cluster that it observes.
+    fn note_data(&mut self, id: &NodeId, said: &Probe, observed: Option<ClusterId>) {
+        if let (Some(replicas), Some(cluster)) = (&mut self.replicas, said.cluster().or(observed))
             && said.cluster_name == self.hello.cluster_name
         {
             (replicas.met, replicas.without_cluster_since) = (Some((id.clone(), cluster)), None);

@@ -57,6 +57,7 @@ impl Peer {
             dial: Dial::At(now),
             back_off: MIN_BACK_OFF,
             link: None,
+            boot: None,
             state: PeerState::Silence,
             trouble: None,
             reported: None,

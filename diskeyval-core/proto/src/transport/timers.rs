@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::link::Link;
-use super::{Dial, Idle, Transport, wire};
+use super::{Dial, Idle, MAX_BACK_OFF, Transport, wire};
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
 use crate::types::{CloseReason, ConnId, Deadline, DialId, Instant, Timer};
@@ -29,11 +29,22 @@ impl Transport {
     // Most turns are idle, and need not set up its large frame.
     #[inline(never)]
     fn tick_peers(&mut self) {
+        self.check_own_process();
+        let is_copy = self.original().is_some();
         for (id, peer) in self.peers.iter_mut().filter(|_| !self.is_outside) {
             if let (Dial::At(at), true, Some(address)) =
                 (peer.dial, peer.wants_link(&self.links), peer.dials.next())
                 && at <= self.now
             {
+                if is_copy
+                    || self.replicas.as_ref().is_some_and(|replicas| !replicas.may_dial(address, self.now))
+                {
+                    peer.trouble.get_or_insert_with(|| "the name does not lead to it".into());
+                    peer.dials.failed();
+                    (peer.dial, peer.back_off) =
+                        (Dial::At(self.now + peer.back_off), (peer.back_off * 2).min(MAX_BACK_OFF));
+                    continue;
+                }
                 let dial = DialId(self.next_dial);
                 self.next_dial += 1;
                 peer.dial = Dial::Asked(dial);

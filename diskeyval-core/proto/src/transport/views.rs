@@ -88,7 +88,7 @@ impl Transport {
         trouble.unwrap_or_else(|| "not reached yet".into())
     }
 
-    fn partner_of(&self, peer: &NodeId) -> Option<&link::Partner> {
+    pub(super) fn partner_of(&self, peer: &NodeId) -> Option<&link::Partner> {
         self.links.get(&self.peers.get(peer)?.link?)?.partner()
     }
 

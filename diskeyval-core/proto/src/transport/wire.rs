@@ -10,7 +10,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
 use crate::bounded::bounded;
-use crate::fleet::replicas::{Introduction, Probe, ProbeDetails};
+use crate::fleet::replicas::{Introduction, Placement, Probe, ProbeDetails};
 use crate::raft::{Directive, Outgoing, Pledge, Received, ReconfigureError, SnapshotChunk, TransferError};
 use crate::transport::client_wire::ClientMessage;
 use crate::transport::frame;
@@ -23,7 +23,8 @@ use crate::types::{
 /// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`],
 /// [`Service::Ending`], [`Service::NoSuccessor`], [`Service::Program`], [`Service::Replicated`], [`Service::Lags`],
 /// probes, and the log entries of level 3. Version 5 added [`Service::Introduction`], the details of probes, and observers.
-pub(crate) const VERSIONS: (u16, u16) = (1, 5);
+/// Version 6 added [`Service::Placement`], also in probes, [`Service::Overdue`] and [`Service::Progress`].
+pub(crate) const VERSIONS: (u16, u16) = (1, 6);
 
 /// The longest reason in a goodbye, in bytes.
 const MAX_REASON: usize = 512;
@@ -135,7 +136,7 @@ pub(crate) enum Service {
     OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
     /// I am about to stop: replace me. With `leaves`, remove me even without a successor. Requires version 4.
     Ending { leaves: bool },
-    /// Nobody can take your place, so do not wait for your removal. Requires version 4.
+    /// Nobody can take your place, so do not wait for your removal. Only versions 4 and 5 heed this.
     NoSuccessor,
     /// The version of my program, and whether I answer reads by a lease. If not, replace me at once when this link breaks. Requires
     /// version 4.
@@ -151,6 +152,12 @@ pub(crate) enum Service {
     Introduction(Introduction),
     /// The name of my host, for people. It follows the introduction. Requires version 5.
     HostName(String),
+    /// Where my data is. It follows the introduction, and the details of a probe. Requires version 6.
+    Placement(Placement),
+    /// I am ending, and have waited for half of my time. Requires version 6.
+    Overdue,
+    /// From a leader: a successor has made progress. To a leader: I have written more of a snapshot. Requires version 6.
+    Progress,
 }
 
 impl Service {
@@ -158,6 +165,7 @@ impl Service {
     pub(crate) fn version(&self) -> u16 {
         match self {
             Service::Introduction(_) | Service::HostName(_) => 5,
+            Service::Placement(_) | Service::Overdue | Service::Progress => 6,
             Service::Limits { .. }
             | Service::OutOfMemory { .. }
             | Service::Ending { .. }
@@ -197,6 +205,9 @@ impl Service {
             | Service::Replicated { .. }
             | Service::Introduction(_)
             | Service::HostName(_)
+            | Service::Placement(_)
+            | Service::Overdue
+            | Service::Progress
             | Service::TooNew { .. } => false,
         }
     }
@@ -493,7 +504,7 @@ mod tests {
 
     #[test]
     fn the_messages_of_version_5_are_encoded_as_in_the_manual() {
-        let introduction = Introduction { zone: Some("z".into()), uptime: 5 };
+        let introduction = Introduction { zone: Some("z".into()), uptime: 5, placement: None };
         let said = body(|b| write_service(b, Service::Introduction(introduction.clone()), &[]));
         assert_eq!(said[..], [7, 22, 1, 1, b'z', 5]);
         assert_eq!(body(|b| write_service(b, Service::HostName("h".into()), &[]))[..], [7, 23, 1, b'h']);
@@ -515,6 +526,19 @@ mod tests {
         for (message, encoded) in messages {
             assert_eq!(body(|b| write_client(b, message))[..], *encoded);
         }
+    }
+
+    #[test]
+    fn the_messages_of_version_6_are_encoded_as_in_the_manual() {
+        let service = |service| body(|b| write_service(b, service, &[]));
+        let placement = Placement {
+            machine: Some("m".into()),
+            is_temporary: true,
+            waits_for_disk: false,
+            cluster: Some(ClusterId(9)),
+        };
+        assert_eq!(service(Service::Placement(placement))[..], [7, 24, 1, 1, b'm', 1, 0, 1, 9]);
+        assert_eq!([Service::Overdue, Service::Progress].map(service), [&[7, 25][..], &[7, 26]]);
     }
 
     #[test]

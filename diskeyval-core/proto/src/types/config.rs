@@ -25,7 +25,7 @@ pub use address::Address;
 pub use alone::without_cluster;
 pub use clients::{ClientAccess, ClientConfig, ClientSettings};
 pub use discovery::Discovery;
-pub(crate) use discovery::{default_handover, is_zone};
+pub(crate) use discovery::{default_handover, is_machine, is_zone};
 pub use limits::Limits;
 pub use limits::MIN_MEMORY;
 pub(crate) use limits::{MAX_BATCH, MAX_FRAME, MAX_KEY};

@@ -297,6 +297,9 @@ pub struct MemberStatus {
     /// The [name of its host](crate::Discovery::host_name), if it has told this node one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host_name: Option<String>,
+    /// Its [machine](crate::Discovery::machine), if it has told this node one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
 }
 
 fn as_text<S: serde::Serializer>(value: &impl fmt::Display, serializer: S) -> Result<S::Ok, S::Error> {

@@ -121,6 +121,8 @@ struct StoredMember {
     zone: Option<String>,
     #[serde(skip)]
     host_name: Option<String>,
+    #[serde(skip)]
+    machine: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]

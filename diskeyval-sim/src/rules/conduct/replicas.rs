@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::NodeId;
 use diskeyval_core::inspect::Members;
+use diskeyval_core::{Incarnation, NodeId};
 
 use super::Checked;
 use crate::trace::observe::{Time, Violation};
@@ -15,7 +15,9 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 pub(crate) struct Replicas {
     /// While replicas only end in order: the time of the last acknowledged write.
     last_write: Option<Time>,
-    /// Replicas have been asked to leave, so the cluster may have fewer voters.
+    /// The number of voters that must have the data.
+    voters: usize,
+    /// A replica was asked to leave, or has waited for half of its handover.
     may_shrink: bool,
     /// The id of a directory that runs twice.
     copied: Option<NodeId>,
@@ -33,7 +35,26 @@ impl Replicas {
         self.last_write = self.last_write.and(Some(at));
     }
 
-    pub(crate) fn is_asked_to_leave(&mut self) {
+    pub(crate) fn expect_voters(&mut self, voters: usize) {
+        self.voters = voters;
+    }
+
+    /// Checks the voluntary exit of a replica whose data goes with it.
+    pub(crate) fn check_exit(&self, members: &Members, seat: &(NodeId, Option<Incarnation>)) -> Checked {
+        // Nobody can succeed the only replica of a name.
+        if members.seats.contains(seat)
+            && (2..=self.voters).contains(&members.seats.len())
+            && !self.may_shrink
+        {
+            return Err(Violation::new(
+                "A5",
+                format!("the voter {} takes its copy away before its time", seat.0),
+            ));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn allow_fewer_copies(&mut self) {
         self.may_shrink = true;
     }
 
@@ -56,15 +77,13 @@ impl Replicas {
     }
 
     /// Checks the members in the log of a replica. `is_foreign` says whether an id belongs to another environment.
-    pub(crate) fn check_members(
-        &self,
-        members: &Members,
-        wanted: usize,
-        is_foreign: impl Fn(&NodeId) -> bool,
-    ) -> Checked {
+    pub(crate) fn check_members(&self, members: &Members, is_foreign: impl Fn(&NodeId) -> bool) -> Checked {
         let voters: Vec<&NodeId> = members.seats.iter().map(|(id, _)| id).collect();
-        if voters.len() < wanted && !self.may_shrink {
-            return Err(Violation::new("A5", format!("the voters are {voters:?}, although nobody has left")));
+        if voters.len() < self.voters && !self.may_shrink {
+            return Err(Violation::new(
+                "A5",
+                format!("the voters are {voters:?}, although nobody has left, or waited for long"),
+            ));
         }
         if self.copied.as_ref().is_some_and(|copied| voters.contains(&copied)) {
             return Err(Violation::new("A4", "an id that two processes have is promoted"));

@@ -12,7 +12,7 @@ use crate::trace::observe::Violation;
 
 impl Platform<'_, '_> {
     /// Asks replicas to stop, one after the other, within a time.
-    fn stop_within(&mut self, replicas: &[usize], longest: Duration) -> Checked {
+    pub(super) fn stop_within(&mut self, replicas: &[usize], longest: Duration) -> Checked {
         let apart = longest / u32::try_from(replicas.len().max(1)).expect("few");
         for replica in replicas {
             self.world.stop_replica(*replica, Request::Stop);

@@ -23,7 +23,7 @@ impl Platform<'_, '_> {
     }
 
     /// Lets the answers at a replica have only these records, or all again.
-    fn restrict(&mut self, replica: usize, sees: Option<Vec<usize>>) {
+    pub(super) fn restrict(&mut self, replica: usize, sees: Option<Vec<usize>>) {
         self.world.fleet.dns.record(replica).sees = sees;
     }
 

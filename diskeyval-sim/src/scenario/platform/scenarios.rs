@@ -6,7 +6,7 @@ use core::time::Duration;
 use diskeyval_core::{Part, Request};
 
 use super::fleets::Rollout;
-use super::{Checked, MS, Platform, SECOND, endings, fleets, mishaps, names, votes};
+use super::{Checked, MS, Platform, SECOND, clones, endings, events, fleets, mishaps, names, votes};
 use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
 use crate::schedule::plan::extra::Scenario;
@@ -37,6 +37,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::Mishaps => mishaps::run(platform),
         Scenario::Outage => fleets::outage(platform),
         Scenario::Upgrade => fleets::upgrade(platform),
+        Scenario::Events => events::run(platform),
         Scenario::Alone => fleets::alone(platform),
     }
 }
@@ -365,6 +366,9 @@ fn copies_and_environments(platform: &mut Platform<'_, '_>) -> Checked {
     if let (true, &[learner]) =
         (!platform.world.setting.memory && platform.choices.chance(1, 2), &learners[..])
     {
+        if platform.choices.chance(1, 2) {
+            return clones::run(platform);
+        }
         let copy = platform.world.copy_replica(learner);
         platform.world.start_replica(copy);
         platform.run_for(SECOND * 4)?;

@@ -17,18 +17,41 @@ impl Platform<'_, '_> {
         replicas.iter().filter_map(|replica| self.world.zone_of(*replica)).collect()
     }
 
-    /// Waits until the voters are in as many zones as they can be.
+    /// Returns how many of these replicas are temporary, and how many pairs share a zone.
+    fn weakness(&self, replicas: &[usize]) -> (usize, usize) {
+        let beside = |one: &usize| {
+            replicas.iter().filter(|other| self.world.zone_of(**other) == self.world.zone_of(*one)).count()
+        };
+        (
+            replicas.iter().filter(|replica| self.world.is_temporary(**replica)).count(),
+            replicas.iter().map(beside).sum(),
+        )
+    }
+
+    /// Waits until no other voters would have more lasting directories, or be spread better.
     pub(super) fn await_spread(&mut self) -> Checked {
-        let zones = self.zones_of(&self.world.running(0)).len().min(self.discovery.voters());
-        if zones < 2 {
+        let all = self.world.running(0);
+        if self.zones_of(&all).len() < 2 && [0, all.len()].contains(&self.weakness(&all).0) {
             return Ok(());
         }
-        let limit = self.discovery.patience() * 4 + SECOND * 5;
-        let are_spread = |platform: &mut Self| {
-            let is_mended = platform.mended_members(0).is_some();
-            Ok(is_mended && platform.zones_of(&platform.in_role(Part::Voter)).len() == zones)
+        let moves =
+            u32::try_from(self.world.fleet.voters.max(self.former_voters).max(VOTERS) - 1).expect("few");
+        let limit = self.discovery.patience() * 2 * moves + SECOND * 5;
+        let are_best = |platform: &mut Self| {
+            let (voters, mut best) = (platform.in_role(Part::Voter), Vec::new());
+            for _ in &voters {
+                let others = all.iter().copied().filter(|one| !best.contains(one));
+                best.extend(others.min_by_key(|one| platform.weakness(&[&best[..], &[*one]].concat())));
+            }
+            Ok(platform.mended_members(0).is_some() && platform.weakness(&voters) == platform.weakness(&best))
         };
-        self.wait_by("A7", limit, SECOND / 4, "the voters spread over the zones", are_spread)?;
+        self.wait_by(
+            "A7",
+            limit,
+            SECOND / 4,
+            "the votes go to lasting replicas, and spread over the zones",
+            are_best,
+        )?;
         self.mend(0)
     }
 
@@ -60,6 +83,10 @@ pub(super) fn bad_release(platform: &mut Platform<'_, '_>) -> Checked {
         && platform.in_role(Part::Voter).iter().any(|voter| new.contains(voter))
     {
         return Err(Violation::new("A7", "a new replica has got a vote beside proven learners").into());
+    }
+    // Faults may have held the proven learners up. The platform kills no majority.
+    if new.iter().all(|replica| !platform.in_role(Part::Learner).contains(replica)) {
+        return Ok(());
     }
     for _ in 0..platform.count(0, 2) {
         new.iter().for_each(|replica| platform.world.kill_replica(*replica));

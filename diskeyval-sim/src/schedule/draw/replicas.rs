@@ -9,6 +9,7 @@ use super::{
     draw_target, draw_watches, programs,
 };
 use crate::schedule::choice::Choices;
+use crate::schedule::disasters::{is_disaster, soften};
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::extra::{ExtraFault, ExtraSetting, Scenario};
 use crate::schedule::plan::{Deed, Plan, Setting, What};
@@ -16,7 +17,27 @@ use crate::schedule::steps::MAX_MEMBERS;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let (scenario, _) = *choices.pick(&Scenario::ALL[..Scenario::Mishaps as usize]);
+    let (mut plan, mut for_programs) = draw_scenario(choices, wishes, scenario);
+    if choices.chance(1, 4) {
+        (plan, for_programs) = draw_scenario(choices, wishes, Scenario::Events);
+    }
+    if is_disaster(&plan) && !choices.chance(1, 6) {
+        // Some events are a disaster without any fault, and other noise draws other events.
+        let mut variants = (0..100).map(|step| {
+            let setting = Setting { noise: plan.setting.noise + step, ..plan.setting.clone() };
+            soften(Plan { setting, deeds: plan.deeds.clone() })
+        });
+        plan = variants.find(|soft| !is_disaster(soft)).unwrap_or(plan);
+    }
+    if let Some(wishes) = for_programs { programs::with_programs(plan, &wishes) } else { plan }
+}
+
+/// Returns a plan, and the wishes for its programs if it should get some.
+fn draw_scenario(choices: &mut Choices<'_>, wishes: &Wishes, scenario: Scenario) -> (Plan, Option<Wishes>) {
     let drawn = match scenario {
+        Scenario::Events if choices.chance(1, 50) => choices.between(15, 25),
+        Scenario::Events if choices.chance(1, 6) => choices.between(7, 14),
+        Scenario::Events => *choices.pick(&[1, 2, 3, 3, 3, 3, 4, 5, 5, 6]),
         Scenario::Founding if choices.chance(1, 8) => choices.between(7, 12),
         Scenario::Founding => choices.between(1, 6),
         Scenario::BadName | Scenario::CopiesAndEnvironments => 4,
@@ -44,6 +65,7 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let haste = match scenario {
         Scenario::BadRelease => 1,
         _ if replicas > MAX_MEMBERS && !choices.chance(1, 8) => 3,
+        Scenario::Events if choices.chance(1, 3) => 1,
         _ => haste,
     };
     let zones = if scenario == Scenario::LostZones { 3 } else { *choices.pick(&[0, 0, 0, 0, 2, 3]) };
@@ -80,8 +102,7 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     }
     deeds.insert(0, ExtraSetting::Discovery { scenario, replicas, haste, after }.deed());
     deeds.sort_by_key(|deed| deed.at);
-    let plan = Plan { setting, deeds };
-    if has_programs { programs::with_programs(plan, wishes) } else { plan }
+    (Plan { setting, deeds }, has_programs.then(|| wishes.clone()))
 }
 
 /// Draws a rollout for the program of a user.

@@ -43,6 +43,11 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
         text.counter(name, help, value);
     }
     node(status, &mut text);
+    text.gauge(
+        "cluster_info",
+        "1, with the id of the cluster. A new id means that the cluster was founded again, recovered or restored.",
+        status.cluster_id.map(|id| (label("cluster_id", &id), 1)),
+    );
     verdict(status, &mut text);
     members(status, &mut text);
     certificates(status, &mut text);

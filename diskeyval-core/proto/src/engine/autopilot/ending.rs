@@ -1,55 +1,45 @@
-//! How a node hands its role over before it stops.
-//!
-//! It ends its leases, tells the members, and takes part until it is removed, the leader has no successor for it, or the time is over.
-//! A learner does so too: the leader may have begun to promote it. With discovery, a voter that the majority needs uses its whole
-//! time: a successor may be about to start, or the network about to return.
+//! Collects the facts for `fleet/handover.rs`, and carries its steps out: at a node that ends, and at its leader.
 
+use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::Autopilot;
+use super::{Autopilot, is_temporary};
 use crate::engine::observer::Observer;
 use crate::engine::parts::{Facts, Parts};
-use crate::fleet::ranking::Departure;
+use crate::fleet::handover::{CatchUp, Departure, Handover, Notice, Situation, Step, Voters};
 use crate::io::Answer;
 use crate::mutants::{Mutant, is};
 use crate::transport::Service;
-use crate::types::{Asker, Configuration, Instant, NodeId, StorageKind, default_handover};
+use crate::types::{Asker, Instant, NodeId, Seat, default_handover};
 
-/// The longest time that a node waits for its removal, unless its discovery sets another one.
+/// How long a node waits for its removal while no successor makes progress, unless its discovery sets another time.
 pub const HANDOVER_LIMIT: Duration = default_handover();
 
 /// The time to end the leases of the program, so that nobody waits for their times to live. It covers a failover.
 const LEASES_END_WITHIN: Duration = Duration::from_secs(2);
 
-/// After so many election timeouts without a leader, nobody is going to remove this node.
-const WITHOUT_LEADER: u32 = 6;
-
 #[derive(Clone, Debug, Hash)]
-pub(in crate::engine) struct Handover {
-    departure: Departure,
+pub(in crate::engine) struct Ending {
+    handover: Handover,
     tickets: Vec<Asker>,
-    began: Instant,
-    last_leader: Instant,
-    /// Since when the members know of it. That comes after the end of the leases, which needs a membership.
-    announced_at: Option<Instant>,
-    /// The leader has no successor for this node.
-    is_released: bool,
+    leases_end_by: Instant,
 }
 
-impl Handover {
-    pub(in crate::engine) fn announced(&self) -> Option<(Departure, Instant)> {
-        Some((self.departure, self.announced_at?))
-    }
+/// How members catch up while others end.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Successors {
+    /// At a leader: the members that stay, and when each last could have voted.
+    members: BTreeMap<NodeId, (CatchUp, Instant)>,
+    /// The disk operations of this node up to the last check.
+    disk_ops: u64,
 }
 
 impl Autopilot {
     /// Lets the locks that the program still holds outlast the stop that follows, unless no other process could take them.
     pub(in crate::engine) fn prepare_end(&mut self, node: &mut Parts<'_>, asker: Asker, locks: Vec<u64>) {
-        let is_sole_member = matches!(node.raft.configuration(), Configuration::Seats(_, members)
-            if members.members().all(|seat| seat.id == node.own.id));
-        if is_sole_member && node.transport.clients.is_empty() && !self.is_needed(node.facts()) {
+        if self.is_alone(node.facts()) && node.transport.clients.is_empty() {
             return node.requests.answer(asker, Answer::LeasesSpared(false));
         }
         self.ending_since.get_or_insert(node.now);
@@ -65,140 +55,236 @@ impl Autopilot {
         departure: Departure,
         takes_part: bool,
     ) -> bool {
-        if let Some(handover) = &mut self.handover {
-            handover.tickets.push(asker);
+        if let Some(ending) = &mut self.handover {
+            ending.tickets.push(asker);
             return true;
         }
         node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.is_hidden = true);
         let hands_over = self.discovery.is_some() || departure == Departure::Leave;
-        let has_a_part = node.facts().is_named() || observer.uplink().is_some();
+        let has_a_part = !node.facts().is_outside() || observer.uplink().is_some();
         if !hands_over || !takes_part || !has_a_part || is(Mutant::EndsWithoutHandover) {
             return false;
         }
-        node.requests.end_leases(node.now + self.time_for_leases(node.facts()));
-        self.check_at = Some(node.now);
-        // Without a directory that lasts, nothing can come back.
-        let is_temporary = self.discovery.as_ref().is_some_and(|discovery| discovery.temporary);
-        let is_for_good =
-            node.settings.storage == StorageKind::Memory || is_temporary && !is(Mutant::TemporaryStaysMember);
-        self.handover = Some(Handover {
-            departure: if is_for_good { Departure::Leave } else { departure },
-            tickets: vec![asker],
-            began: node.now,
-            last_leader: node.now,
-            announced_at: None,
-            is_released: false,
-        });
+        let limit = self.discovery.as_ref().map_or(HANDOVER_LIMIT, |discovery| discovery.handover);
+        let leases_end_by =
+            node.now + LEASES_END_WITHIN.min(limit / 4).max(node.settings.election_timeout / 2);
+        node.requests.end_leases(leases_end_by);
+        let handover = Handover::new(departure, self.ending_since.unwrap_or(node.now), limit);
+        (self.handover, self.check_at) =
+            (Some(Ending { handover, tickets: vec![asker], leases_end_by }), Some(node.now));
         true
     }
 
-    /// Returns how long this node may wait for its removal.
-    pub(crate) fn handover_limit(&self) -> Duration {
-        self.discovery.as_ref().map_or(HANDOVER_LIMIT, |discovery| discovery.handover)
+    /// Returns `true` if this node is the only member, and no other replica can appear.
+    fn is_alone(&self, node: Facts<'_>) -> bool {
+        node.members().is_some_and(|members| members.members().all(|seat| seat.id == node.own.id))
+            && node
+                .transport
+                .replicas()
+                .is_none_or(|replicas| self.is_one_address && replicas.targets.len() <= 1)
     }
 
-    fn time_for_leases(&self, node: Facts<'_>) -> Duration {
-        LEASES_END_WITHIN.min(self.handover_limit() / 4).max(node.settings.election_timeout / 2)
+    /// Returns `true` if a member is linked to this node, or is this node, and is not ending.
+    fn stays(&self, node: Facts<'_>, seat: &Seat) -> bool {
+        if seat.id == node.own.id {
+            return self.handover.is_none();
+        }
+        node.raft
+            .linked_incarnation(&seat.id)
+            .is_some_and(|linked| seat.bound.is_none_or(|bound| bound == linked))
+            && !self.departures.contains_key(&seat.id)
     }
 
-    /// Returns `true` if this node is a voter, another replica could still come, and the voters that stay are no majority. Without a
-    /// leader, nobody knows which of them stay.
-    fn is_needed(&self, node: Facts<'_>) -> bool {
-        let voters = node.raft.configuration();
-        let stays = |id: &NodeId| {
-            node.raft.linked_incarnation(id).is_some_and(|linked| voters.counts(id, linked))
-                && !self.departures.contains_key(id)
+    /// Returns `true` if a learner has a link or has just been admitted, and could take a vote.
+    fn has_successor_among_learners(&self, node: Facts<'_>) -> bool {
+        let may_vote = |seat: &Seat| {
+            (self.stays(node, seat) || seat.bound.is_none()) && !node.raft.is_disk_full(&seat.id)
         };
-        node.transport.replicas().is_some_and(|replicas| !self.is_one_address || replicas.targets.len() > 1)
-            && node.raft.is_bootstrapped()
-            && voters.counts(&node.own.id, node.own.incarnation)
-            && !(node.raft.has_living_leader() && voters.is_majority(0, stays))
-            && !is(Mutant::NeededVoterGivesUp)
+        node.members().is_some_and(|members| members.learners.iter().any(may_vote))
     }
 
+    /// Returns `true` if this node is a voter that ends, and has to know whether a replica waits.
+    pub(super) fn looks_for_successor(&self, node: Facts<'_>) -> bool {
+        self.handover.is_some()
+            && node.raft.configuration().counts(&node.own.id, node.own.incarnation)
+            && !self.has_successor_among_learners(node)
+    }
+
+    /// Returns `true` if a member that ends gains nothing by waiting for its removal.
+    fn can_spare(&self, node: Facts<'_>, id: &NodeId, departure: Departure, is_temporary: bool) -> bool {
+        let Some(members) = node.members().filter(|members| !members.is_joint()) else { return false };
+        let Some(discovery) = &self.discovery else {
+            // No successor comes by itself, so it waits only for a removal that the other voters can commit.
+            let others = members.seats.iter().filter(|seat| seat.id != *id);
+            let understands = |id: &NodeId| node.transport.version_of(id) >= Service::NoSuccessor.version();
+            return others.clone().filter(|seat| node.transport.is_linked(&seat.id)).count()
+                <= others.count() / 2
+                || node
+                    .raft
+                    .leader()
+                    .is_some_and(|leader| node.transport.is_linked(leader) && !understands(leader));
+        };
+        let lasts = |seat: &Seat| self.profile_of(node, &seat.id).is_none_or(|profile| !profile.is_temporary);
+        let voters = Voters {
+            wanted: discovery.voters,
+            present: members.seats.len(),
+            lasting_and_staying: members
+                .seats
+                .iter()
+                .filter(|seat| seat.bound.is_some() && self.stays(node, seat) && lasts(seat))
+                .count(),
+            may_have_successor: self.has_successor_among_learners(node)
+                || !self.newcomers(node, members).is_empty(),
+        };
+        members.seat(id).is_some()
+            && node.raft.has_living_leader()
+            && voters.can_spare(departure, is_temporary)
+    }
+
+    fn situation(&self, node: Facts<'_>, observer: &Observer, ending: &Ending) -> Situation {
+        // Nothing else keeps an observer running until its last writes are answered.
+        let is_busy =
+            node.requests.are_leases_ending() || observer.uplink().is_some() && node.requests.has_writes();
+        // The leader may have begun to promote any other learner.
+        let is_admitted =
+            node.members().is_some_and(|members| members.names(&node.own.id, node.own.incarnation));
+        let is_waiting = !is_admitted
+            && !node.is_member()
+            && !node.raft.may_still_be_needed()
+            && !node.raft.has_living_leader();
+        let is_removed = !node.is_named() && (node.seat.removed_by.is_some() || node.is_outside());
+        Situation {
+            is_busy: is_busy
+                && node.now < ending.leases_end_by
+                && (!is_removed || observer.uplink().is_some()),
+            is_free: is_removed || is_waiting || self.is_alone(node) || node.transport.original().is_some(),
+            can_be_spared: self.can_spare(node, &node.own.id, ending.handover.departure, is_temporary(node)),
+        }
+    }
+
+    /// Takes the steps that are due. Returns the requests to stop once the handover is over.
     pub(in crate::engine) fn continue_handover(
         &mut self,
         node: &mut Parts<'_>,
         observer: &Observer,
     ) -> Vec<Asker> {
-        if self.handover.is_none() {
-            return Vec::new();
-        }
-        let (is_named, is_needed) = (node.facts().is_named(), self.is_needed(node.facts()));
-        let (timeout, limit) = (node.settings.election_timeout, self.handover_limit());
-        // Nothing else keeps an observer running until its last writes are answered.
-        let is_busy =
-            node.requests.are_leases_ending() || observer.uplink().is_some() && node.requests.has_writes();
-        let (time_for_leases, is_observer) =
-            (self.time_for_leases(node.facts()), observer.uplink().is_some());
-        let Some(handover) = &mut self.handover else { return Vec::new() };
-        if handover.announced_at.is_none() && (!is_busy || node.now.since(handover.began) >= time_for_leases)
+        let Some(ending) = &self.handover else { return Vec::new() };
+        let situation = self.situation(node.facts(), observer, ending);
+        while let Some(step) =
+            self.handover.as_mut().and_then(|ending| ending.handover.step(node.now, situation))
         {
-            handover.announced_at = Some(node.now);
-            let leaves = handover.departure == Departure::Leave;
-            node.transport.send_to_all(|| Service::Ending { leaves });
+            match step {
+                Step::Notify => {
+                    let peers: Vec<NodeId> = node.transport.peers().map(|peer| peer.id.clone()).collect();
+                    peers.iter().for_each(|peer| self.tell_handover(node, peer));
+                }
+                Step::Stop(why) => {
+                    node.decide(why.into());
+                    return self.take_handover_tickets();
+                }
+            }
         }
-        if node.raft.has_living_leader() || is_needed {
-            handover.last_leader = node.now;
-        }
-        handover.is_released &= !is_needed;
-        let is_old = |leader: &NodeId| {
-            node.transport.is_linked(leader)
-                && node.transport.version_of(leader) < Service::NoSuccessor.version()
-        };
-        let why = if is_observer && handover.announced_at.is_none() {
-            return Vec::new();
-        } else if is_observer && !is_named {
-            "stops as an observer"
-        } else if !is_named {
-            "stops, since it is no member any more"
-        } else if handover.is_released {
-            "stops as a member, since it has no successor"
-        } else if handover.announced_at.is_some() && node.raft.leader().is_some_and(is_old) {
-            "stops as a member, since the leader runs an older version"
-        } else if node.now.since(handover.last_leader) >= timeout * WITHOUT_LEADER {
-            "stops as a member, since there is no leader"
-        } else if node.now.since(self.ending_since.unwrap_or(handover.began)) >= limit {
-            "stops as a member, since it was not replaced in time"
-        } else {
-            return Vec::new();
-        };
-        node.decide(why.into());
-        self.take_handover_tickets()
+        Vec::new()
     }
 
     /// Ends the handover, and returns its requests to stop.
     pub(in crate::engine) fn take_handover_tickets(&mut self) -> Vec<Asker> {
-        self.handover.take().map(|handover| handover.tickets).unwrap_or_default()
+        self.handover.take().map(|ending| ending.tickets).unwrap_or_default()
     }
 
-    /// Tells a newly linked member that this node is ending.
-    pub(in crate::engine) fn tell_handover(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
-        if let Some((departure, _)) = self.handover.as_ref().and_then(Handover::announced) {
-            node.transport.send_service(peer, Service::Ending { leaves: departure == Departure::Leave }, &[]);
+    pub(super) fn notice_of(&self, node: Facts<'_>, id: &NodeId) -> Option<Notice> {
+        if *id == node.own.id {
+            self.handover.as_ref()?.handover.notice
+        } else {
+            self.departures.get(id).copied()
+        }
+    }
+
+    /// Sends the notice of this node to a member, if it is ending.
+    pub(in crate::engine) fn tell_handover(&self, node: &mut Parts<'_>, peer: &NodeId) {
+        let Some(notice) = self.notice_of(node.facts(), &node.own.id) else { return };
+        // An earlier release removes a voter without a successor at once, or never.
+        let is_earlier = node.transport.version_of(peer) < Service::Overdue.version();
+        let leaves = notice.departure == Departure::Leave || is_earlier && is_temporary(node.facts());
+        node.transport.send_service(peer, Service::Ending { leaves }, &[]);
+        if notice.is_overdue {
+            node.transport.send_service(peer, Service::Overdue, &[]);
         }
     }
 
     pub(in crate::engine) fn peer_is_ending(&mut self, node: &mut Parts<'_>, peer: &NodeId, leaves: bool) {
         let departure = if leaves { Departure::Leave } else { Departure::End };
-        self.departures.entry(peer.clone()).or_insert((departure, node.now));
+        self.departures.entry(peer.clone()).or_insert(Notice {
+            departure,
+            since: node.now,
+            is_overdue: false,
+        });
         self.check_at = Some(node.now);
-        node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.forget(peer));
-    }
-
-    /// Lets a member stop that has no successor.
-    pub(in crate::engine) fn release(&mut self, node: &mut Parts<'_>, id: &NodeId) {
-        if *id != node.own.id {
-            node.transport.send_service(id, Service::NoSuccessor, &[]);
-        } else if self.departures.is_empty() {
-            // Once the leader has gone, the others would wait for a new one.
-            self.no_successor(node, id);
+        // An earlier release leaves this decision to its leader.
+        if node.transport.version_of(peer) < Service::Overdue.version()
+            && !leaves
+            && node.raft.is_leader()
+            && self.can_spare(node.facts(), peer, departure, false)
+        {
+            node.transport.send_service(peer, Service::NoSuccessor, &[]);
         }
     }
 
-    pub(in crate::engine) fn no_successor(&mut self, node: &mut Parts<'_>, from: &NodeId) {
-        if let Some(handover) = self.handover.as_mut().filter(|_| node.raft.leader() == Some(from)) {
-            handover.is_released = true;
+    /// Keeps a member that has ended from being admitted again by its last answer to a probe.
+    pub(in crate::engine) fn link_down(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
+        if let Some(replicas) = self.departures.remove(peer).and(node.transport.replicas_mut()) {
+            replicas.forget(peer);
+        }
+    }
+
+    pub(in crate::engine) fn peer_is_overdue(&mut self, peer: &NodeId) {
+        self.departures.get_mut(peer).into_iter().for_each(|notice| notice.is_overdue = true);
+    }
+
+    pub(in crate::engine) fn note_progress(&mut self, node: &mut Parts<'_>, from: &NodeId) {
+        if node.raft.leader() == Some(from) {
+            self.handover.iter_mut().for_each(|ending| ending.handover.note_progress(node.now));
+        } else if let Some((catch_up, _)) = self.successors.members.get_mut(from) {
+            catch_up.has_written = true;
+        }
+    }
+
+    /// While members end: a successor reports to its leader that it stores a snapshot, and a leader reports all progress to them.
+    pub(in crate::engine) fn report_progress(&mut self, node: &mut Parts<'_>, disk_ops: u64) {
+        let has_written = core::mem::replace(&mut self.successors.disk_ops, disk_ops) != disk_ops;
+        if has_written
+            && node.snapshots.is_installing()
+            && !node.snapshots.lacks_room()
+            && let Some(leader) = node.raft.leader()
+        {
+            node.transport.send_service(leader, Service::Progress, &[]);
+        }
+        if self.departures.is_empty() && self.handover.is_none() {
+            return self.successors.members.clear();
+        }
+        let (facts, mut has_progress) = (node.facts(), false);
+        let Some(members) = facts.members().filter(|_| self.discovery.is_some()) else { return };
+        self.successors.members.retain(|id, _| members.member(id).is_some());
+        for seat in members.members().filter(|seat| !self.departures.contains_key(&seat.id)) {
+            let (catch_up, ready_at) =
+                self.successors.members.entry(seat.id.clone()).or_insert((CatchUp::default(), node.now));
+            match node
+                .raft
+                .progress(&seat.id)
+                .filter(|_| node.transport.is_linked(&seat.id) && !node.raft.is_ready_to_vote(seat))
+            {
+                None => *ready_at = node.now,
+                // Every member lags for moments.
+                Some(_) if node.now.since(*ready_at) < node.settings.election_timeout => {}
+                Some(known) => {
+                    has_progress |=
+                        catch_up.advance((known.matched, known.received), node.raft.log().last().index)
+                }
+            }
+        }
+        if has_progress {
+            self.note_progress(node, &node.own.id);
+            self.departures.keys().for_each(|id| _ = node.transport.send_service(id, Service::Progress, &[]));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a leader observes of the members and of the replicas that wait, for the decisions of `roles.rs`.
+//! What a leader observes of the members and of the replicas that wait, for the decisions of `fleet/ranking.rs`.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -6,24 +6,21 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Autopilot;
-use super::ending::Handover;
 use crate::engine::parts::{Facts, Parts};
 use crate::fleet::founding::mismatch;
-use crate::fleet::ranking::{Choice, Departure, Health, Newcomer, Observed, Profile, Roles};
+use crate::fleet::handover::{Departure, STOP_TOGETHER, Stored};
+use crate::fleet::ranking::{Choice, Health, Newcomer, Observed, Profile, Roles};
 use crate::fleet::replicas::{Pace, Replica, Replicas};
 use crate::mutants::{Mutant, is};
 use crate::raft::Requester;
-use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, Term};
+use crate::transport::Service;
+use crate::types::{Address, EntryId, Instant, Membership, NodeId, Seat, Term};
 
 /// No request of the program has this number, so nobody gets the result of a change that the leader has chosen.
 const OWN_CHANGE: Requester = Requester::Own(u64::MAX);
 
 /// A member that has answered within so many election timeouts may soon be a successor.
 const NEAR: u32 = 4;
-
-/// A voter that may return keeps its vote for so long after it has begun to end. If all replicas stop within that time, the same
-/// voters are needed at the next start.
-const STOP_TOGETHER: Duration = Duration::from_millis(1500);
 
 /// What a leader has seen in its term.
 #[derive(Clone, Debug, Default, Hash)]
@@ -33,8 +30,6 @@ pub(super) struct Observations {
     members: BTreeMap<NodeId, Signs>,
     /// The entry of the members, and since when this leader has seen it.
     calm: (EntryId, Instant),
-    /// Since when there has been no successor for a member that is ending.
-    lacks_successor_since: Option<Instant>,
 }
 
 /// The signs of life of a member. They count from the election of this leader, or from the admission of the member.
@@ -46,7 +41,7 @@ struct Signs {
     /// When it last had room, and had either stored something or nothing to store.
     worked_at: Instant,
     /// What it has stored of the log, and of a snapshot.
-    stored: (Index, Option<(EntryId, u64)>),
+    stored: Stored,
 }
 
 /// What a node cannot mend, and what it needs of its probes.
@@ -76,11 +71,6 @@ impl Autopilot {
             }
             return None;
         }
-        if roles.without_successor().next().is_none() {
-            self.observations.lacks_successor_since = None;
-        } else if !self.may_find_successor(node, &members) {
-            roles.without_successor().for_each(|id| self.release(node, id));
-        }
         let is_found = |seat: &Seat| seat.id == node.own.id || node.transport.is_located(&seat.id);
         Some(Outlook {
             obstacles: roles.obstacles(),
@@ -89,7 +79,11 @@ impl Autopilot {
             } else {
                 Pace::Leading
             },
-            focus: roles.admissible().map(|newcomer| newcomer.address.clone()).collect(),
+            focus: roles
+                .wanted_newcomer()
+                .map(|(newcomer, _)| newcomer.address.clone())
+                .into_iter()
+                .collect(),
         })
     }
 
@@ -105,19 +99,6 @@ impl Autopilot {
             is_newly_led: node.now.since(self.observations.began) < node.settings.election_timeout,
             is_calm: node.now.since(self.observations.calm.1) >= replace_after,
         }
-    }
-
-    /// Returns `true` until each listed address that is no member's has had its next probe. A new leader may have missed a replica
-    /// that has been waiting for room.
-    fn may_find_successor(&mut self, node: &mut Parts<'_>, members: &Membership) -> bool {
-        let since = *self.observations.lacks_successor_since.get_or_insert(node.now);
-        let is_unknown =
-            |address: &Address| members.members().all(|seat| seat.address.as_ref() != Some(address));
-        node.transport.replicas().is_some_and(|replicas| {
-            node.now.since(since) < replicas.interval() + node.settings.election_timeout
-                && replicas.without_fresh_answer(node.now).any(is_unknown)
-                && !is(Mutant::ReleasesBeforeProbes)
-        })
     }
 
     fn note_signs(&mut self, node: &mut Parts<'_>, members: &Membership) {
@@ -186,24 +167,47 @@ impl Autopilot {
             Health::Near
         };
         let is_leader = id == node.own.id;
-        let (ending, priority) = match is_leader {
-            true => (self.handover.as_ref().and_then(Handover::announced), node.transport.own_priority()),
-            false => (self.departures.get(&id).copied(), node.transport.priority_of(&id).unwrap_or(0)),
+        let priority = if is_leader {
+            node.transport.own_priority()
+        } else {
+            node.transport.priority_of(&id).unwrap_or(0)
         };
-        let keeps_vote = ending.is_some_and(|(departure, since)| {
+        // A replica of an earlier release has run since before the rollout of this one.
+        let unknown = || Profile {
+            uptime: replace_after,
+            is_temporary: super::is_temporary(node),
+            ..Profile::default()
+        };
+        let mut profile = self.profile_of(node, &id).unwrap_or_else(unknown);
+        let notice = self.notice_of(node, &id);
+        let (departure, is_overdue) = (notice.map(|it| it.departure), notice.is_some_and(|it| it.is_overdue));
+        let keeps_place = (1..Service::Overdue.version()).contains(&node.transport.version_of(&id));
+        // Such a replica leaves unless its directory lasts.
+        profile.is_temporary &= !(keeps_place && departure == Some(Departure::End));
+        let keeps_vote = notice.is_some_and(|notice| {
             is_voter
-                && departure == Departure::End
-                && node.now.since(since) < STOP_TOGETHER
+                && notice.departure == Departure::End
+                && !profile.is_temporary
+                && node.now.since(notice.since) < STOP_TOGETHER
                 && !is(Mutant::PassesVotesAtOnce)
         });
         let is_found = |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
         let is_absent = seat.bound.is_none()
             && node.raft.linked_incarnation(&id).is_none()
             && !node.transport.replicas().is_some_and(is_found);
-        // A replica of an earlier release has run since before the rollout of this one.
-        let profile = self.profile_of(node, &id).unwrap_or(Profile { zone: None, uptime: replace_after });
-        let departure = ending.map(|(departure, _)| departure);
-        Observed { id, is_voter, is_leader, health, departure, keeps_vote, is_absent, priority, profile }
+        Observed {
+            id,
+            is_voter,
+            is_leader,
+            health,
+            departure,
+            keeps_vote,
+            is_overdue,
+            keeps_place,
+            is_absent,
+            priority,
+            profile,
+        }
     }
 
     fn is_duplicate(&self, node: Facts<'_>, id: &NodeId) -> bool {
@@ -212,21 +216,23 @@ impl Autopilot {
     }
 
     /// Returns the replicas that this node's own probes have found, and that it could admit.
-    fn newcomers(&self, node: Facts<'_>, members: &Membership) -> Vec<Newcomer> {
+    pub(super) fn newcomers(&self, node: Facts<'_>, members: &Membership) -> Vec<Newcomer> {
         let Some(replicas) = node.transport.replicas() else { return Vec::new() };
         if !node.transport.is_own_cluster_meant() && !is(Mutant::UnlistedLeaderAdmits) {
             return Vec::new();
         }
         let own = node.transport.own_probe();
-        let fit = replicas.answered().filter(|(address, replica)| {
+        let fit = replicas.preferred().filter(|(address, replica)| {
             members.member(&replica.id).is_none()
+                && !self.departures.contains_key(&replica.id)
                 && (mismatch(address, replica, &own).is_none() || is(Mutant::AdmitsOtherCluster))
                 && !self.is_duplicate(node, &replica.id)
         });
         let newcomer = |(address, replica): (&Address, &Replica)| Newcomer {
             id: replica.id.clone(),
             address: address.clone(),
-            profile: super::profile(&replica.introduction, node.now.since(replica.probed_at)),
+            profile: super::profile(node, &replica.introduction, node.now.since(replica.probed_at)),
+            is_fit: !replica.introduction.placement.as_ref().is_some_and(|it| it.waits_for_disk),
             is_fresh: replicas.is_fresh(replica, node.now),
         };
         fit.map(newcomer).collect()

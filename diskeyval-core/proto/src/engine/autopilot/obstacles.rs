@@ -4,8 +4,9 @@ use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::time::Duration;
 
-use super::Autopilot;
+use super::{Autopilot, PATIENCE};
 use crate::engine::observer::Observer;
 use crate::engine::parts::{Facts, Parts};
 use crate::fleet::founding::{duplicate, mismatch};
@@ -51,6 +52,13 @@ impl Autopilot {
         observer: &Observer,
     ) -> Option<Standing> {
         let replicas = node.transport.replicas()?;
+        if let Some(original) = node.transport.original() {
+            return Some(Standing::Waiting(format!(
+                "two processes have the id {}, and this one is a copy of that at {original}: stop the copy, and start it with a \
+                directory of its own",
+                node.own.id
+            )));
+        }
         if node.is_member() {
             return None;
         }
@@ -65,7 +73,7 @@ impl Autopilot {
         } else if replicas.met.is_some() || node.raft.is_bootstrapped() {
             let mismatch =
                 replicas.answered().find_map(|(address, replica)| mismatch(address, replica, &own));
-            mismatch.unwrap_or_else(|| NOT_ADMITTED.into())
+            mismatch.unwrap_or_else(|| not_admitted(node, replicas))
         } else if node.raft.log().genesis().is_some() {
             return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
         } else if node.settings.joins {
@@ -102,8 +110,21 @@ impl Autopilot {
     }
 }
 
+/// Returns why a replica waits for a cluster that it has met. If that goes on, the text names a replica that has data.
+fn not_admitted(node: Facts<'_>, replicas: &Replicas) -> String {
+    let has_waited =
+        Duration::from_millis(replicas.introduction(node.now).uptime) >= replicas.interval() * 2 * PATIENCE;
+    match replicas.preferred().find(|(_, one)| one.has_data() && has_waited) {
+        Some((address, one)) => format!(
+            "{NOT_ADMITTED}. If those are lost, `recover` a replica with data, such as {} at {address}",
+            one.id
+        ),
+        None => NOT_ADMITTED.into(),
+    }
+}
+
 const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: that takes a majority of the voters, and \
-    a name that lists this replica. Start as many replicas as before; `health` at a member names the missing voters";
+    a leader that reaches this replica. Start as many replicas as before; `health` at a member names the missing voters";
 
 const KNEW_A_CLUSTER: &str = "this directory has known a cluster, so this node founds no other one: start the members. A new cluster \
     takes new directories";

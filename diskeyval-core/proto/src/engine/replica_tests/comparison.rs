@@ -30,7 +30,7 @@ fn facts_of_status(status: &Status, revision: u64) -> Facts {
     for member in status.members.iter().filter(|member| member.part != Part::Stranger) {
         facts.extend(fields!(member, MemberStatus {
             node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, zone,
-            host_name; own
+            host_name, machine; own
         }));
     }
     assert!(status.model_bytes >= status.state_bytes + status.log_bytes && status.history_after < revision);
@@ -92,7 +92,8 @@ fn request_after(request: &Request, answer: Answer, after: Position) -> Option<(
         Request::ChangeMembers { .. } => ("Recover", Request::Recover),
         Request::Recover => ("RenewLinks", Request::RenewLinks),
         Request::RenewLinks => ("Discovered", Request::Discovered { addresses: Vec::new(), trouble: None }),
-        Request::Discovered { .. } => ("SpareLeases", Request::SpareLeases(Vec::new())),
+        Request::Discovered { .. } => ("OwnAddress", Request::OwnAddress(None)),
+        Request::OwnAddress(_) => ("SpareLeases", Request::SpareLeases(Vec::new())),
         Request::SpareLeases(_) => ("Leave", Request::Leave),
         Request::Leave => ("Stop", Request::Stop),
         Request::Stop => return None,

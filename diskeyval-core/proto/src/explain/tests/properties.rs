@@ -41,6 +41,7 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
             snapshot_bytes: None,
             zone: None,
             host_name: None,
+            machine: None,
             matched,
             heard,
         },

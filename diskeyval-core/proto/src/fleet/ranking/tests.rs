@@ -4,12 +4,19 @@ const PROVEN: Duration = Duration::from_secs(10);
 
 fn profile(marks: &str) -> Profile {
     let zone = marks.chars().find(char::is_ascii_digit).map(String::from);
-    Profile { zone, uptime: if marks.contains('*') { Duration::ZERO } else { PROVEN } }
+    let machine = marks.chars().find(char::is_ascii_lowercase).map(String::from);
+    Profile {
+        zone,
+        machine,
+        is_temporary: marks.contains('%'),
+        uptime: if marks.contains('*') { Duration::ZERO } else { PROVEN },
+    }
 }
 
-/// Capitals are voters, and the first one leads. After the id, a digit is the zone, `*` is new, `^` has priority, `?` is silent, `#` is
-/// unfit, `<` lags, `~` is catching up, `-` is absent, `.` is ending, `,` has just begun to end, and `!` is leaving. Newcomers follow a `|`.
-fn roles(text: &str) -> Roles {
+/// Capitals are voters, and the first one leads. After the id, a digit is the zone and a letter the machine. `%` is temporary, `*` is
+/// new, `^` has priority, `=` is of an earlier release, `?` is silent, `#` is unfit, `<` lags, `~` is catching up, and `-` is absent.
+/// `.` is ending, `,` has just begun to end, `:` has waited for half of its time, and `!` is leaving. Newcomers follow a `|`.
+pub(in crate::fleet) fn roles(text: &str) -> Roles {
     let (members, newcomers) = text.split_once('|').unwrap_or((text, ""));
     let observed = |(place, word): (usize, &str)| {
         let (id, marks) = word.split_at(1);
@@ -20,7 +27,8 @@ fn roles(text: &str) -> Roles {
             ('~', Health::Near),
             ('-', Health::Near),
         ];
-        let departures = [('.', Departure::End), (',', Departure::End), ('!', Departure::Leave)];
+        let departures =
+            [('.', Departure::End), (',', Departure::End), (':', Departure::End), ('!', Departure::Leave)];
         Observed {
             id: NodeId::new(id).expect("a letter"),
             is_voter: id.chars().all(char::is_uppercase),
@@ -28,6 +36,8 @@ fn roles(text: &str) -> Roles {
             health: healths.iter().find(|(mark, _)| marks.contains(*mark)).map_or(Health::Ready, |it| it.1),
             departure: departures.iter().find(|(mark, _)| marks.contains(*mark)).map(|it| it.1),
             keeps_vote: marks.contains(','),
+            is_overdue: marks.contains(':'),
+            keeps_place: marks.contains('='),
             is_absent: marks.contains('-'),
             priority: marks.contains('^').into(),
             profile: profile(marks),
@@ -36,8 +46,9 @@ fn roles(text: &str) -> Roles {
     let newcomer = |word: &str| Newcomer {
         id: NodeId::new(&word[..1]).expect("a letter"),
         address: "host:1".parse().expect("an address"),
-        profile: profile(word),
+        profile: profile(&word[1..]),
         is_fresh: true,
+        is_fit: !word.contains('#'),
     };
     Roles {
         voters: 3,
@@ -50,7 +61,7 @@ fn roles(text: &str) -> Roles {
     }
 }
 
-fn check(cases: &[(&str, &str)]) {
+pub(in crate::fleet) fn check(cases: &[(&str, &str)]) {
     for (members, decision) in cases {
         let chosen = roles(members).next_change().map(|choice| choice.decision);
         assert_eq!(chosen.unwrap_or_default(), *decision, "{members}");
@@ -127,12 +138,41 @@ fn a_vote_moves_only_if_that_improves_the_spread() {
 }
 
 #[test]
-fn the_last_places_are_kept_for_zones_without_members() {
+fn machines_count_after_zones() {
     check(&[
-        ("A1 B1 C2 d1 e1 f2 g2 h2 | x1", "admits x at host:1 as a learner"),
-        ("A1 B1 C2 d1 e1 f2 g2 h2 i1 | x1", ""),
-        ("A1 B1 C2 d1 e1 f2 g2 h2 i1 | x1 y3*", "admits y at host:1 as a learner"),
-        ("A1 B2 C3 d1 e1 f2 g2 h2 i1 | x1 y3", "admits y at host:1 as a learner"),
+        ("Am Bm Cn dm eo", "moves the vote of B to e on the machine o"),
+        ("Am Bm Cn dn", ""),
+        ("Am Bm Cn d=", ""),
+        ("A1m B2m C3m d1n", "moves the vote of A to d on the machine n"),
+        ("Am Bn Co. dm eo", "replaces the voter C (it is ending) by e"),
+    ]);
+}
+
+#[test]
+fn a_lasting_replica_takes_a_temporary_vote_once_it_has_caught_up() {
+    let choice =
+        Roles { is_calm: false, ..roles("A1 B2% C3 d1*") }.next_change().expect("it waits for no calm");
+    assert_eq!(choice.decision, "moves the vote of B to d, whose directory lasts");
+    check(&[
+        ("A B% C d~", ""),
+        ("A B% C d%", ""),
+        ("A1 B1 C2 d3%", ""),
+        ("A B C? d% e~", "replaces the voter C (it is silent) by d"),
+    ]);
+}
+
+#[test]
+fn the_worst_learner_yields_only_to_a_replica_that_should_vote() {
+    let yields = |id| format!("removes the learner {id} (it goes on as an observer) to admit y");
+    check(&[
+        ("A1 B1 C2 d1 e1 f1 g1 h1 i2 | x1", "admits x at host:1 as a learner"),
+        ("A1 B1 C2 d1 e1 f1 g1 h1 i2 | x1 y3", "admits y at host:1 as a learner"),
+        ("A1 B1 C2 d1 e1 f1 g1 h1 i2 j2 | x1 y3", &yields("h")),
+        ("A1 B1 C2 d1 e1 f1 g1 h1= i2 j2 | y3", &yields("g")),
+        ("A1 B1 C2 d1 e1 f1 g1 h1 i2 j2 | x2 y3* z3#", ""),
+        ("A1 B1 C2 d1 e1 f1 g1 h1 i2 j3~ | y3", ""),
+        ("A% B% C% d% e% f% g% h% i% j% | x% y*", &yields("j")),
+        ("A B C? d# e# f# g# h# i# j# | y", &yields("j")),
     ]);
 }
 
@@ -144,17 +184,4 @@ fn an_absent_learner_goes_only_if_a_replica_needs_its_place() {
         ("A B C d e f g h i j~ | x", ""),
         ("A B C j- | x", "admits x at host:1 as a learner"),
     ]);
-}
-
-#[test]
-fn a_voter_that_is_ending_waits_only_for_a_possible_successor() {
-    assert_eq!(["A B C.", "A B C. d~"].map(|members| roles(members).without_successor().count()), [1, 0]);
-}
-
-#[test]
-fn a_voter_that_leaves_waits_for_voters_that_catch_up() {
-    let released = |members| roles(members).without_successor().count();
-    assert_eq!(["A! B< C", "A! B~ C", "A! B! C<"].map(released), [0, 0, 0]);
-    // Waiting would change nothing.
-    assert_eq!(["A! B? C", "A. B< C"].map(released), [1, 1]);
 }

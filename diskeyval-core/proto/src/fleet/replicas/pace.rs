@@ -31,7 +31,7 @@ pub(crate) enum Pace {
 }
 
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Schedule {
+pub(in crate::fleet) struct Schedule {
     pace: Pace,
     /// Since when this has been the pace.
     since: Instant,
@@ -46,7 +46,7 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    pub(super) fn wake(&mut self) {
+    pub(in crate::fleet) fn wake(&mut self) {
         self.next_at = Instant::ZERO;
     }
 }
@@ -130,8 +130,12 @@ impl Replicas {
         let gap = if matches!(pace, Pace::Searching | Pace::Isolated) { calm.min(again / 4) } else { calm };
         let mut turn_at = turn_at.map_or(now, |at| at + gap);
 
-        let mut free: Vec<(&Address, &Target)> =
-            self.targets.iter().filter(|(_, target)| !target.is_known && target.pending.is_none()).collect();
+        let is_wanted = |target: &Target| target.probed_at < target.wanted_since;
+        let mut free: Vec<(&Address, &Target)> = self
+            .targets
+            .iter()
+            .filter(|(_, target)| (!target.is_known || is_wanted(target)) && target.pending.is_none())
+            .collect();
         free.sort_by_cached_key(|(address, target)| (target.probed_at, order(address, boot)));
 
         // Links end, and probes time out, without a word to this schedule.
@@ -142,6 +146,7 @@ impl Replicas {
             let pause = if is_candidate || namesakes.contains(address) { self.interval } else { again };
             let earliest = target.probed_at.map_or(now, |at| at + pause);
             let at = match target.probed_at {
+                _ if is_wanted(target) => now,
                 None if is_looking && first_probes == 0 => now + (ramp / 2).max(Duration::from_millis(1)),
                 None if is_looking => {
                     first_probes -= 1;
@@ -181,12 +186,14 @@ impl Replicas {
             .filter(|(_, one)| has_namesake(one))
             .map(|(address, _)| address.clone())
             .collect();
+        self.has_namesakes = !namesakes.is_empty();
         // Both the dial and the answer have their own time limit.
         let limit = self.rpc_timeout * 2 + self.interval;
         for (address, target) in &mut self.targets {
             let is_late = target.probed_at.is_some_and(|at| now.since(at) >= limit);
             if target.pending.take_if(|_| is_late).is_some() {
                 (target.answer, target.ended_at) = (Err("it does not answer".into()), Some(now));
+                target.checked_at = target.probed_at;
             }
             target.is_known = target.answer.as_ref().is_ok_and(&is_known) && !namesakes.contains(address);
             if target.is_known {

@@ -4,28 +4,38 @@ use super::*;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn address(nth: usize) -> Address {
+pub(in crate::fleet) fn address(nth: usize) -> Address {
     Address::new(&format!("10.0.0.{nth}"), 1).expect("an address")
 }
 
-fn at(seconds: u32) -> Instant {
+pub(in crate::fleet) fn at(seconds: u32) -> Instant {
     Instant::ZERO + SECOND * seconds
 }
 
-fn listing(count: usize) -> Replicas {
+pub(in crate::fleet) fn listing(count: usize) -> Replicas {
     let mut replicas = Replicas::new(None, SECOND, SECOND * 10, SECOND * 3);
     replicas.list((1..=count).map(address).collect(), None, at(0));
     replicas
 }
 
-fn answer(address: &Address, cluster: u128) -> Result<(NodeId, Probe, Introduction), String> {
-    let said = Probe {
-        cluster_name: "c".into(),
-        incarnation: Incarnation(1),
-        boot: 1,
-        storage: StorageKind::Memory,
-        state: ReplicaState::InCluster { id: ClusterId(cluster), is_full: true },
-    };
+pub(in crate::fleet) const MEMBER: ReplicaState = ReplicaState::InCluster { id: ClusterId(1), is_full: true };
+
+pub(in crate::fleet) fn probe(boot: u128, state: ReplicaState) -> Probe {
+    Probe { cluster_name: "c".into(), incarnation: Incarnation(1), boot, storage: StorageKind::Memory, state }
+}
+
+/// Begins the probes that are due in a second. The address of each number is answered with an id and a probe, and others refuse.
+pub(in crate::fleet) fn answer_with(replicas: &mut Replicas, second: u32, running: &[(usize, &str, Probe)]) {
+    for (dial, to) in replicas.begin_probes(at(second), (7, &mut 0), |_| false) {
+        let found = running.iter().find(|(nth, ..)| address(*nth) == to);
+        let answer = found
+            .map(|(_, id, said)| (NodeId::new(id).expect("a name"), said.clone(), Introduction::default()));
+        replicas.end_probe(dial, answer.ok_or("refused".into()), at(second));
+    }
+}
+
+fn answer(address: &Address) -> Result<(NodeId, Probe, Introduction), String> {
+    let said = probe(1, MEMBER);
     Ok((NodeId::new(&address.host().replace('.', "-")).expect("a name"), said, Introduction::default()))
 }
 
@@ -36,7 +46,7 @@ fn run(replicas: &mut Replicas, seconds: core::ops::Range<u32>, running: usize) 
         let now = Instant::ZERO + SECOND / 20 * step;
         for (dial, to) in replicas.begin_probes(now, (7, &mut dials), |_| false) {
             let runs = (1..=running).any(|nth| address(nth) == to);
-            replicas.end_probe(dial, if runs { answer(&to, 1) } else { Err("refused".into()) }, now);
+            replicas.end_probe(dial, if runs { answer(&to) } else { Err("refused".into()) }, now);
         }
     }
     dials
@@ -71,8 +81,8 @@ fn peers_do_not_keep_a_dead_address_alive_for_each_other() {
     let (mut one, mut other) = (listing(2), listing(1));
     one.list(alloc::vec![address(1)], None, at(0));
     for second in 1..20 {
-        other.learn(one.details(at(second)).addresses, at(second));
-        one.learn(other.details(at(second)).addresses, at(second));
+        other.learn(one.details(&probe(9, ReplicaState::Blank), at(second)).addresses, at(second));
+        one.learn(other.details(&probe(9, ReplicaState::Blank), at(second)).addresses, at(second));
         assert!(second > 1 || other.targets.len() == 2);
         for replicas in [&mut one, &mut other] {
             run(replicas, second..second + 1, 1);
@@ -117,4 +127,14 @@ fn a_full_table_takes_and_keeps_the_address_of_a_member() {
     replicas.list(many(1000), None, at(2));
     assert_eq!([1, 2].map(|nth| replicas.targets.contains_key(&address(nth))), [true, false]);
     assert_eq!(replicas.targets.len(), MAX_ADDRESSES);
+}
+
+#[test]
+fn an_address_is_forgotten_beside_an_empty_name_and_kept_if_all_names_fail() {
+    for (listed, left) in [(alloc::vec![address(1)], 1), (Vec::new(), 3)] {
+        let mut replicas = listing(3);
+        replicas.list(listed, Some("a name does not resolve".into()), at(1));
+        run(&mut replicas, 1..20, 1);
+        assert_eq!(replicas.targets.len(), left);
+    }
 }

@@ -93,6 +93,7 @@ fn inputs(version: u16) -> Vec<Input> {
         .chain(dropped)
         .chain(third.into_iter().filter(|_| version >= 3))
         .chain((version >= 4).then(|| ask((103, Request::SpareLeases(vec![5, 6])))))
+        .chain((version >= 4).then(|| ask((104, Request::OwnAddress("h:1".parse().ok())))))
         .collect()
 }
 

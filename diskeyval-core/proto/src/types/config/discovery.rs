@@ -31,12 +31,18 @@ pub struct Discovery {
     /// zone. Default: adapters ask the operating system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host_name: Option<String>,
-    /// The directory does not outlive the replica. A replica that ends then leaves the cluster, as a memory-only one does.
+    /// The machine on which the container of this replica runs: 1 to 253 letters, digits, `.`, `_` or `-`. After the zones, the
+    /// leader spreads the voters over the machines. Default: `host_name`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
+    /// The directory does not outlive the replica. Such a replica votes only if lasting ones are lacking, and leaves the cluster
+    /// when it ends, as a memory-only one does.
     /// Default: false.
     #[doc(alias = "ephemeral")]
     #[serde(default, skip_serializing_if = "super::is_false")]
     pub temporary: bool,
-    /// How long a replica that ends may wait for a successor. Give it 5 s more before it is killed. Default: 10 s.
+    /// How long a replica that ends waits while no successor makes progress. Before it is killed, give it 5 s more, and the time
+    /// to copy the state. Default: 10 s.
     #[serde(
         rename = "handoverMs",
         with = "millis",
@@ -51,7 +57,12 @@ const MAX_ZONE: usize = 63;
 
 /// Returns `true` if a text can be the name of a zone.
 pub(crate) fn is_zone(name: &str) -> bool {
-    (1..=MAX_ZONE).contains(&name.len())
+    name.len() <= MAX_ZONE && is_machine(name)
+}
+
+/// Returns `true` if a text can be the name of a machine. It may be as long as a DNS name.
+pub(crate) fn is_machine(name: &str) -> bool {
+    (1..=253).contains(&name.len())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
 }
 
@@ -87,6 +98,7 @@ impl Discovery {
             replace_after: default_replace_after(),
             zone: None,
             host_name: None,
+            machine: None,
             temporary: false,
             handover: default_handover(),
         })
@@ -122,6 +134,9 @@ impl Discovery {
         }
         if !self.host_name.as_deref().is_none_or(is_zone) {
             return bad("its `hostName` must have 1 to 63 letters, digits, `.`, `_` or `-`");
+        }
+        if !self.machine.as_deref().is_none_or(is_machine) {
+            return bad("its `machine` must have 1 to 253 letters, digits, `.`, `_` or `-`");
         }
         Ok(())
     }

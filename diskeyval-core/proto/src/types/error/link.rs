@@ -65,7 +65,7 @@ pub enum CloseReason {
         /// `true` if the peer is the one with a disk.
         on_disk: bool,
     },
-    /// Another running process uses this node id with another incarnation.
+    /// Another running process uses this node id.
     NameInUse {
         /// Incarnation of that process.
         holder: Incarnation,

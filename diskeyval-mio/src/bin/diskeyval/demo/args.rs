@@ -83,6 +83,17 @@ pub(crate) struct DemoArgs {
     #[arg(long, value_name = "NAME:SIZE", requires = "discover", conflicts_with_all = ["clients", "history"], value_delimiter = ',')]
     pub(super) scenario: Vec<Scenario>,
 
+    /// With `--discover`: run that service with 30 MB of data and up to 15 replicas, and draw its events from this seed: any
+    /// survivors, blue/green, drains, late successors, mixed directories and single kills
+    #[cfg(unix)]
+    #[arg(long, value_name = "N", requires = "discover", conflicts_with_all = ["clients", "history", "scenario"])]
+    pub(super) seed: Option<u64>,
+
+    /// With `--seed`: begin events for so many minutes, and each kind at least once
+    #[cfg(unix)]
+    #[arg(long, value_name = "M", requires = "seed", default_value_t = 3)]
+    pub(super) minutes: u16,
+
     /// Run every second node with the async adapter `diskeyval-smol`. Needs the feature `smol`
     #[arg(long)]
     pub(super) mixed: bool,

@@ -57,7 +57,7 @@ fn say(line: fmt::Arguments<'_>) {
 }
 
 pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
-    let has_own_network = !args.scenario.is_empty();
+    let has_own_network = !args.scenario.is_empty() || args.seed.is_some();
     let Some(hosts) = platform::hosts_file(has_own_network).map_err(Failure::failed)? else {
         return platform::run_in_namespace(has_own_network);
     };
@@ -69,6 +69,10 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
 /// Runs the scenarios, or else the steps. `hosts` is the file in which the replicas look up their name.
 fn play(args: &DemoArgs, hosts: &File) -> Result<(), Failure> {
     let interrupt = Interrupt::watch().map_err(Failure::failed)?;
+    if let Some(seed) = args.seed {
+        let span = Duration::from_secs(60) * args.minutes.into();
+        return fleet::run_drawn(seed, span, hosts, &interrupt).map_err(Failure::failed);
+    }
     if !args.scenario.is_empty() {
         return fleet::run(&args.scenario, hosts, &interrupt).map_err(Failure::failed);
     }

@@ -32,11 +32,13 @@ pub(crate) enum Scenario {
     /// This and the next one are drawn as kinds of `Observers` and `LargeFleet`.
     Mishaps,
     Outage,
+    /// No script: the noise of the plan draws what ends, what starts, and when.
+    Events,
 }
 
 impl Scenario {
     /// All scenarios, with their names in schedules.
-    pub(crate) const ALL: [(Scenario, &'static str); 23] = [
+    pub(crate) const ALL: [(Scenario, &'static str); 24] = [
         (Scenario::Steady, "steady"),
         (Scenario::Founding, "founding"),
         (Scenario::BadName, "bad-name"),
@@ -60,6 +62,7 @@ impl Scenario {
         (Scenario::Upgrade, "upgrade"),
         (Scenario::Mishaps, "mishaps"),
         (Scenario::Outage, "outage"),
+        (Scenario::Events, "events"),
     ];
 
     pub(crate) fn name(self) -> &'static str {

@@ -40,10 +40,12 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
             => config.join = true;
         "replace-after-ms TIME": "How long a member may be silent before it is replaced [default: 10s]"
             => discovery(config)?.replace_after = time(text)?;
-        "handover-ms TIME": "How long a replica that ends may wait for a successor [default: 10s]"
+        "handover-ms TIME": "How long a replica that ends waits while no successor makes progress [default: 10s]"
             => discovery(config)?.handover = time(text)?;
         "host-name NAME": "What `status` calls this machine [default: its host name]"
             => discovery(config)?.host_name = Some(label(text)?);
+        "machine NAME": "The machine of this container. Voters are spread over the machines [default: --host-name]"
+            => discovery(config)?.machine = Some(text.into());
     }
     "Every node" {
         "secret TEXT": "The secret itself. Give it only as a variable: other users can read a command line"

@@ -1,9 +1,12 @@
 //! `demo --discover --scenario`: a platform scales, replaces and loses the replicas of a service. Each scenario has a new cluster.
 
+mod drawn;
+
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Write;
 use std::os::unix::process::ExitStatusExt;
+use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::Arc;
 use std::thread;
@@ -180,6 +183,10 @@ struct Fleet {
     is_idle: bool,
     /// The remote client, once the cluster serves.
     remote: Option<thread::JoinHandle<()>>,
+    /// The longest time from SIGTERM to the end of a replica.
+    grace: Duration,
+    /// The working directories that outlive their replicas.
+    kept: Vec<PathBuf>,
     /// How many lines of the log were checked.
     checked_lines: usize,
     /// What was wrong, and has not ended the scenario.
@@ -251,8 +258,12 @@ impl Fleet {
         self.platform.replicas.iter().filter_map(|replica| self.id_of(replica)).count()
     }
 
-    /// Returns the zones of the voters, if all of these run, and the leader has links to them.
     fn zones_of_voters(&self) -> Option<BTreeSet<&'static str>> {
+        Some(self.voters()?.into_iter().map(|voter| voter.zone).collect())
+    }
+
+    /// Returns the voters, if all of these run, and the leader has links to them.
+    fn voters(&self) -> Option<Vec<&Replica>> {
         let replicas = &self.platform.replicas;
         let leader = replicas
             .iter()
@@ -261,12 +272,12 @@ impl Fleet {
         let votes = |member: &&serde_json::Value| {
             ["voter", "coming", "going"].iter().any(|part| member["part"] == *part)
         };
-        let zone_of = |member: &serde_json::Value| {
+        let replica_of = |member: &serde_json::Value| {
             let is_it = |replica: &&Replica| self.id_of(replica).is_some_and(|id| member["nodeId"] == id);
-            replicas.iter().find(is_it).filter(|_| member["linked"] == true).map(|replica| replica.zone)
+            replicas.iter().find(is_it).filter(|_| member["linked"] == true)
         };
-        let zones: Vec<_> = members(&leader).filter(votes).map(zone_of).collect::<Option<_>>()?;
-        (zones.len() == VOTERS).then(|| zones.into_iter().collect())
+        let voters: Vec<_> = members(&leader).filter(votes).map(replica_of).collect::<Option<_>>()?;
+        (voters.len() == VOTERS).then_some(voters)
     }
 
     /// Sends a signal to a replica. It no longer counts as running.
@@ -288,7 +299,7 @@ impl Fleet {
         let (mut ended, failures) = (Vec::new(), &mut self.failures);
         self.platform.leaving.retain_mut(|(replica, since)| {
             let Ok(Some(status)) = replica.process.try_wait() else { return true };
-            let is_in_order = status.signal() == Some(Signal::TERM.as_raw()) && since.elapsed() <= GRACE;
+            let is_in_order = status.signal() == Some(Signal::TERM.as_raw()) && since.elapsed() <= self.grace;
             if !is_in_order && status.signal() != Some(Signal::KILL.as_raw()) {
                 failures.push(format!(
                     "a replica has ended {:?} after its signal, with {status}",
@@ -301,7 +312,7 @@ impl Fleet {
         if !ended.is_empty() {
             self.platform.publish()?;
         }
-        ended.iter().try_for_each(fs::remove_dir_all).map_err(failed)
+        ended.iter().filter(|home| !self.kept.contains(home)).try_for_each(fs::remove_dir_all).map_err(failed)
     }
 
     fn wait_until(&mut self, what: &str, mut holds: impl FnMut(&Fleet) -> bool) -> Result<(), String> {
@@ -353,27 +364,51 @@ impl Fleet {
     }
 }
 
+/// Plays with a new cluster, and checks it. Returns whether all was right.
+fn passes(
+    play: impl FnOnce(&mut Fleet) -> Result<(), String>,
+    is_idle: bool,
+    hosts: &File,
+    interrupt: &Interrupt,
+) -> Result<bool, String> {
+    let load = Arc::new(Load::default());
+    let program = Program::Service { load: load.clone(), is_idle };
+    let platform = Platform::new(program, hosts, interrupt.clone()).map_err(failed)?;
+    let (kept, failures) = Default::default();
+    let mut fleet =
+        Fleet { platform, load, is_idle, remote: None, grace: GRACE, kept, checked_lines: 0, failures };
+    let played = play(&mut fleet);
+    if played.as_ref().is_err_and(|why| why == INTERRUPTED) {
+        return Err(INTERRUPTED.into());
+    }
+    if !is_idle {
+        fleet.check(played.is_ok());
+    }
+    fleet.failures.extend(played.err());
+    if !fleet.failures.is_empty() {
+        fleet.failures.iter().for_each(|why| say(format_args!("  FAILED: {why}")));
+        say(format_args!("  the log of the replicas is in {}", fleet.keep_log()?));
+    }
+    Ok(fleet.failures.is_empty())
+}
+
+/// Plays the events of a seed for some time.
+pub(super) fn run_drawn(
+    seed: u64,
+    span: Duration,
+    hosts: &File,
+    interrupt: &Interrupt,
+) -> Result<(), String> {
+    let has_passed = passes(|fleet| drawn::play(fleet, seed, span), false, hosts, interrupt)?;
+    if has_passed { Ok(()) } else { Err(format!("the events of the seed {seed} have failed")) }
+}
+
 /// Plays all scenarios, also after one has failed.
 pub(super) fn run(scenarios: &[Scenario], hosts: &File, interrupt: &Interrupt) -> Result<(), String> {
     let mut have_failed = Vec::new();
     for Scenario { name, play, size } in scenarios {
         say(format_args!("{name}:{size}"));
-        let (load, is_idle) = (Arc::new(Load::default()), *name == "idle");
-        let program = Program::Service { load: load.clone(), is_idle };
-        let platform = Platform::new(program, hosts, interrupt.clone()).map_err(failed)?;
-        let mut fleet =
-            Fleet { platform, load, is_idle, remote: None, checked_lines: 0, failures: Vec::new() };
-        let played = play(&mut fleet, *size);
-        if played.as_ref().is_err_and(|why| why == INTERRUPTED) {
-            return played;
-        }
-        if !is_idle {
-            fleet.check(played.is_ok());
-        }
-        fleet.failures.extend(played.err());
-        if !fleet.failures.is_empty() {
-            fleet.failures.iter().for_each(|why| say(format_args!("  FAILED: {why}")));
-            say(format_args!("  the log of the replicas is in {}", fleet.keep_log()?));
+        if !passes(|fleet| play(fleet, *size), *name == "idle", hosts, interrupt)? {
             have_failed.push(format!("{name}:{size}"));
         }
     }

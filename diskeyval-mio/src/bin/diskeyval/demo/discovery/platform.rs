@@ -62,7 +62,7 @@ pub(super) fn hosts_file(has_own_network: bool) -> Result<Option<NamedTempFile>,
     }
     let succeeds = |command: &mut Command| command.status().is_ok_and(|status| status.success());
     if has_own_network && !succeeds(Command::new("ip").args(["link", "set", "lo", "up"])) {
-        return Err("--scenario needs the program `ip` (iproute2) in the PATH".into());
+        return Err("--scenario and --seed need the program `ip` (iproute2) in the PATH".into());
     }
     let hosts = NamedTempFile::new().map_err(failed)?;
     let is_mounted = succeeds(Command::new("mount").arg("--bind").arg(hosts.path()).arg("/etc/hosts"));
@@ -73,7 +73,7 @@ pub(super) fn hosts_file(has_own_network: bool) -> Result<Option<NamedTempFile>,
 pub(super) enum Program {
     /// `diskeyval node`, with a directory that can move.
     Node,
-    /// The program in `service.rs`, with a temporary directory and a zone.
+    /// The program in `service.rs`, with a zone.
     Service { load: Arc<Load>, is_idle: bool },
 }
 
@@ -81,6 +81,8 @@ pub(super) struct Replica {
     /// Gives its address, and the number of its client in the history.
     pub(super) number: u32,
     pub(super) zone: &'static str,
+    /// Its directory goes with it.
+    pub(super) is_temporary: bool,
     /// Its working directory.
     pub(super) home: PathBuf,
     pub(super) process: Child,
@@ -163,7 +165,7 @@ impl Platform {
         fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
     }
 
-    fn command(&self, number: u32, zone: &str, home: &Path) -> io::Result<Command> {
+    fn command(&self, number: u32, zone: &str, is_temporary: bool, home: &Path) -> io::Result<Command> {
         let mut command = Command::new(env::current_exe()?);
         // Variables of the user must not lead a replica to a real cluster or directory.
         for (name, _) in env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("DISKEYVAL_")) {
@@ -179,7 +181,10 @@ impl Platform {
         match &self.program {
             Program::Node => command.args(["node", "--data", "data"]).stdout(Stdio::null()),
             Program::Service { is_idle, .. } => {
-                command.env("DISKEYVAL_TEMPORARY", "true").env("DISKEYVAL_ZONE", zone).stdout(Stdio::piped());
+                command
+                    .env("DISKEYVAL_TEMPORARY", is_temporary.to_string())
+                    .env("DISKEYVAL_ZONE", zone)
+                    .stdout(Stdio::piped());
                 command
                     .args(["--log", "info", "demo-service"])
                     .args((!is_idle).then(|| format!("--client={number}")))
@@ -192,14 +197,20 @@ impl Platform {
 
     /// Starts a replica at a new address in the emptiest zone, with this working directory or an empty one.
     pub(super) fn start(&mut self, home: Option<PathBuf>) -> Result<(), String> {
+        self.start_with(home, matches!(self.program, Program::Service { .. }))
+    }
+
+    pub(super) fn start_with(&mut self, home: Option<PathBuf>, is_temporary: bool) -> Result<(), String> {
         let number = self.next;
         self.next += 1;
         let in_zone = |zone: &&str| self.replicas.iter().filter(|replica| replica.zone == *zone).count();
         let zone = ZONES.into_iter().min_by_key(in_zone).unwrap_or_default();
         let home = home.unwrap_or_else(|| self.dir.path().join(number.to_string()));
         fs::create_dir_all(&home).map_err(failed)?;
-        let mut process =
-            self.command(number, zone, &home).and_then(|mut command| command.spawn()).map_err(failed)?;
+        let mut process = self
+            .command(number, zone, is_temporary, &home)
+            .and_then(|mut command| command.spawn())
+            .map_err(failed)?;
         let reader = match (&self.program, process.stdout.take()) {
             (Program::Service { load, .. }, Some(output)) => {
                 let (load, lines) = (load.clone(), BufReader::new(output).lines().map_while(Result::ok));
@@ -207,7 +218,7 @@ impl Platform {
             }
             _ => None,
         };
-        self.replicas.push(Replica { number, zone, home, process, reader });
+        self.replicas.push(Replica { number, zone, is_temporary, home, process, reader });
         self.publish()
     }
 

@@ -1,0 +1,166 @@
+//! Rules 1 and 2 for every fleet of up to six replicas, without a network. Stale views and elections remain for the simulator.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::handover::{Departure, Voters};
+use super::ranking::tests::roles;
+use super::ranking::{Choice, Health, Observed, Roles, has_majority};
+use crate::types::MemberChange;
+
+const MOST: usize = 6;
+
+/// Returns all lists of so many kinds. The order of replicas matters only for ties.
+fn lists<'k>(kinds: &[&'k str], count: usize) -> Vec<Vec<&'k str>> {
+    if count == 0 {
+        return [Vec::new()].into();
+    }
+    let with = |first: usize| {
+        lists(&kinds[first..], count - 1).into_iter().map(move |rest| [&kinds[first..=first], &rest].concat())
+    };
+    (0..kinds.len()).flat_map(with).collect()
+}
+
+/// Checks each fleet whose voters and other replicas have these marks, and returns their number. The first mark of a newcomer is `|`.
+fn for_all(of_voters: &[&str], of_others: &[&str], mut check: impl FnMut(Roles, &str)) -> usize {
+    let mut count = 0;
+    for voters in (1..=MOST).flat_map(|voters| lists(of_voters, voters)) {
+        for others in (0..=MOST - voters.len()).flat_map(|others| lists(of_others, others)) {
+            let words = ('A'..).zip(&voters).chain(('a'..).zip(&others));
+            let (outside, inside): (Vec<String>, Vec<String>) =
+                words.map(|(id, marks)| format!("{id}{marks} ")).partition(|word| word.contains('|'));
+            let text = format!("{}| {}", inside.concat(), outside.concat().replace('|', ""));
+            let fleet = roles(&text);
+            if has_majority(&fleet.present_voters().collect::<Vec<_>>()) {
+                for wanted in [1, 3, 5] {
+                    check(Roles { voters: wanted, ..fleet.clone() }, &format!("{text}with {wanted} voters"));
+                    count += 1;
+                }
+            }
+        }
+    }
+    count
+}
+
+fn count(fleet: &Roles, counts: impl Fn(&Observed) -> bool) -> usize {
+    fleet.present_voters().filter(|voter| counts(voter)).count()
+}
+
+/// Returns `true` if the data of a replica is there now, or can come back.
+fn has_copy(one: &Observed) -> bool {
+    one.health == Health::Ready || !one.profile.is_temporary
+}
+
+fn stays(one: &Observed) -> bool {
+    one.health == Health::Ready && one.departure.is_none()
+}
+
+/// Takes the steps of the leader until none is left. Each keeps a majority, and the copies until a voter is overdue.
+fn settle(fleet: &mut Roles, name: &str) {
+    for _ in 0..3 * MOST {
+        let Some(Choice { change, demoted, decision }) = fleet.next_change() else { return };
+        let least = if count(fleet, |voter| voter.is_overdue) > 0 {
+            1
+        } else {
+            count(fleet, |_| true).min(fleet.voters)
+        };
+        let staying = count(fleet, stays);
+        match change {
+            MemberChange::Reconfigure { members } => fleet.members.retain_mut(|one| {
+                let was_voter =
+                    core::mem::replace(&mut one.is_voter, members.iter().any(|next| next.node == one.id));
+                assert!(was_voter || !one.is_voter || stays(one), "{name}: {decision}");
+                one.is_voter || !was_voter || demoted.contains(&one.id)
+            }),
+            MemberChange::Remove { node } => fleet.members.retain(|one| one.id != node),
+            MemberChange::AddLearner { member } => {
+                let new =
+                    fleet.newcomers.extract_if(.., |one| one.id == member.node).next().expect("a newcomer");
+                fleet.members.push(Observed {
+                    id: new.id,
+                    profile: new.profile,
+                    ..roles("A b").members.remove(1)
+                });
+            }
+            other => panic!("{name}: {other:?}"),
+        }
+        assert!(has_majority(&fleet.present_voters().collect::<Vec<_>>()), "{name}: {decision}");
+        assert!(count(fleet, |_| true) >= least && count(fleet, stays) >= staying, "{name}: {decision}");
+    }
+    panic!("{name}: the steps do not come to rest");
+}
+
+#[test]
+fn every_ending_leaves_a_majority_if_a_replica_or_the_directory_of_a_voter_stays() {
+    let fleets =
+        for_all(&["", "%", ",", "%.", "?", "%?"], &["", "%", ".", "%.", "|", "|%"], |mut fleet, name| {
+            let staying = fleet.members.iter().filter(|one| stays(one)).count() + fleet.newcomers.len();
+            let survives = staying > 0
+                || count(&fleet, |voter| voter.health == Health::Ready && !voter.profile.is_temporary) > 0;
+            let serves =
+                staying >= fleet.voters && count(&fleet, |voter| voter.health == Health::Silent) == 0;
+            settle(&mut fleet, name);
+            // After 1.5 s, voters decide for themselves, before the leader does.
+            let voters = Voters {
+                wanted: fleet.voters,
+                present: count(&fleet, |_| true),
+                lasting_and_staying: count(&fleet, |voter| stays(voter) && !voter.profile.is_temporary),
+                may_have_successor: fleet.members.iter().any(|one| !one.is_voter && stays(one)),
+            };
+            for one in fleet.members.iter_mut().filter(|one| one.departure.is_some()) {
+                one.keeps_vote = false;
+                if voters.can_spare(Departure::End, one.profile.is_temporary) {
+                    (one.health, one.departure) = (Health::Away, None);
+                }
+            }
+            assert!(has_majority(&fleet.present_voters().collect::<Vec<_>>()), "{name}");
+            settle(&mut fleet, name);
+            fleet.members.iter_mut().for_each(|one| one.is_overdue = one.departure.is_some());
+            settle(&mut fleet, name);
+            fleet
+                .members
+                .iter_mut()
+                .filter(|one| one.departure.is_some())
+                .for_each(|one| one.health = Health::Away);
+            let all = count(&fleet, |_| true);
+            assert!(!survives || count(&fleet, has_copy) > all / 2, "{name}");
+            assert!(!serves || count(&fleet, stays) == all, "{name}");
+        });
+    assert!(fleets > 30_000, "{fleets}");
+}
+
+#[test]
+fn every_fleet_comes_to_rest_at_the_best_voters() {
+    /// Returns the temporary replicas, and the pairs in one zone and on one machine.
+    fn weakness(voters: &[&Observed]) -> [usize; 3] {
+        let pairs =
+            || voters.iter().flat_map(|one| voters.iter().map(|other| (&one.profile, &other.profile)));
+        [
+            voters.iter().filter(|voter| voter.profile.is_temporary).count(),
+            pairs().filter(|(one, other)| one.zone == other.zone).count(),
+            pairs().filter(|(one, other)| one.machine == other.machine).count(),
+        ]
+    }
+    let kinds = ["1m", "1n", "2o", "3p", "1m%", "2o%", "3p%"];
+    let fleets = for_all(&kinds, &["1m", "1n", "2o", "|3p", "|1m%", "2o%", "3p%"], |mut fleet, name| {
+        let before = count(&fleet, |_| true);
+        settle(&mut fleet, name);
+        let (voters, all): (Vec<&Observed>, _) = (fleet.present_voters().collect(), &fleet.members);
+        assert_eq!(
+            (voters.len(), fleet.newcomers.len()),
+            (before.max(fleet.voters.min(all.len())), 0),
+            "{name}"
+        );
+        let subset = |bits: usize| {
+            all.iter()
+                .enumerate()
+                .filter(|(nth, _)| bits >> nth & 1 == 1)
+                .map(|(_, one)| one)
+                .collect::<Vec<_>>()
+        };
+        let subsets = (0..1_usize << all.len()).filter(|bits| bits.count_ones() as usize == voters.len());
+        assert_eq!(Some(weakness(&voters)), subsets.map(|bits| weakness(&subset(bits))).min(), "{name}");
+    });
+    assert!(fleets > 100_000, "{fleets}");
+}

@@ -1,0 +1,49 @@
+use super::*;
+use crate::fleet::replicas::tests::{MEMBER, address, answer_with, at, listing, probe};
+use crate::types::ClusterId;
+
+#[test]
+fn of_up_to_six_replicas_one_founds_and_only_if_all_are_blank() {
+    let (ids, states) = (
+        ["a", "b", "c", "d", "e", "f"],
+        [Some(ReplicaState::Blank), Some(ReplicaState::Waiting), Some(MEMBER), None],
+    );
+    for (count, digits) in (1..=6).flat_map(|count| (0..1 << (2 * count)).map(move |digits| (count, digits)))
+    {
+        let replica =
+            |nth: usize| Some((nth + 1, ids[nth], probe(nth as u128, states[digits >> (2 * nth) & 3]?)));
+        let running: Vec<_> = (0..count).filter_map(replica).collect();
+        // The name omits the last one, which peers report.
+        let mut replicas = listing(count - 1);
+        for second in 0..5 {
+            replicas.learn([(address(count), 0)].into(), at(second));
+            answer_with(&mut replicas, second, &running);
+        }
+        let founds = |(_, id, own): &&(usize, &str, Probe)| {
+            let (id, own, grace) = (&NodeId::new(id).expect("a name"), own.clone(), Duration::from_secs(2));
+            Founding { id, own, replicas: &replicas, voters: 3, grace, is_one_address: false, now: at(4) }
+                .check()
+                .is_ok()
+        };
+        assert_eq!(
+            running.iter().filter(founds).count(),
+            usize::from(count >= 3 && digits == 0),
+            "{running:?}"
+        );
+    }
+}
+
+#[test]
+fn a_cluster_is_forgotten_only_after_its_data_is_gone_for_long() {
+    let mut replicas = listing(1);
+    replicas.met = Some((NodeId::new("a").expect("a name"), ClusterId(1)));
+    let forgotten = (0..200).find(|second| {
+        answer_with(
+            &mut replicas,
+            *second,
+            &[(1, "a", probe(1, if *second < 100 { MEMBER } else { ReplicaState::Waiting }))],
+        );
+        replicas.forget_vanished_cluster(at(*second))
+    });
+    assert_eq!((forgotten, replicas.met), (Some(130), None));
+}

@@ -1,0 +1,199 @@
+//! Rule 1: a voter stays until it is replaced.
+//!
+//! - A member that ends takes part until it is removed. It gives up after `handoverMs` in which no successor has made progress.
+//! - A voter with a lasting directory keeps its vote for [`STOP_TOGETHER`]. Then it may stop as a voter, if nobody can succeed it
+//!   and the lasting voters that stay are a majority.
+//! - Once any voter has waited for half of `handoverMs`, the leader removes the temporary voters that end, if another voter remains.
+//!   The platform may be about to kill them.
+
+#[cfg(test)]
+mod tests;
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::ranking::{Health, Observed, Roles, has_majority, is_among};
+use crate::mutants::{Mutant, is};
+use crate::types::{EntryId, Index, Instant};
+
+/// If all replicas stop within this time, the same voters are needed at the next start.
+pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
+
+/// A member that has not caught up after so many rounds makes no progress.
+const MAX_ROUNDS: u8 = 10;
+
+/// How a node ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Departure {
+    /// It waits for a successor.
+    End,
+    /// Its program wants it removed, also without a successor.
+    Leave,
+}
+
+/// What the members know of a node that ends.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(crate) struct Notice {
+    pub(crate) departure: Departure,
+    pub(crate) since: Instant,
+    /// It has waited for half of its `handoverMs`.
+    pub(crate) is_overdue: bool,
+}
+
+/// What a node that ends knows of its cluster.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Situation {
+    /// Its leases are still ending, which needs a membership.
+    pub(crate) is_busy: bool,
+    /// No majority can depend on it: it has no place, or it is the only node that there can be.
+    pub(crate) is_free: bool,
+    /// Waiting would gain nothing ([`Voters::can_spare`]).
+    pub(crate) can_be_spared: bool,
+}
+
+/// What a member knows of the voters, without asking the leader.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Voters {
+    pub(crate) wanted: usize,
+    pub(crate) present: usize,
+    /// Those that are linked, are not ending, and have lasting directories.
+    pub(crate) lasting_and_staying: usize,
+    /// A replica runs that neither votes nor ends.
+    pub(crate) may_have_successor: bool,
+}
+
+impl Voters {
+    /// Returns `true` if a voter that ends may stop with its vote.
+    pub(crate) fn can_spare(self, departure: Departure, is_temporary: bool) -> bool {
+        departure == Departure::End
+            && !is_temporary
+            && (self.present <= self.wanted || is(Mutant::SurplusVoterStays))
+            && (!self.may_have_successor || is(Mutant::ReleasesBeforeProbes))
+            && (self.lasting_and_staying > self.present / 2 || is(Mutant::NeededVoterGivesUp))
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Send the notice to the members.
+    Notify,
+    /// Stop, with this decision.
+    Stop(&'static str),
+}
+
+/// The handover of this node.
+#[derive(Clone, Debug, Hash)]
+pub(crate) struct Handover {
+    pub(crate) departure: Departure,
+    pub(crate) notice: Option<Notice>,
+    limit: Duration,
+    began: Instant,
+    progress_at: Instant,
+}
+
+impl Handover {
+    pub(crate) fn new(departure: Departure, began: Instant, limit: Duration) -> Handover {
+        Handover { departure, notice: None, limit, began, progress_at: began }
+    }
+
+    pub(crate) fn note_progress(&mut self, now: Instant) {
+        if !is(Mutant::FixedDeadline) {
+            self.progress_at = now;
+        }
+    }
+
+    /// Returns the next step that is due.
+    pub(crate) fn step(&mut self, now: Instant, situation: Situation) -> Option<Step> {
+        let is_overdue = now.since(self.began) >= self.limit / 2 || is(Mutant::EarlyRemoval);
+        match self.notice {
+            None if situation.is_busy => None,
+            Some(notice) if notice.is_overdue == is_overdue => {
+                if situation.is_free {
+                    Some(Step::Stop("stops, since no other member counts on it"))
+                } else if situation.can_be_spared && now.since(notice.since) >= STOP_TOGETHER {
+                    Some(Step::Stop("stops as a member, since it has no successor"))
+                } else {
+                    let is_over = now.since(self.progress_at) >= self.limit;
+                    is_over.then_some(Step::Stop("stops as a member, since it was not replaced in time"))
+                }
+            }
+            former => {
+                let since = former.map_or(now, |notice| notice.since);
+                self.notice = Some(Notice { departure: self.departure, since, is_overdue });
+                Some(Step::Notify)
+            }
+        }
+    }
+}
+
+/// What a member has stored of the log, and received of a snapshot.
+pub(crate) type Stored = (Index, Option<(EntryId, u64)>);
+
+/// How a member catches up, as its leader sees it.
+///
+/// It does so in rounds: each ends when the member has what the leader had at its beginning, or when a snapshot begins again. So a
+/// member that is slower than the writes, or restarts again and again, holds nobody for ever.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct CatchUp {
+    stored: Stored,
+    goal: Index,
+    rounds: u8,
+    /// It has reported that it writes a snapshot to its disk.
+    pub(crate) has_written: bool,
+}
+
+impl CatchUp {
+    /// Returns `true` if the member has made progress since the last call. `last` is the last entry of the leader.
+    pub(crate) fn advance(&mut self, stored: Stored, last: Index) -> bool {
+        let former = core::mem::replace(&mut self.stored, stored);
+        let bytes = |(_, received): Stored| received.map_or(0, |(_, bytes)| bytes);
+        if stored != former && (stored.0 >= self.goal || stored.0 < former.0 || bytes(stored) < bytes(former))
+        {
+            (self.goal, self.rounds) = (last, self.rounds.saturating_add(1));
+        }
+        (core::mem::take(&mut self.has_written) || stored != former) && self.rounds <= MAX_ROUNDS
+    }
+}
+
+impl Roles {
+    /// Returns the next voters: these, and those that end and have to stay.
+    pub(super) fn with_ending_voters<'r>(&'r self, mut next: Vec<&'r Observed>) -> Vec<&'r Observed> {
+        let mut ending: Vec<&Observed> =
+            self.present_voters().filter(|voter| voter.departure.is_some() && voter.is_going()).collect();
+        ending.sort_by_key(|voter| {
+            (voter.health > Health::Lagging, voter.profile.is_temporary, !voter.is_leader)
+        });
+        // Voters that all stop together keep their votes, also surplus ones.
+        let goes_on = next.iter().any(|voter| voter.departure.is_none() && voter.health <= Health::Near);
+        let wanted = if is(Mutant::SurplusVoterStays) {
+            self.voters.max(self.present_voters().count())
+        } else {
+            self.voters
+        };
+        let missing = if goes_on { wanted.saturating_sub(next.len()) } else { usize::MAX };
+        next.extend(ending.iter().filter(|voter| voter.departure == Some(Departure::End)).take(missing));
+
+        let vanishes = |voter: &Observed| voter.departure.is_some() && voter.profile.is_temporary;
+        if self.present_voters().any(|voter| voter.is_overdue)
+            && self.present_voters().any(vanishes)
+            && !is(Mutant::TemporaryStaysMember)
+        {
+            let mut rest: Vec<&Observed> = next.iter().copied().filter(|voter| !vanishes(voter)).collect();
+            // This is the last moment at which a majority can do without the voters that do not answer.
+            let answers = |voter: &&Observed| voter.health <= Health::Lagging;
+            if rest.iter().copied().filter(answers).count() <= rest.len() / 2 && !self.is_newly_led {
+                rest.retain(answers);
+            }
+            if has_majority(&rest) {
+                return rest;
+            }
+        }
+        // The last voter has to stay, and so do those without which the others are no majority.
+        for voter in ending {
+            if !has_majority(&next) && !is_among(&next, voter) {
+                next.push(voter);
+            }
+        }
+        next
+    }
+}

@@ -1,0 +1,72 @@
+use super::*;
+use crate::fleet::ranking::tests::check;
+
+const TENTH: Duration = Duration::from_millis(100);
+
+/// Returns in which tenths of a second a handover of 10 s takes its steps, if there is progress up to one of them.
+fn steps(situation: Situation, progress_until: u32) -> Vec<u32> {
+    let (mut handover, mut times) = (Handover::new(Departure::End, Instant::ZERO, TENTH * 100), Vec::new());
+    for tenth in 0..1000 {
+        let now = Instant::ZERO + TENTH * tenth;
+        if tenth <= progress_until {
+            handover.note_progress(now);
+        }
+        while let Some(step) = handover.step(now, situation) {
+            times.push(tenth);
+            if step != Step::Notify {
+                return times;
+            }
+        }
+    }
+    panic!("it never stops");
+}
+
+#[test]
+fn only_time_without_progress_counts_for_the_end_and_all_time_for_the_half() {
+    assert_eq!(steps(Situation::default(), 0), [0, 50, 100]);
+    assert_eq!(steps(Situation::default(), 300), [0, 50, 400]);
+    assert_eq!(steps(Situation { can_be_spared: true, ..Situation::default() }, 0), [0, 15]);
+    assert_eq!(steps(Situation { is_free: true, ..Situation::default() }, 0), [0, 0]);
+}
+
+#[test]
+fn only_a_lasting_voter_beside_a_lasting_majority_stops_with_its_vote() {
+    let voters = Voters { wanted: 3, present: 3, lasting_and_staying: 2, may_have_successor: false };
+    assert!(voters.can_spare(Departure::End, false));
+    assert!(!voters.can_spare(Departure::End, true) && !voters.can_spare(Departure::Leave, false));
+    for other in [
+        Voters { wanted: 1, ..voters },
+        Voters { lasting_and_staying: 1, ..voters },
+        Voters { may_have_successor: true, ..voters },
+    ] {
+        assert!(!other.can_spare(Departure::End, false), "{other:?}");
+    }
+}
+
+#[test]
+fn temporary_voters_are_removed_only_at_half_time_and_if_another_remains() {
+    check(&[
+        ("A% B%. C%.", ""),
+        ("A% B%: C%.", "removes the voter B (it is ending), C (it is ending)"),
+        ("A: B%. C.", "removes the voter B (it is ending)"),
+        ("A%: B%: C%:", ""),
+        ("A%. B%. C%. d%", "replaces the voter C (it is ending) by d"),
+        ("A% B%? C%:", "removes the voter B (it is silent), C (it is ending)"),
+        ("A% B%< C%:", ""),
+        ("A B? C:", ""),
+        ("A. B. C. D. E.", ""),
+        ("A B C D E", ""),
+    ]);
+}
+
+#[test]
+fn a_member_that_is_stuck_or_never_arrives_makes_no_progress() {
+    let count = |stored: fn(u64) -> Stored| {
+        let mut catch_up = CatchUp::default();
+        (1..=1000).filter(|step| catch_up.advance(stored(*step), Index(step + 5))).count()
+    };
+    assert_eq!(count(|step| (Index(0), Some((EntryId::default(), step)))), 1000);
+    assert_eq!(count(|_| (Index(0), Some((EntryId::default(), 7)))), 1);
+    assert_eq!(count(|step| (Index(0), Some((EntryId::default(), (step - 1) % 5)))), 50);
+    assert_eq!(count(|step| (Index(step), None)), 50);
+}

@@ -1,0 +1,138 @@
+//! Rule 3: a replica's own name says whom it calls. So a replica that the name hides can join, and a clone harms only itself.
+//!
+//! 1. A replica that may not found a cluster reports its own address in its probes. That never counts as listed.
+//! 2. It dials an address from its directory only if the name leads there, or if no listed address answers.
+//! 3. Of two processes with one directory, the one at a listed address wins. Another one links only after new probes have found no
+//!    such rival. Once it was seen beside its rival, it is a copy until the name lists it.
+
+#[cfg(test)]
+mod tests;
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use super::replicas::{MAX_ADDRESSES, Replica, Replicas, Target};
+use crate::mutants::{Mutant, is};
+use crate::types::{Address, Incarnation, Instant, NodeId};
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Names {
+    /// Where other replicas reach this one.
+    pub(crate) own_address: Option<Address>,
+    /// The addresses in the directory at the start that the name has not led to since.
+    pub(super) stored: Vec<Address>,
+    opened_at: Instant,
+    /// The processes that were checked, the latest last.
+    claims: VecDeque<Claim>,
+}
+
+#[derive(Clone, Debug, Hash)]
+struct Claim {
+    boot: u128,
+    since: Instant,
+    original: Option<Address>,
+}
+
+/// A process that says it is a node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Process<'p> {
+    pub(crate) id: &'p NodeId,
+    pub(crate) incarnation: Incarnation,
+    pub(crate) boot: u128,
+    /// Where the log has that node.
+    pub(crate) address: Option<&'p Address>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Authenticity {
+    Original,
+    /// Probes are on their way.
+    Unknown,
+    /// The original has run at this address at the same time.
+    Copy(Address),
+}
+
+impl Replicas {
+    /// Returns the address that a process has to report for itself: none if the name has one, or if the process is a copy.
+    pub(crate) fn unlisted_own_address(&self, boot: u128) -> Option<&Address> {
+        let is_needed = !self.lists(boot) && self.original_of(boot).is_none();
+        self.names.own_address.as_ref().filter(|_| is_needed && !is(Mutant::OwnAddressUnreported))
+    }
+
+    fn lists(&self, boot: u128) -> bool {
+        self.targets.values().any(|target| target.is_listed() && target.boot == Some(boot))
+    }
+
+    /// Returns the replicas that have answered, without unlisted addresses of those that answer at a listed one.
+    pub(crate) fn preferred(&self) -> impl Iterator<Item = (&Address, &Replica)> + Clone {
+        let is_listed = |id: &NodeId| {
+            self.targets.values().any(|target| target.is_listed() && target.has_answered_as(id))
+        };
+        self.targets.iter().filter_map(move |(address, target)| {
+            Some((
+                address,
+                target.answer.as_ref().ok().filter(|one| target.is_listed() || !is_listed(&one.id))?,
+            ))
+        })
+    }
+
+    /// Takes the addresses that the directory has.
+    pub(crate) fn set_stored(&mut self, mut addresses: Vec<Address>, now: Instant) {
+        addresses.retain(|address| !self.targets.contains_key(address));
+        addresses.sort();
+        addresses.dedup();
+        (self.names.stored, self.names.opened_at) = (addresses, now);
+    }
+
+    pub(crate) fn may_dial(&self, address: &Address, now: Instant) -> bool {
+        let listed = || self.targets.values().filter(|target| target.is_listed());
+        // A resolver that is down can take long to say so.
+        let has_tried = || {
+            self.is_resolved && listed().all(|target| target.checked_at.is_some())
+                || now.since(self.names.opened_at) >= self.rpc_timeout
+        };
+        !self.names.stored.contains(address)
+            || self.targets.contains_key(address)
+            || listed().all(|target| target.answer.is_err()) && has_tried()
+            || is(Mutant::DialsStoredAddresses)
+    }
+
+    /// Returns the address of the original, if a process is known to be a copy.
+    pub(crate) fn original_of(&self, boot: u128) -> Option<&Address> {
+        self.names.claims.iter().find(|claim| claim.boot == boot)?.original.as_ref()
+    }
+
+    /// Decides whether a process is the original, and asks for the probes that this takes.
+    pub(crate) fn check_process(&mut self, process: Process<'_>, now: Instant) -> Authenticity {
+        let (boot, claims) = (process.boot, &mut self.names.claims);
+        let known = claims.iter().position(|claim| claim.boot == boot).and_then(|place| claims.remove(place));
+        if self.lists(boot) || is(Mutant::LinksToClones) {
+            return Authenticity::Original;
+        }
+        let mut claim = known.unwrap_or(Claim { boot, since: now, original: None });
+        let mut is_open = !self.is_resolved && now.since(claim.since) < self.rpc_timeout;
+        let may_be_there = |address: &Address, target: &Target| {
+            target.is_listed() && (process.address == Some(address) || target.has_answered_as(process.id))
+        };
+        let is_rival = |one: &Replica| one.id == *process.id && one.said.incarnation == process.incarnation;
+        let mut rival = None;
+        for (address, target) in
+            self.targets.iter_mut().filter(|(address, target)| may_be_there(address, target))
+        {
+            if target.checked_at.is_none_or(|at| at < claim.since) {
+                (target.wanted_since, is_open) = (target.wanted_since.max(Some(claim.since)), true);
+                self.schedule.wake();
+            } else if target.answer.as_ref().is_ok_and(is_rival) {
+                rival = Some(address.clone());
+            }
+        }
+        claim.original = claim.original.or(rival.filter(|_| !is_open));
+        let otherwise = if is_open { Authenticity::Unknown } else { Authenticity::Original };
+        let result = claim.original.clone().map_or(otherwise, Authenticity::Copy);
+        if self.names.claims.len() == MAX_ADDRESSES {
+            self.names.claims.pop_front();
+        }
+        self.names.claims.push_back(claim);
+        result
+    }
+}

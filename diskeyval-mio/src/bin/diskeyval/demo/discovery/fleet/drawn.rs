@@ -1,0 +1,185 @@
+//! `demo --discover --seed`: events that a seed draws, one after the other, on one cluster. None of them is a disaster.
+
+use std::mem;
+use std::time::{Duration, Instant};
+
+use diskeyval_mio::Client;
+use diskeyval_sim::choice::Choices;
+use rustix::process::Signal;
+use serde_json::Value;
+
+use super::{Fleet, Forbidden, PATIENCE, Replica, VOTERS, failed, say};
+
+const MOST_REPLICAS: usize = 15;
+
+/// The cluster holds so many values of this size.
+const VALUES: u64 = 300;
+const VALUE_BYTES: usize = 100_000;
+
+type Event = fn(&mut Fleet, &mut Draw) -> Result<(), String>;
+
+/// Each kind of event, with the most replicas before it.
+const EVENTS: [(&str, Event, usize); 6] = [
+    ("any survivors", any_survivors, MOST_REPLICAS),
+    ("blue/green", blue_green, MOST_REPLICAS / 2),
+    ("a drain", |fleet, draw| drain(fleet, draw, Duration::ZERO, false), MOST_REPLICAS / 2),
+    ("late successors", late_successors, MOST_REPLICAS / 2),
+    ("mixed directories, down and up", down_and_up, MOST_REPLICAS - 2),
+    ("a single kill", single_kill, MOST_REPLICAS / 2),
+];
+
+struct Draw {
+    choices: Choices<'static>,
+    /// So many of two new replicas have temporary directories.
+    temporary: u64,
+}
+
+impl Draw {
+    fn count(&mut self, from: usize, to: usize) -> usize {
+        from + self.choices.place(to - from + 1)
+    }
+
+    fn start(&mut self, fleet: &mut Fleet, count: usize) -> Result<(), String> {
+        (0..count).try_for_each(|_| fleet.platform.start_with(None, self.choices.chance(self.temporary, 2)))
+    }
+
+    /// Sends SIGTERM to any replicas, until so many are left.
+    fn keep(&mut self, fleet: &mut Fleet, count: usize) -> Result<(), String> {
+        (count..fleet.size()).try_for_each(|_| fleet.signal(self.choices.place(fleet.size()), Signal::TERM))
+    }
+}
+
+impl Fleet {
+    fn size(&self) -> usize {
+        self.platform.replicas.len()
+    }
+
+    fn await_exits(&mut self) -> Result<(), String> {
+        self.wait_until("the replicas have ended", |fleet| fleet.platform.leaving.is_empty())
+    }
+
+    fn cluster_ids(&self) -> impl Iterator<Item = Value> {
+        self.platform.replicas.iter().map(|replica| replica.status().unwrap_or_default()["clusterId"].clone())
+    }
+}
+
+fn any_survivors(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
+    // A lasting voter without a successor expects to return.
+    let least = if fleet.platform.replicas.iter().all(|replica| replica.is_temporary) { 1 } else { VOTERS };
+    let count = draw.count(least, VOTERS);
+    if draw.choices.chance(1, 2) {
+        // The newest stay, which are observers if there are any.
+        (count..fleet.size()).try_for_each(|_| fleet.signal(0, Signal::TERM))?;
+    }
+    draw.keep(fleet, count)?;
+    fleet.await_exits()?;
+    draw.start(fleet, VOTERS - count)
+}
+
+fn blue_green(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
+    let blue = fleet.size();
+    draw.start(fleet, blue)?;
+    fleet.grow_to(2 * blue)?;
+    (0..blue).try_for_each(|_| fleet.signal(0, Signal::TERM))
+}
+
+/// Ends all replicas, or all but one or two. Their successors start after a delay.
+fn drain(fleet: &mut Fleet, draw: &mut Draw, delay: Duration, kills: bool) -> Result<(), String> {
+    let (size, left) = (fleet.size(), *draw.choices.pick(&[0, 0, 1, 2]));
+    let voters: Vec<u32> = fleet.voters().unwrap_or_default().iter().map(|voter| voter.number).collect();
+    draw.keep(fleet, left)?;
+    fleet.platform.pause(delay)?;
+    if let Some((voter, _)) =
+        fleet.platform.leaving.iter().find(|(one, _)| kills && voters.contains(&one.number))
+    {
+        voter.signal(Signal::KILL)?;
+    }
+    draw.start(fleet, size - left)
+}
+
+fn late_successors(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
+    let delay = Duration::from_millis(draw.choices.between(1000, 6000));
+    drain(fleet, draw, delay, false)
+}
+
+/// Kills a voter, in a calm cluster or during a drain.
+fn single_kill(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
+    if draw.choices.chance(2, 3) {
+        let delay = Duration::from_millis(draw.choices.below(2000));
+        return drain(fleet, draw, delay, true);
+    }
+    let nth = draw.choices.place(VOTERS);
+    let voter = fleet.voters().map(|voters| voters[nth].number);
+    fleet.signal(
+        fleet.platform.replicas.iter().position(|one| Some(one.number) == voter).unwrap_or(nth),
+        Signal::KILL,
+    )?;
+    draw.start(fleet, 1)
+}
+
+/// Stops replicas of both kinds together. Those with lasting directories start again, at new addresses.
+fn down_and_up(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
+    [false, true].into_iter().try_for_each(|is_temporary| fleet.platform.start_with(None, is_temporary))?;
+    fleet.grow_to(fleet.size())?;
+    let lasts = |replica: &&Replica| !replica.is_temporary;
+    fleet.kept = fleet.platform.replicas.iter().filter(lasts).map(|replica| replica.home.clone()).collect();
+    fleet.wait_until("lasting replicas have the votes", |fleet| {
+        fleet
+            .voters()
+            .is_some_and(|voters| voters.into_iter().filter(lasts).count() == fleet.kept.len().min(VOTERS))
+    })?;
+    draw.keep(fleet, 0)?;
+    fleet.await_exits()?;
+    mem::take(&mut fleet.kept)
+        .into_iter()
+        .try_for_each(|home| fleet.platform.start_with(Some(home), false))?;
+    draw.start(fleet, VOTERS.saturating_sub(fleet.size()))
+}
+
+/// Returns a key, and a value that cannot be compressed.
+fn ballast(nth: u64) -> (String, Vec<u8>) {
+    let mut bytes = Choices::from_seed(nth);
+    (format!("data/{nth}"), (0..VALUE_BYTES / 8).flat_map(|_| bytes.below(u64::MAX).to_le_bytes()).collect())
+}
+
+pub(super) fn play(fleet: &mut Fleet, seed: u64, span: Duration) -> Result<(), String> {
+    // A handover includes the copies of the state.
+    fleet.grace = PATIENCE;
+    fleet.begin(VOTERS)?;
+    let client = Client::connect(fleet.platform.client().timeout(PATIENCE)).map_err(failed)?;
+    (0..VALUES).map(ballast).try_for_each(|(key, value)| client.set(key, value).map(drop)).map_err(failed)?;
+    let cluster = fleet.cluster_ids().find(Value::is_string).ok_or("no replica has a cluster")?;
+    let (began, mut counts, mut deck) = (Instant::now(), [0; EVENTS.len()], Vec::new());
+    let draw = &mut Draw { choices: Choices::from_seed(seed), temporary: 2 };
+    while began.elapsed() < span || counts.contains(&0) {
+        if deck.is_empty() {
+            deck.extend(0..EVENTS.len());
+        }
+        let kind = deck.remove(draw.choices.place(deck.len()));
+        let (name, event, most) = EVENTS[kind];
+        draw.temporary = *draw.choices.pick(&[0, 1, 2, 2]);
+        let size = draw.count(VOTERS, most);
+        if size != fleet.size() {
+            fleet.step(&format!("{} replicas become {size}", fleet.size()), Forbidden::Nothing, |fleet| {
+                draw.keep(fleet, size)?;
+                draw.start(fleet, size - fleet.size())
+            })?;
+        }
+        let temporary = fleet.platform.replicas.iter().filter(|replica| replica.is_temporary).count();
+        let title = format!("{name}, with {temporary} of {size} directories temporary");
+        fleet.step(&title, Forbidden::Nothing, |fleet| event(fleet, draw))?;
+        if let Some(other) = fleet.cluster_ids().find(|id| *id != cluster) {
+            return Err(format!("the cluster was {cluster}, and a replica now has {other}"));
+        }
+        counts[kind] += 1;
+    }
+    for (key, value) in (0..VALUES).map(ballast) {
+        if client.get(&key).map_err(failed)?.as_deref() != Some(&value[..]) {
+            return Err(format!("{key} has lost its value"));
+        }
+    }
+    let counts: Vec<String> =
+        EVENTS.iter().zip(counts).map(|((name, ..), count)| format!("{name}: {count}")).collect();
+    say(format_args!("  it is the same cluster, with all its data, after {}", counts.join("; ")));
+    Ok(())
+}

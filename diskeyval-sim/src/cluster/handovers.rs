@@ -1,0 +1,53 @@
+//! What the rules see of replicas that end: how long they have waited, whether another one is catching up, and their exits.
+
+use diskeyval_core::{Index, Instant};
+
+use super::World;
+use crate::schedule::steps::HANDOVER;
+
+impl World<'_> {
+    /// A node takes a turn at this time of its clock.
+    pub(super) fn see_wait(&mut self, node: usize, clock: Instant) {
+        let this = &mut self.nodes[node];
+        if this.replica.is_some()
+            && this.is_ending
+            && clock.since(*this.ending_since.get_or_insert(clock)) >= HANDOVER / 2
+        {
+            self.conduct.replicas.allow_fewer_copies();
+        }
+    }
+
+    /// A node has stopped by itself.
+    pub(super) fn see_exit(&mut self, node: usize) {
+        let this = &self.nodes[node];
+        // A node that has not read its directory has no copy to hand over.
+        let has_copy = this.opened && !this.has_damaged_disk && this.was_member && this.was_open_at_end;
+        if let Some(members) = self.latest_members()
+            && has_copy
+            && this.replica.is_some_and(|replica| self.is_temporary(replica))
+        {
+            self.judge(self.conduct.replicas.check_exit(members, &(self.id(node), this.incarnation)));
+        }
+    }
+
+    /// The process of a node is asked to end.
+    pub(super) fn see_request_to_end(&mut self, node: usize) {
+        let this = &mut self.nodes[node];
+        (this.is_ending, this.was_open_at_end) = (true, this.opened);
+    }
+
+    /// Notes whether a replica that stays lacks what was committed at the last look.
+    pub(super) fn see_lags(&mut self) {
+        let running = || self.nodes.iter().filter_map(|this| Some((this.is_ending, this.engine()?.vitals())));
+        let (committed, at) = *self.fleet.lag;
+        let lags = running().any(|(is_ending, vitals)| !is_ending && vitals.last.index < committed);
+        let commit = running().map(|(_, vitals)| vitals.commit).max().unwrap_or(Index(0));
+        *self.fleet.lag = (commit, if lags { at.max(self.now) } else { at });
+    }
+
+    /// Returns whether a successor may have made progress within the time of a handover.
+    pub(crate) fn may_prolong_handover(&self) -> bool {
+        let slack = self.setting.election_timeout * 4;
+        self.variants.discovery.is_some() && self.now < self.fleet.lag.1 + HANDOVER + slack
+    }
+}

@@ -1,0 +1,149 @@
+//! Which plans with discovery may lose the cluster (A6). That is decided before the run, by what the plan could do at worst:
+//!
+//! 1. No replica or directory stays.
+//! 2. The grace is too short for the copy and the faults.
+//! 3. Kills and faults destroy half of the voters.
+
+use core::time::Duration;
+
+use super::events::{Events, Start};
+use super::plan::extra::Scenario;
+use super::plan::{Plan, What};
+use super::steps::{Action, Discovery, HANDOVER, Injection, Step, StepKind, VOTERS};
+
+/// A handover outlasts faults of this length. It has half of its time for one change, and links and leader have to return first.
+const SHORT: Duration = Duration::from_secs(3);
+
+/// The time to find, admit and promote a successor.
+const JOINING: Duration = Duration::from_secs(4);
+
+/// What the faults of a plan can do.
+#[derive(Default)]
+struct Harm {
+    /// From the beginning of the first to the end of the last.
+    span: Duration,
+    /// The processes that end without a handover.
+    crashes: usize,
+    /// The directories that are lost.
+    losses: usize,
+}
+
+impl Harm {
+    fn of(plan: &Plan) -> Harm {
+        let (mut harm, mut first) = (Harm::default(), None);
+        for Step { at, what } in Step::all_of(plan) {
+            let StepKind::Fault(Injection { action, lasting, .. }) = what else { continue };
+            let (crashes, losses, lasting) = match action {
+                Action::Crash | Action::Vanish | Action::Stop | Action::Terminate | Action::Deploy => {
+                    (1, 0, lasting)
+                }
+                Action::FailedSync | Action::FailedWrite | Action::FailedRead { .. } => (1, 0, SHORT / 2),
+                // Its group is a pattern, which also fits replicas that come later.
+                Action::PowerCut { later, .. } => (VOTERS, 0, lasting + later),
+                Action::Wipe | Action::Reschedule | Action::Damage { .. } | Action::PutBack => {
+                    (0, 1, lasting)
+                }
+                Action::SwappedFile { .. } => (0, 2, lasting),
+                Action::ClockStep { millis } => (0, 0, Duration::from_millis(millis.unsigned_abs())),
+                // It lasts for longer than a lease, and may be a crash.
+                Action::Aimed(_) => (1, 0, HANDOVER),
+                _ => (0, 0, lasting),
+            };
+            let span = harm.span.max(at.saturating_add(lasting).saturating_sub(*first.get_or_insert(at)));
+            harm = Harm { span, crashes: harm.crashes + crashes, losses: harm.losses + losses };
+        }
+        harm
+    }
+}
+
+/// Returns whether a plan may lose its cluster.
+pub(crate) fn is_disaster(plan: &Plan) -> bool {
+    let Some(discovery) = Discovery::of(plan) else { return false };
+    let harm = Harm::of(plan);
+    // Whether the platform ends replicas for good while the faults last, and how many voters it kills at a time.
+    let (ends, kills) = match discovery.scenario {
+        Scenario::Events => {
+            return are_disastrous(Events::of(&plan.setting, discovery), discovery.replicas, &harm);
+        }
+        Scenario::Founding | Scenario::Partitions | Scenario::LostZones => (false, 1),
+        // Replicas leave one by one, so there are two voters for a moment.
+        Scenario::Scaling => (true, 1),
+        Scenario::Eviction | Scenario::ScaleDown | Scenario::Mishaps => (true, 0),
+        Scenario::Rollout
+        | Scenario::BadRelease
+        | Scenario::RealNames
+        | Scenario::LargeFleet
+        | Scenario::Observers
+        | Scenario::Upgrade => (true, 1),
+        // Faults alone take a copy only if the cluster can spare it.
+        _ => return false,
+    };
+    // Nobody restarts a replica that is ending.
+    let destroyed = kills + harm.losses + if ends || plan.setting.memory { harm.crashes } else { 0 };
+    2 * destroyed >= VOTERS || ends && harm.span > SHORT
+}
+
+fn are_disastrous(events: Events, replicas: usize, harm: &Harm) -> bool {
+    let Events {
+        voters,
+        lasting,
+        survivors: (survivors, _),
+        successors: (successors, start),
+        grace,
+        copy,
+        ..
+    } = events;
+    if lasting == replicas && events.lasting_successors == successors && harm.losses == 0 {
+        return false;
+    }
+    let kills = if grace.is_zero() { replicas - survivors } else { events.kill.iter().count() };
+    let destroyed = kills + harm.crashes + harm.losses;
+    let (ready, delay) = match start {
+        Start::Ready => (successors, Duration::ZERO),
+        Start::Before(_) => (0, Duration::ZERO),
+        Start::After(delay) => (0, delay),
+    };
+    // The platform kills only replicas that end.
+    let stays = survivors + ready > harm.crashes + harm.losses || lasting > destroyed;
+    // A copy begins again when its sender goes.
+    let copies = 1 + u32::from(kills > 0 || !harm.span.is_zero());
+    let needed = events.within + delay + JOINING + harm.span;
+    let is_succeeded = successors > harm.crashes + harm.losses
+        && needed < HANDOVER
+        && needed + copy * copies * 5 / 4 < grace;
+    2 * destroyed >= voters[0].min(voters[1]) || harm.span > SHORT || !stays && !is_succeeded
+}
+
+/// Returns a plan with as many of its faults as leave it without a disaster. Long ones are shortened.
+pub(super) fn soften(plan: Plan) -> Plan {
+    let mut soft = Plan { setting: plan.setting, deeds: Vec::new() };
+    for deed in plan.deeds {
+        let is_fault =
+            Step::of(&deed, &soft.setting).is_some_and(|step| matches!(step.what, StepKind::Fault(_)));
+        let mut short = deed.clone();
+        if let What::Disturb(fault) = &mut short.what {
+            fault.lasting = fault.lasting.min(SHORT.saturating_sub(deed.at));
+        }
+        for variant in [deed, short] {
+            soft.deeds.push(variant);
+            if !is_fault || !is_disaster(&soft) {
+                break;
+            }
+            soft.deeds.pop();
+        }
+    }
+    soft
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schedule::draw::{Wishes, plan_of};
+
+    #[test]
+    fn some_plans_and_at_most_a_tenth_are_disasters() {
+        let disasters =
+            (0..2000).filter(|nth| is_disaster(&plan_of((1 << 63) + nth, &Wishes::default()))).count();
+        assert!((40..=200).contains(&disasters), "{disasters}");
+    }
+}
