@@ -304,7 +304,7 @@ impl Writer<'_, '_, '_> {
     /// A message that only replicas with discovery send.
     fn of_replicas(&mut self) -> Result<()> {
         let introduction = |writer: &mut Self| writer.option(Self::text).and_then(|()| writer.number());
-        match self.chance.int_in_range(0..=4u8)? {
+        match self.chance.int_in_range(0..=6u8)? {
             0 | 1 => self.probe(),
             2 => {
                 self.kind(11);
@@ -314,6 +314,16 @@ impl Writer<'_, '_, '_> {
             3 => {
                 self.out.extend([7, 22]);
                 introduction(self)
+            }
+            4 => {
+                self.out.extend([7, 24]);
+                self.option(Self::text)?;
+                self.fields([Self::bool; 3])?;
+                self.option(Self::cluster)
+            }
+            5 => {
+                self.out.extend([7, self.chance.int_in_range(25..=26)?]);
+                Ok(())
             }
             _ => {
                 self.out.extend([9, 12, 1, 5]);

@@ -404,6 +404,7 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     // The former leader would have to become a candidate while a session request is on its way to it.
     ("open-session", "candidate"),
     // A leader sends this to a follower, which would have to stand for election within one network latency.
+    ("no-successor", "follower"),
     ("no-successor", "pre-candidate"),
     ("no-successor", "candidate"),
     ("no-successor", "leader"),

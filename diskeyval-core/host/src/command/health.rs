@@ -76,7 +76,10 @@ impl Verdict {
         if self.problems.is_empty() && self.word != UNHEALTHY {
             return format!("{}: {}, and nothing is wrong", self.word, facts.join(", "));
         }
-        self.with_problems(self.word, &facts.join(", and "))
+        self.with_problems(
+            self.word,
+            &facts.join(", and ").replacen(", and", ",", facts.len().saturating_sub(2)),
+        )
     }
 
     /// Returns the answer of `health` at a node that has failed to read.

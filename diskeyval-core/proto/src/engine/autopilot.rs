@@ -18,7 +18,7 @@ use super::observer::Observer;
 use crate::client::Uplink;
 use crate::engine::parts::{Facts, Parts};
 use crate::fleet::founding::{FORGETS_CLUSTER, Founding};
-use crate::fleet::handover::Notice;
+use crate::fleet::handover::{CatchUps, Notice};
 use crate::fleet::ranking::Profile;
 use crate::fleet::replicas::{Introduction, Pace, Placement};
 use crate::mutants::{Mutant, is};
@@ -27,8 +27,8 @@ use crate::types::{
     Address, Discovery, Instant, NodeId, SILENT_GRACE_FACTOR, Seat, Settings, StorageKind, is_machine,
     is_zone,
 };
+use ending::Ending;
 pub use ending::HANDOVER_LIMIT;
-use ending::{Ending, Successors};
 use members::{Observations, Outlook};
 
 /// For so many intervals, a replica relies on a member that it has found, or on a founder that has probed it.
@@ -52,7 +52,9 @@ pub(super) struct Autopilot {
     host_names: BTreeMap<NodeId, String>,
     /// The linked members that are ending.
     departures: BTreeMap<NodeId, Notice>,
-    successors: Successors,
+    catch_ups: CatchUps,
+    /// The disk operations of this node up to the last check.
+    disk_ops: u64,
     pub(super) handover: Option<Ending>,
     /// Since when the program is asked to release its locks. That wait is a part of the time for the handover.
     pub(super) ending_since: Option<Instant>,
@@ -76,7 +78,8 @@ impl Autopilot {
             host_names: BTreeMap::new(),
             departures: BTreeMap::new(),
             handover: None,
-            successors: Successors::default(),
+            catch_ups: CatchUps::default(),
+            disk_ops: 0,
             ending_since: None,
             has_settled: settings.discovery.is_none(),
             obstacles: Vec::new(),

@@ -151,8 +151,10 @@ impl Observer {
     /// Returns the full cluster of a replica that no leader calls. A member with links would hear of its removal.
     fn cluster_to_observe(&self, node: Facts<'_>) -> Option<ClusterId> {
         let (replicas, own) = (node.transport.replicas()?, node.transport.own_probe().cluster());
-        let is_called =
-            node.raft.has_living_leader() || node.is_member() && !node.transport.has_no_member_link();
+        let is_dismissed = node.seat.removed_by.is_some()
+            && node.raft.leader().is_none_or(|leader| !node.transport.is_linked(leader));
+        let is_called = node.raft.has_living_leader() && !is_dismissed
+            || node.is_member() && !node.transport.has_no_member_link();
         if is_called || node.transport.original().is_some() || is(Mutant::NobodyObserves) {
             return None;
         }
@@ -182,7 +184,7 @@ impl Observer {
     pub(super) fn must_reset(&self, node: Facts<'_>) -> bool {
         self.active.as_ref().is_some_and(|observer| observer.must_reset)
             && node.is_outside()
-            && node.transport.replicas().is_some_and(|replicas| !replicas.is_hidden)
+            && node.transport.replicas().is_some_and(|replicas| !replicas.placement.is_ending)
     }
 
     /// Ends the feed of a cluster that is gone. Its sessions and leases mean nothing in another one.

@@ -6,6 +6,7 @@
 //! - Once any voter has waited for half of `handoverMs`, the leader removes the temporary voters that end, if another voter remains.
 //!   The platform may be about to kill them.
 
+mod progress;
 #[cfg(test)]
 mod tests;
 
@@ -14,13 +15,11 @@ use core::time::Duration;
 
 use super::ranking::{Health, Observed, Roles, has_majority, is_among};
 use crate::mutants::{Mutant, is};
-use crate::types::{EntryId, Index, Instant};
+use crate::types::Instant;
+pub(crate) use progress::{CatchUps, Sighting};
 
 /// If all replicas stop within this time, the same voters are needed at the next start.
 pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
-
-/// A member that has not caught up after so many rounds makes no progress.
-const MAX_ROUNDS: u8 = 10;
 
 /// How a node ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -126,35 +125,6 @@ impl Handover {
     }
 }
 
-/// What a member has stored of the log, and received of a snapshot.
-pub(crate) type Stored = (Index, Option<(EntryId, u64)>);
-
-/// How a member catches up, as its leader sees it.
-///
-/// It does so in rounds: each ends when the member has what the leader had at its beginning, or when a snapshot begins again. So a
-/// member that is slower than the writes, or restarts again and again, holds nobody for ever.
-#[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct CatchUp {
-    stored: Stored,
-    goal: Index,
-    rounds: u8,
-    /// It has reported that it writes a snapshot to its disk.
-    pub(crate) has_written: bool,
-}
-
-impl CatchUp {
-    /// Returns `true` if the member has made progress since the last call. `last` is the last entry of the leader.
-    pub(crate) fn advance(&mut self, stored: Stored, last: Index) -> bool {
-        let former = core::mem::replace(&mut self.stored, stored);
-        let bytes = |(_, received): Stored| received.map_or(0, |(_, bytes)| bytes);
-        if stored != former && (stored.0 >= self.goal || stored.0 < former.0 || bytes(stored) < bytes(former))
-        {
-            (self.goal, self.rounds) = (last, self.rounds.saturating_add(1));
-        }
-        (core::mem::take(&mut self.has_written) || stored != former) && self.rounds <= MAX_ROUNDS
-    }
-}
-
 impl Roles {
     /// Returns the next voters: these, and those that end and have to stay.
     pub(super) fn with_ending_voters<'r>(&'r self, mut next: Vec<&'r Observed>) -> Vec<&'r Observed> {
@@ -189,8 +159,9 @@ impl Roles {
             }
         }
         // The last voter has to stay, and so do those without which the others are no majority.
+        let most = self.voters.max(self.present_voters().count());
         for voter in ending {
-            if !has_majority(&next) && !is_among(&next, voter) {
+            if !has_majority(&next) && !is_among(&next, voter) && next.len() < most {
                 next.push(voter);
             }
         }

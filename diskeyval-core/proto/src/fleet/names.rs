@@ -102,6 +102,13 @@ impl Replicas {
         self.names.claims.iter().find(|claim| claim.boot == boot)?.original.as_ref()
     }
 
+    /// Notes that a process is a copy, unless the name lists it.
+    pub(crate) fn note_copy(&mut self, boot: u128, original: Address) {
+        if let Some(claim) = self.names.claims.iter_mut().find(|claim| claim.boot == boot) {
+            claim.original = Some(original);
+        }
+    }
+
     /// Decides whether a process is the original, and asks for the probes that this takes.
     pub(crate) fn check_process(&mut self, process: Process<'_>, now: Instant) -> Authenticity {
         let (boot, claims) = (process.boot, &mut self.names.claims);

@@ -75,6 +75,8 @@ pub(crate) struct Placement {
     pub(crate) is_temporary: bool,
     /// It is an observer, and its disk holds it up.
     pub(crate) waits_for_disk: bool,
+    /// Nobody should admit it.
+    pub(crate) is_ending: bool,
     /// The cluster of which it has data, also as an observer.
     pub(crate) cluster: Option<ClusterId>,
 }
@@ -193,8 +195,6 @@ pub(crate) struct Replicas {
     pub(crate) without_cluster_since: Option<Instant>,
     /// This node has no genesis, and is neither reset nor set to join.
     pub(crate) may_found: bool,
-    /// This node is ending, so nobody should admit it.
-    pub(crate) is_hidden: bool,
     pub(crate) names: Names,
     /// What this node says about its data.
     pub(crate) placement: Placement,
@@ -226,7 +226,6 @@ impl Replicas {
             met: None,
             without_cluster_since: None,
             may_found: false,
-            is_hidden: false,
             names: Names::default(),
             placement: Placement::default(),
             members: Vec::new(),

@@ -51,6 +51,15 @@ impl Raft {
         }
     }
 
+    /// Notes that a follower writes a snapshot to its disk.
+    pub(crate) fn note_report(&mut self, from: &NodeId) {
+        if let Role::Leader(leader) = &mut self.role
+            && let Some(follower) = leader.followers.get_mut(from)
+        {
+            follower.progress.reports = follower.progress.reports.wrapping_add(1);
+        }
+    }
+
     /// Stores the address at which a probe has found a member. The leader writes it to the log.
     pub(crate) fn note_probed_address(&mut self, id: &NodeId, address: &Address) {
         if let Role::Leader(leader) = &mut self.role

@@ -403,7 +403,7 @@ impl Leader {
                 }
             }
             Pledge::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
-                self.moved_at = common.now
+                (self.moved_at, progress.reports) = (common.now, progress.reports.wrapping_add(1));
             }
             Pledge::Confirmed { round, compared, .. } => {
                 if round <= progress.asked_round {

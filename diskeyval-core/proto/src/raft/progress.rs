@@ -32,6 +32,8 @@ pub(crate) struct Progress {
     pub(crate) confirmed_round: u64,
     /// The last reported progress of a snapshot transfer.
     pub(crate) received: Option<(EntryId, u64)>,
+    /// How often the follower has reported that it receives a long message, or writes a snapshot.
+    pub(crate) reports: u32,
 }
 
 /// How entries are sent.
@@ -85,6 +87,7 @@ impl Progress {
             asked_round: 0,
             confirmed_round: 0,
             received: None,
+            reports: 0,
         }
     }
 

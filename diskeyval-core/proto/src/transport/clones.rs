@@ -2,9 +2,12 @@
 
 use alloc::vec::Vec;
 
-use super::{Hello, Transport};
+use super::{Hello, Transport, wire};
 use crate::fleet::names::{Authenticity, Process};
 use crate::types::{Address, CloseReason, ConnId, Incarnation, NodeId};
+
+/// The goodbye for a copy, before the address of its original. It is a part of the protocol.
+const COPY_OF: &str = "it is a copy of the process at ";
 
 impl Transport {
     pub(super) fn check_process(
@@ -21,16 +24,30 @@ impl Transport {
         result
     }
 
-    /// Returns why this node does not link to the sender of a hello now. The peer tries again, and reports only a copy.
-    pub(super) fn doubt_about(&mut self, hello: &Hello) -> Option<CloseReason> {
+    /// Closes a connection unless both ends are known to be originals, and returns `true` then. A peer that is no copy tries again.
+    pub(super) fn refuse_copy(&mut self, conn: ConnId, hello: &Hello) -> bool {
         if hello.cluster.is_none() || hello.cluster != self.hello.cluster {
-            return None;
+            return false;
         }
         match self.check_process(&hello.node, hello.incarnation, hello.boot) {
-            _ if self.original().is_some() => Some(CloseReason::NotServing),
-            Authenticity::Original => None,
-            Authenticity::Unknown => Some(CloseReason::Replaced),
-            Authenticity::Copy(_) => Some(CloseReason::NameInUse { holder: hello.incarnation }),
+            _ if self.original().is_some() => self.shut(conn, CloseReason::NotServing, true),
+            Authenticity::Original => return false,
+            Authenticity::Unknown => self.shut(conn, CloseReason::Replaced, true),
+            Authenticity::Copy(original) => {
+                if let Some(link) = self.links.get_mut(&conn) {
+                    wire::write_goodbye(&mut link.out, &alloc::format!("{COPY_OF}{original}"));
+                }
+                self.shut(conn, CloseReason::NameInUse { holder: hello.incarnation }, false);
+            }
+        }
+        true
+    }
+
+    /// Takes the goodbye of a member that has found the original of this process. That member forgets this when it restarts.
+    pub(super) fn note_original(&mut self, goodbye: &str) {
+        let original = goodbye.strip_prefix(COPY_OF).and_then(|address| address.parse().ok());
+        if let Some((replicas, original)) = self.replicas.as_mut().zip(original) {
+            replicas.note_copy(self.hello.boot, original);
         }
     }
 

@@ -50,9 +50,8 @@ impl Transport {
     pub(super) fn receive_frame(&mut self, conn: ConnId, frame: Frame) -> Result<(), CloseReason> {
         if let Frame::Hello(hello) | Frame::Welcome { hello, .. } = &frame
             && self.links.get(&conn).is_some_and(|link| link.who == hello.node)
-            && let Some(why) = self.doubt_about(hello)
+            && self.refuse_copy(conn, hello)
         {
-            self.shut(conn, why, true);
             return Ok(());
         }
         let Some(link) = self.links.get_mut(&conn) else { return Ok(()) };
@@ -149,6 +148,10 @@ impl Transport {
             }
             (Phase::Up(_), Frame::Goodbye { reason }) if reason.ends_with(PUT_BACK) => {
                 self.has_lost_entries = true;
+                self.shut(conn, CloseReason::Goodbye(reason), false);
+            }
+            (Phase::AwaitWelcome, Frame::Goodbye { reason }) => {
+                self.note_original(&reason);
                 self.shut(conn, CloseReason::Goodbye(reason), false);
             }
             (_, Frame::Goodbye { reason }) => self.shut(conn, CloseReason::Goodbye(reason), false),

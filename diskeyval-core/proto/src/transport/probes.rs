@@ -266,8 +266,13 @@ impl Transport {
 
     /// Answers the probe of another node.
     pub(super) fn answer_probe(&mut self, conn: ConnId, from: &NodeId, said: Probe) {
-        // No member may admit a replica that ends. Its successors still have to find the cluster.
-        if self.replicas().is_some_and(|replicas| replicas.is_hidden) && said.cluster().is_some() {
+        // An earlier release admits any replica that answers. So one that ends answers only a successor that it has not found yet.
+        let is_found = |replicas: &Replicas| {
+            said.cluster().is_some() || replicas.answered().any(|(_, one)| one.said.boot == said.boot)
+        };
+        if self.replicas().is_some_and(|replicas| {
+            replicas.placement.is_ending && (self.is_linked(from) || is_found(replicas))
+        }) {
             self.links.remove(&conn);
             return self.refuse_quietly(conn, CloseReason::Stopping);
         }

@@ -535,9 +535,10 @@ mod tests {
             machine: Some("m".into()),
             is_temporary: true,
             waits_for_disk: false,
+            is_ending: false,
             cluster: Some(ClusterId(9)),
         };
-        assert_eq!(service(Service::Placement(placement))[..], [7, 24, 1, 1, b'm', 1, 0, 1, 9]);
+        assert_eq!(service(Service::Placement(placement))[..], [7, 24, 1, 1, b'm', 1, 0, 0, 1, 9]);
         assert_eq!([Service::Overdue, Service::Progress].map(service), [&[7, 25][..], &[7, 26]]);
     }
 

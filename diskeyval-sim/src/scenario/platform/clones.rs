@@ -29,6 +29,11 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         platform.keep_apart(clone, SECOND * 2)?;
         platform.world.start_replica(restarted);
     }
+    // All restart, and the original is the last.
+    production.iter().for_each(|replica| platform.world.kill_replica(*replica));
+    platform.world.start_replica(other);
+    platform.keep_apart(clone, SECOND * 3)?;
+    platform.start_all(&production);
     platform.world.delete_replica(clone);
     production.iter().for_each(|replica| platform.restrict(*replica, None));
     platform.mend(0)

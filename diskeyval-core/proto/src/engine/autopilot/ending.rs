@@ -1,6 +1,5 @@
 //! Collects the facts for `fleet/handover.rs`, and carries its steps out: at a node that ends, and at its leader.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -8,7 +7,7 @@ use core::time::Duration;
 use super::{Autopilot, is_temporary};
 use crate::engine::observer::Observer;
 use crate::engine::parts::{Facts, Parts};
-use crate::fleet::handover::{CatchUp, Departure, Handover, Notice, Situation, Step, Voters};
+use crate::fleet::handover::{CatchUps, Departure, Handover, Notice, Sighting, Situation, Step, Voters};
 use crate::io::Answer;
 use crate::mutants::{Mutant, is};
 use crate::transport::Service;
@@ -25,15 +24,6 @@ pub(in crate::engine) struct Ending {
     handover: Handover,
     tickets: Vec<Asker>,
     leases_end_by: Instant,
-}
-
-/// How members catch up while others end.
-#[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Successors {
-    /// At a leader: the members that stay, and when each last could have voted.
-    members: BTreeMap<NodeId, (CatchUp, Instant)>,
-    /// The disk operations of this node up to the last check.
-    disk_ops: u64,
 }
 
 impl Autopilot {
@@ -59,7 +49,7 @@ impl Autopilot {
             ending.tickets.push(asker);
             return true;
         }
-        node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.is_hidden = true);
+        node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.placement.is_ending = true);
         let hands_over = self.discovery.is_some() || departure == Departure::Leave;
         let has_a_part = !node.facts().is_outside() || observer.uplink().is_some();
         if !hands_over || !takes_part || !has_a_part || is(Mutant::EndsWithoutHandover) {
@@ -244,14 +234,14 @@ impl Autopilot {
     pub(in crate::engine) fn note_progress(&mut self, node: &mut Parts<'_>, from: &NodeId) {
         if node.raft.leader() == Some(from) {
             self.handover.iter_mut().for_each(|ending| ending.handover.note_progress(node.now));
-        } else if let Some((catch_up, _)) = self.successors.members.get_mut(from) {
-            catch_up.has_written = true;
+        } else {
+            node.raft.note_report(from);
         }
     }
 
     /// While members end: a successor reports to its leader that it stores a snapshot, and a leader reports all progress to them.
     pub(in crate::engine) fn report_progress(&mut self, node: &mut Parts<'_>, disk_ops: u64) {
-        let has_written = core::mem::replace(&mut self.successors.disk_ops, disk_ops) != disk_ops;
+        let has_written = core::mem::replace(&mut self.disk_ops, disk_ops) != disk_ops;
         if has_written
             && node.snapshots.is_installing()
             && !node.snapshots.lacks_room()
@@ -260,29 +250,27 @@ impl Autopilot {
             node.transport.send_service(leader, Service::Progress, &[]);
         }
         if self.departures.is_empty() && self.handover.is_none() {
-            return self.successors.members.clear();
+            return self.catch_ups = CatchUps::default();
         }
-        let (facts, mut has_progress) = (node.facts(), false);
-        let Some(members) = facts.members().filter(|_| self.discovery.is_some()) else { return };
-        self.successors.members.retain(|id, _| members.member(id).is_some());
-        for seat in members.members().filter(|seat| !self.departures.contains_key(&seat.id)) {
-            let (catch_up, ready_at) =
-                self.successors.members.entry(seat.id.clone()).or_insert((CatchUp::default(), node.now));
-            match node
+        let Some(members) = node.facts().members().filter(|_| self.discovery.is_some()) else { return };
+        let sighting = |seat: &Seat| {
+            let known = node
                 .raft
                 .progress(&seat.id)
-                .filter(|_| node.transport.is_linked(&seat.id) && !node.raft.is_ready_to_vote(seat))
-            {
-                None => *ready_at = node.now,
-                // Every member lags for moments.
-                Some(_) if node.now.since(*ready_at) < node.settings.election_timeout => {}
-                Some(known) => {
-                    has_progress |=
-                        catch_up.advance((known.matched, known.received), node.raft.log().last().index)
-                }
-            }
-        }
-        if has_progress {
+                .filter(|_| node.transport.is_linked(&seat.id) && !self.departures.contains_key(&seat.id))?;
+            let stored = (known.matched, known.received.map_or(0, |(_, bytes)| bytes));
+            Some((
+                seat.id.clone(),
+                Sighting { is_ready: node.raft.is_ready_to_vote(seat), stored, reports: known.reports },
+            ))
+        };
+        let seen = members.members().filter_map(sighting).collect();
+        if self.catch_ups.advance(
+            seen,
+            node.raft.log().last().index,
+            node.now,
+            node.settings.election_timeout,
+        ) {
             self.note_progress(node, &node.own.id);
             self.departures.keys().for_each(|id| _ = node.transport.send_service(id, Service::Progress, &[]));
         }

@@ -8,13 +8,13 @@ use core::time::Duration;
 use super::Autopilot;
 use crate::engine::parts::{Facts, Parts};
 use crate::fleet::founding::mismatch;
-use crate::fleet::handover::{Departure, STOP_TOGETHER, Stored};
+use crate::fleet::handover::{Departure, STOP_TOGETHER};
 use crate::fleet::ranking::{Choice, Health, Newcomer, Observed, Profile, Roles};
 use crate::fleet::replicas::{Pace, Replica, Replicas};
 use crate::mutants::{Mutant, is};
 use crate::raft::Requester;
 use crate::transport::Service;
-use crate::types::{Address, EntryId, Instant, Membership, NodeId, Seat, Term};
+use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, Term};
 
 /// No request of the program has this number, so nobody gets the result of a change that the leader has chosen.
 const OWN_CHANGE: Requester = Requester::Own(u64::MAX);
@@ -41,7 +41,7 @@ struct Signs {
     /// When it last had room, and had either stored something or nothing to store.
     worked_at: Instant,
     /// What it has stored of the log, and of a snapshot.
-    stored: Stored,
+    stored: (Index, Option<(EntryId, u64)>),
 }
 
 /// What a node cannot mend, and what it needs of its probes.
@@ -225,6 +225,7 @@ impl Autopilot {
         let fit = replicas.preferred().filter(|(address, replica)| {
             members.member(&replica.id).is_none()
                 && !self.departures.contains_key(&replica.id)
+                && !replica.introduction.placement.as_ref().is_some_and(|it| it.is_ending)
                 && (mismatch(address, replica, &own).is_none() || is(Mutant::AdmitsOtherCluster))
                 && !self.is_duplicate(node, &replica.id)
         });

@@ -55,18 +55,7 @@ fn temporary_voters_are_removed_only_at_half_time_and_if_another_remains() {
         ("A% B%< C%:", ""),
         ("A B? C:", ""),
         ("A. B. C. D. E.", ""),
+        ("A. B~ C< d", ""),
         ("A B C D E", ""),
     ]);
-}
-
-#[test]
-fn a_member_that_is_stuck_or_never_arrives_makes_no_progress() {
-    let count = |stored: fn(u64) -> Stored| {
-        let mut catch_up = CatchUp::default();
-        (1..=1000).filter(|step| catch_up.advance(stored(*step), Index(step + 5))).count()
-    };
-    assert_eq!(count(|step| (Index(0), Some((EntryId::default(), step)))), 1000);
-    assert_eq!(count(|_| (Index(0), Some((EntryId::default(), 7)))), 1);
-    assert_eq!(count(|step| (Index(0), Some((EntryId::default(), (step - 1) % 5)))), 50);
-    assert_eq!(count(|step| (Index(step), None)), 50);
 }

@@ -1,0 +1,113 @@
+//! What counts as progress of a successor. A slow one keeps the ending voters running, and a stuck one does not.
+//!
+//! A member catches up in rounds: each ends when it has what the leader had at the beginning. Everything that it receives or stores in
+//! its first rounds is progress. Once copies have broken off several times, a member has to get further than any before.
+
+use alloc::collections::BTreeMap;
+use core::time::Duration;
+
+use crate::types::{Index, Instant, NodeId};
+
+const MAX_ROUNDS: u8 = 10;
+const MAX_SETBACKS: usize = 2;
+
+/// What a leader sees of a linked member that stays.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Sighting {
+    pub(crate) is_ready: bool,
+    /// Its last entry, and its bytes of a snapshot.
+    pub(crate) stored: (Index, u64),
+    /// How often it has reported that it receives a long message, or writes a snapshot.
+    pub(crate) reports: u32,
+}
+
+#[derive(Clone, Debug, Default, Hash)]
+struct CatchUp {
+    seen: Sighting,
+    ready_at: Instant,
+    goal: Index,
+    rounds: u8,
+}
+
+/// How members catch up while others end.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct CatchUps {
+    members: BTreeMap<NodeId, CatchUp>,
+    setbacks: usize,
+    /// How far a copy had come that broke off.
+    furthest: (Index, u64),
+}
+
+impl CatchUps {
+    /// Returns `true` if a member has made progress since the last call. `last` is the last entry of the leader. A lag that is shorter
+    /// than `moment` does not count, since every member has those.
+    pub(crate) fn advance(
+        &mut self,
+        seen: BTreeMap<NodeId, Sighting>,
+        last: Index,
+        now: Instant,
+        moment: Duration,
+    ) -> bool {
+        let broken = self
+            .members
+            .extract_if(.., |id, known| seen.get(id).is_none_or(|it| it.stored < known.seen.stored));
+        if let Some(reached) = broken
+            .filter(|(_, known)| !known.seen.is_ready && now.since(known.ready_at) >= moment)
+            .map(|(_, known)| known.seen.stored)
+            .max()
+        {
+            (self.setbacks, self.furthest) = (self.setbacks + 1, self.furthest.max(reached));
+        }
+        let mut has_progress = false;
+        for (id, seen) in seen {
+            let known =
+                self.members.entry(id).or_insert(CatchUp { seen, ready_at: now, goal: last, rounds: 0 });
+            let has_moved = core::mem::replace(&mut known.seen, seen) != seen;
+            if seen.is_ready {
+                known.ready_at = now;
+            } else if has_moved && now.since(known.ready_at) >= moment {
+                if seen.stored.0 >= known.goal {
+                    (known.goal, known.rounds) = (last, known.rounds.saturating_add(1));
+                }
+                has_progress |= known.rounds < MAX_ROUNDS
+                    && (self.setbacks <= MAX_SETBACKS || seen.stored > self.furthest);
+            }
+        }
+        has_progress
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the last of 1000 steps with progress. Each has the number of the successor, its last entry, its bytes and its reports.
+    fn last_progress(at: fn(u32) -> [u32; 4]) -> Option<u32> {
+        let mut all = CatchUps::default();
+        let moves = |step: &u32| {
+            let [id, entry, bytes, reports] = at(*step);
+            let seen = Sighting { is_ready: false, stored: (Index(entry.into()), bytes.into()), reports };
+            let id = NodeId::new(&alloc::format!("n{id}")).expect("a name");
+            all.advance([(id, seen)].into(), Index(u64::from(*step) + 5), Instant::ZERO, Duration::ZERO)
+        };
+        (0..1000).filter(moves).max()
+    }
+
+    #[test]
+    fn a_slow_successor_makes_progress_also_after_setbacks() {
+        assert_eq!(last_progress(|step| [0, 0, step, 0]), Some(999));
+        assert_eq!(last_progress(|step| [0, 0, 0, step]), Some(999));
+        assert_eq!(
+            last_progress(|step| [0, 0, if step < 100 { step % 10 } else { step - 100 }, 0]),
+            Some(999)
+        );
+    }
+
+    #[test]
+    fn a_successor_that_is_stuck_begins_again_and_again_or_never_arrives_does_not() {
+        assert_eq!(last_progress(|_| [0, 0, 7, 0]), None);
+        assert_eq!(last_progress(|step| [0, 0, step % 10, 0]), Some(29));
+        assert_eq!(last_progress(|step| [step / 10, 0, step % 10, step]), Some(29));
+        assert_eq!(last_progress(|step| [0, step, 0, 0]), Some(49));
+    }
+}
