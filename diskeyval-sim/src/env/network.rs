@@ -228,19 +228,29 @@ impl<T: Default> Network<T> {
         };
         let (length, mut rest) = (bytes.len(), bytes);
         let (slower, burst) = (self.routes.slower(from, to), self.routes.burst(from, to));
+        let rate = self.routes.rate(from, to);
         while rest.len() > burst {
-            let takes = self.links.delay.0 + slower + self.routes.transmit(from, to, now, burst);
+            let takes = self.links.delay.0 + slower + self.transmit(end, rate, now, burst);
             self.put(end, now + takes, rest.split_to(burst), Vec::new());
         }
         while rest.len() > 1 && self.links.torn > 0 && noise.chance(self.links.torn, 1000) {
             let at = 1 + noise.place(rest.len() - 1);
-            let takes = noise.span(self.links.delay) + slower + self.routes.transmit(from, to, now, at);
+            let takes = noise.span(self.links.delay) + slower + self.transmit(end, rate, now, at);
             self.events.push_back(Event::Torn);
             self.put(end, now + takes, rest.split_to(at), Vec::new());
         }
-        let takes = noise.span(self.links.delay) + slower + self.routes.transmit(from, to, now, rest.len());
+        let takes = noise.span(self.links.delay) + slower + self.transmit(end, rate, now, rest.len());
         self.put(end, now + takes, rest, marks);
         self.give_credit(end, length);
+    }
+
+    /// Queues bytes, and returns how long it takes until the last has left. Each connection has its own queue, so the bytes of a closed
+    /// one hold up no other.
+    fn transmit(&mut self, end: End, rate: Option<u32>, now: Time, bytes: usize) -> Duration {
+        let (Some(this), Some(rate)) = (&mut self.conns[end.conn], rate) else { return Duration::ZERO };
+        let busy = &mut this.sides[end.side].pipe.busy;
+        *busy = now.max(*busy) + Duration::from_secs(bytes as u64) / rate;
+        busy.since(now)
     }
 
     fn put(&mut self, end: End, at: Time, bytes: Bytes, marks: Vec<Mark>) {
@@ -476,7 +486,7 @@ impl<T: Default> Network<T> {
                 continue;
             };
             for (side, conn::Side { pipe, .. }) in this.sides.iter_mut().enumerate() {
-                pipe.last = pipe.last.min(next);
+                (pipe.last, pipe.busy) = (pipe.last.min(next), now);
                 pipe.pieces.iter_mut().for_each(|piece| piece.at = piece.at.min(next));
                 self.events.push_back(Event::Later(next, Due::Arrive(End { conn, side })));
             }

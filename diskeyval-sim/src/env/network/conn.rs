@@ -31,6 +31,8 @@ pub(super) struct Pipe {
     pub(super) pieces: VecDeque<Piece>,
     /// The earliest time at which the last piece can arrive.
     pub(super) last: Time,
+    /// Until when it is busy with the bytes that were sent over a far link.
+    pub(super) busy: Time,
     /// The number of bytes in transit.
     pub(super) bytes: usize,
     /// The number of bytes that the sender has not been told about as drained.

@@ -2,14 +2,12 @@
 
 use core::time::Duration;
 
-use crate::trace::time::Time;
-
 /// The links of a node to all others, if they are long and narrow.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(crate) struct Far {
     /// The additional time in each direction.
     pub(crate) delay: Duration,
-    /// The bytes that each direction of a link carries in a second.
+    /// The bytes that each direction of a connection carries in a second.
     pub(crate) rate: u32,
 }
 
@@ -32,8 +30,6 @@ struct Direction {
     /// The number of faults that block it.
     blocks: u32,
     slower: Duration,
-    /// Until when a far link is busy with the bytes that were sent.
-    busy: Time,
 }
 
 impl Routes {
@@ -99,10 +95,6 @@ impl Routes {
 
     /// Makes a node far, or near again. Returns whether it was far.
     pub(super) fn set_far(&mut self, node: usize, far: Option<Far>) -> bool {
-        for other in (0..self.nodes.len()).filter(|_| far.is_none()) {
-            self.nodes[node].to[other].busy = Time(0);
-            self.nodes[other].to[node].busy = Time(0);
-        }
         core::mem::replace(&mut self.nodes[node].far, far).is_some()
     }
 
@@ -111,12 +103,9 @@ impl Routes {
         self.far_ends(from, to).map(|far| (far.rate as usize / 50).max(1024)).min().unwrap_or(usize::MAX)
     }
 
-    /// Queues bytes in a direction. Returns how long it takes until the last of them has left.
-    pub(super) fn transmit(&mut self, from: usize, to: usize, now: Time, bytes: usize) -> Duration {
-        let Some(rate) = self.far_ends(from, to).map(|far| far.rate).min() else { return Duration::ZERO };
-        let busy = &mut self.nodes[from].to[to].busy;
-        *busy = now.max(*busy) + Duration::from_secs(bytes as u64) / rate;
-        busy.since(now)
+    /// Returns the bytes that a connection carries in a second, if its link is far.
+    pub(super) fn rate(&self, from: usize, to: usize) -> Option<u32> {
+        self.far_ends(from, to).map(|far| far.rate).min()
     }
 
     /// Ends all blocks and delays.

@@ -27,6 +27,8 @@ struct CatchUp {
     ready_at: Instant,
     goal: Index,
     rounds: u8,
+    /// The setbacks before it began. Copies that break off side by side are one setback.
+    setbacks: usize,
 }
 
 /// How members catch up while others end.
@@ -51,17 +53,21 @@ impl CatchUps {
         let broken = self
             .members
             .extract_if(.., |id, known| seen.get(id).is_none_or(|it| it.stored < known.seen.stored));
-        if let Some(reached) = broken
-            .filter(|(_, known)| !known.seen.is_ready && now.since(known.ready_at) >= moment)
-            .map(|(_, known)| known.seen.stored)
-            .max()
+        for (_, known) in
+            broken.filter(|(_, known)| !known.seen.is_ready && now.since(known.ready_at) >= moment)
         {
-            (self.setbacks, self.furthest) = (self.setbacks + 1, self.furthest.max(reached));
+            self.setbacks = self.setbacks.max(known.setbacks + 1);
+            self.furthest = self.furthest.max(known.seen.stored);
         }
         let mut has_progress = false;
         for (id, seen) in seen {
-            let known =
-                self.members.entry(id).or_insert(CatchUp { seen, ready_at: now, goal: last, rounds: 0 });
+            let known = self.members.entry(id).or_insert(CatchUp {
+                seen,
+                ready_at: now,
+                goal: last,
+                rounds: 0,
+                setbacks: self.setbacks,
+            });
             let has_moved = core::mem::replace(&mut known.seen, seen) != seen;
             if seen.is_ready {
                 known.ready_at = now;
@@ -101,6 +107,19 @@ mod tests {
             last_progress(|step| [0, 0, if step < 100 { step % 10 } else { step - 100 }, 0]),
             Some(999)
         );
+    }
+
+    #[test]
+    fn one_outage_of_many_successors_is_one_setback() {
+        let (mut all, ids) =
+            (CatchUps::default(), ["a", "b", "c", "d", "e"].map(|id| NodeId::new(id).expect("a name")));
+        let mut advance = |linked: usize, reports| {
+            let seen =
+                ids[..linked].iter().map(|id| (id.clone(), Sighting { reports, ..Sighting::default() }));
+            all.advance(seen.collect(), Index(9), Instant::ZERO, Duration::ZERO)
+        };
+        assert!(![5, 4, 3, 2, 1, 0, 5].into_iter().any(|linked| advance(linked, 0)));
+        assert!(advance(5, 1));
     }
 
     #[test]
