@@ -20,8 +20,8 @@ impl World<'_> {
     /// A node has stopped by itself.
     pub(super) fn see_exit(&mut self, node: usize) {
         let this = &self.nodes[node];
-        // A node that has not read its directory has no copy to hand over.
-        let has_copy = this.opened && !this.has_damaged_disk && this.was_member && this.was_open_at_end;
+        // Before the founding, and before it has read its directory, a node has no copy to hand over.
+        let has_copy = this.opened && !this.has_damaged_disk && this.was_member && this.could_hand_over;
         if let Some(members) = self.latest_members()
             && has_copy
             && this.replica.is_some_and(|replica| self.is_temporary(replica))
@@ -33,7 +33,7 @@ impl World<'_> {
     /// The process of a node is asked to end.
     pub(super) fn see_request_to_end(&mut self, node: usize) {
         let this = &mut self.nodes[node];
-        (this.is_ending, this.was_open_at_end) = (true, this.opened);
+        (this.is_ending, this.could_hand_over) = (true, this.opened && self.fleet.is_founded);
     }
 
     /// Notes whether a replica that stays lacks what was committed at the last look.

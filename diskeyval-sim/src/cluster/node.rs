@@ -38,9 +38,9 @@ pub(super) struct Node {
     pub(super) opened: bool,
     /// It was asked to stop.
     pub(super) stopping: bool,
-    /// It or its program was asked to end, whether it was open then, and the time of its first turn after that.
+    /// It or its program was asked to end, whether it could have had a copy then, and the time of its first turn after that.
     pub(super) is_ending: bool,
-    pub(super) was_open_at_end: bool,
+    pub(super) could_hand_over: bool,
     pub(super) ending_since: Option<Instant>,
     /// The request to stop and the time until the next start, while the program may release its locks.
     pub(super) delayed_stop: Option<(Request, Duration)>,
@@ -102,7 +102,7 @@ impl Node {
             opened: false,
             stopping: false,
             is_ending: false,
-            was_open_at_end: false,
+            could_hand_over: false,
             ending_since: None,
             delayed_stop: None,
             stopped: false,

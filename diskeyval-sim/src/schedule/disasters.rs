@@ -26,6 +26,8 @@ struct Harm {
     crashes: usize,
     /// The directories that are lost.
     losses: usize,
+    /// A replica is asked to stop, so a temporary one may leave fewer voters.
+    has_stops: bool,
 }
 
 impl Harm {
@@ -50,7 +52,9 @@ impl Harm {
                 _ => (0, 0, lasting),
             };
             let span = harm.span.max(at.saturating_add(lasting).saturating_sub(*first.get_or_insert(at)));
-            harm = Harm { span, crashes: harm.crashes + crashes, losses: harm.losses + losses };
+            let has_stops =
+                harm.has_stops || matches!(action, Action::Stop | Action::Terminate | Action::Deploy);
+            harm = Harm { span, has_stops, crashes: harm.crashes + crashes, losses: harm.losses + losses };
         }
         harm
     }
@@ -75,12 +79,19 @@ pub(crate) fn is_disaster(plan: &Plan) -> bool {
         | Scenario::LargeFleet
         | Scenario::Observers
         | Scenario::Upgrade => (true, 1),
-        // Faults alone take a copy only if the cluster can spare it.
-        _ => return false,
+        _ => (false, 0),
     };
+    let is_in_memory = plan.setting.memory;
+    // Faults alone take a copy only if the cluster can spare it. But a learner whose damage nobody has noticed can get a vote.
+    if !ends && kills == 0 && is_in_memory {
+        return false;
+    }
     // Nobody restarts a replica that is ending.
-    let destroyed = kills + harm.losses + if ends || plan.setting.memory { harm.crashes } else { 0 };
-    2 * destroyed >= VOTERS || ends && harm.span > SHORT
+    let destroyed = kills + harm.losses + if ends || is_in_memory { harm.crashes } else { 0 };
+    // If temporary voters end without successors, one copy is half of the rest.
+    let may_shrink = discovery.temporary && (ends || harm.has_stops);
+    let hits_the_rest = may_shrink && (harm.losses > 0 || kills > 0 && harm.has_stops);
+    2 * destroyed >= VOTERS || hits_the_rest || ends && harm.span > SHORT
 }
 
 fn are_disastrous(events: Events, replicas: usize, harm: &Harm) -> bool {
@@ -111,7 +122,8 @@ fn are_disastrous(events: Events, replicas: usize, harm: &Harm) -> bool {
     let is_succeeded = successors > harm.crashes + harm.losses
         && needed < HANDOVER
         && needed + copy * copies * 5 / 4 < grace;
-    2 * destroyed >= voters[0].min(voters[1]) || harm.span > SHORT || !stays && !is_succeeded
+    let hits_the_rest = harm.losses > 0 && 2 * harm.losses >= survivors + ready;
+    hits_the_rest || 2 * destroyed >= voters[0].min(voters[1]) || harm.span > SHORT || !stays && !is_succeeded
 }
 
 /// Returns a plan with as many of its faults as leave it without a disaster. Long ones are shortened.
