@@ -114,6 +114,8 @@ pub(super) fn restored_copy(platform: &mut Platform<'_, '_>) -> Checked {
     platform.start_all(&copies);
     let production = platform.found(platform.replicas(VOTERS))?;
     platform.mend(1)?;
+    // A first voter that has stored no entry of its leader is as good as blank, and joins the cluster of its name.
+    platform.run_for(SECOND)?;
     platform.set_shared(&production, true);
     if !platform.world.setting.memory && platform.choices.chance(2, 3) {
         // Its processes have never known another name than that of production.

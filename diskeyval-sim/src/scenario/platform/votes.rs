@@ -45,14 +45,14 @@ impl Platform<'_, '_> {
             }
             Ok(platform.mended_members(0).is_some() && platform.weakness(&voters) == platform.weakness(&best))
         };
-        self.wait_by(
-            "A7",
-            limit,
-            SECOND / 4,
-            "the votes go to lasting replicas, and spread over the zones",
-            are_best,
-        )?;
-        self.mend(0)
+        let what = "the votes go to lasting replicas, and spread over the zones";
+        self.wait_by("A7", limit, SECOND / 4, what, are_best)?;
+        self.mend(0)?;
+        // A fault can have moved a vote in the meantime.
+        if !are_best(self)? {
+            self.wait_by("A7", limit, SECOND / 4, what, are_best)?;
+        }
+        Ok(())
     }
 
     /// Creates and starts replicas in these zones.
