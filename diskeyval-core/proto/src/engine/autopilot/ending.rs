@@ -192,7 +192,12 @@ impl Autopilot {
 
     /// Sends the notice of this node to a member, if it is ending.
     pub(in crate::engine) fn tell_handover(&self, node: &mut Parts<'_>, peer: &NodeId) {
-        let Some(notice) = self.notice_of(node.facts(), &node.own.id) else { return };
+        // The notice outlasts the handover: a leader may admit a replica that is writing its last entries, and must not promote it.
+        let is_stopping = self.handover.is_none()
+            && node.transport.replicas().is_some_and(|replicas| replicas.placement.is_ending);
+        let last =
+            is_stopping.then_some(Notice { departure: Departure::End, since: node.now, is_overdue: false });
+        let Some(notice) = self.notice_of(node.facts(), &node.own.id).or(last) else { return };
         // An earlier release removes a voter without a successor at once, or never.
         let is_earlier = node.transport.version_of(peer) < Service::Overdue.version();
         let leaves = notice.departure == Departure::Leave || is_earlier && is_temporary(node.facts());
