@@ -90,7 +90,9 @@ pub(crate) fn is_disaster(plan: &Plan) -> bool {
     let destroyed = kills + harm.losses + if ends || is_in_memory { harm.crashes } else { 0 };
     // If temporary voters end without successors, one copy is half of the rest.
     let may_shrink = discovery.temporary && (ends || harm.has_stops);
-    let hits_the_rest = may_shrink && (harm.losses > 0 || kills > 0 && harm.has_stops);
+    // A scale-down may leave one replica. If that one ends too, none stays.
+    let is_stop_fatal = kills > 0 || discovery.scenario == Scenario::ScaleDown;
+    let hits_the_rest = may_shrink && (harm.losses > 0 || is_stop_fatal && harm.has_stops);
     2 * destroyed >= VOTERS || hits_the_rest || ends && harm.span > SHORT
 }
 
