@@ -341,6 +341,8 @@ mutants! {
     OwnAddressUnreported, "own-address-unreported", "A3", "A replica that the name does not list keeps its address to itself.";
     DialsStoredAddresses, "dials-stored-addresses", "A4", "A clone with a name of its own dials the members in its log.";
     LinksToClones, "links-to-clones", "A4", "A member links to an unlisted process without looking for a listed one of that id.";
+    ListsFormerProcess, "lists-former-process", "A3", "An address that is listed again stands for the process that was there before.";
+    StopsWithoutNotice, "stops-without-notice", "A6", "An observer that is admitted while it stops does not notify the leader.";
     ChunksAreRepeated, "chunks-are-repeated", "F2", "A leader sends chunks of a snapshot again that are still on their way.";
     UnstoredFeed, "unstored-feed", "A7", "An observer keeps the entries of its member only in memory.";
     FastestGetsTheVote, "fastest-gets-the-vote", "A6", "The best successor is passed over because it lags for a moment.";

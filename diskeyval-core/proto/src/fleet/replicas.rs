@@ -164,6 +164,14 @@ impl Target {
         }
     }
 
+    /// Notes that the name lists the address, and with it the process that has answered there last.
+    fn list(&mut self) {
+        self.source = Source::Listed;
+        if let Some(replica) = self.answer.as_ref().ok().filter(|_| !is(Mutant::ListsFormerProcess)) {
+            self.boot = Some(replica.said.boot);
+        }
+    }
+
     /// Returns `true` if the name lists the address, or has listed it for the process there.
     pub(super) fn is_listed(&self) -> bool {
         self.source != Source::Reported
@@ -260,8 +268,7 @@ impl Replicas {
                 trouble = Some(alloc::format!("the name lists more than {MAX_ADDRESSES} addresses"));
                 continue;
             }
-            self.targets.entry(address).or_insert_with(|| Target::new(Source::Listed, now)).source =
-                Source::Listed;
+            self.targets.entry(address).or_insert_with(|| Target::new(Source::Listed, now)).list();
         }
         if trouble != self.trouble {
             self.disturbed_at = now;

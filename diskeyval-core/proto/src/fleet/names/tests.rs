@@ -62,3 +62,14 @@ fn a_replica_that_has_moved_is_no_copy_of_its_former_process() {
     answer_with(&mut replicas, 1, &[]);
     assert_eq!(check(&mut replicas, 2, 1), Authenticity::Original);
 }
+
+#[test]
+fn a_process_that_answers_before_its_address_is_listed_again_is_no_copy_of_itself() {
+    let mut replicas = listing(1);
+    answer_with(&mut replicas, 0, &[(1, "a", probe(1, MEMBER))]);
+    replicas.list(vec![], None, at(1));
+    assert_eq!(check(&mut replicas, 2, 1), Authenticity::Unknown);
+    answer_with(&mut replicas, 1, &[(1, "a", probe(2, MEMBER))]);
+    replicas.list(vec![address(1)], None, at(2));
+    assert_eq!(check(&mut replicas, 2, 2), Authenticity::Original);
+}
