@@ -14,6 +14,7 @@ mod ports;
 #[cfg(feature = "inspect")]
 pub mod simulation;
 mod sync;
+mod takeover;
 
 pub use api::handle::{
     Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView,

@@ -1,24 +1,19 @@
 //! The directory of a node. It is created if necessary, and used by one process at a time.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
-use std::{process, thread};
+use std::process;
 
 use diskeyval_proto::FileName;
 
 use crate::StartError;
 use crate::disk::permissions::{self, cannot_use};
+use crate::takeover::take_over;
 
 /// The name of the lock file. Only its lock matters; the file itself always stays. It is a file because not
 /// every system can lock a directory.
 const LOCK: &str = "lock";
-
-/// How many times to try to get the lock, and the pause between. A process that was just killed may still
-/// have it, and one that only reads the directory holds it for a moment.
-const LOCK_ATTEMPTS: u32 = 25;
-const LOCK_RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// The prefix of files that are not complete yet.
 const UNFINISHED: &str = "new-";
@@ -179,21 +174,12 @@ enum LockError {
 
 fn lock_file_at(path: &Path) -> Result<File, LockError> {
     let lock = permissions::file().create(true).truncate(false).open(path).map_err(LockError::Failed)?;
-    let mut left = LOCK_ATTEMPTS;
-    loop {
-        match lock.try_lock() {
-            Ok(()) => break,
-            Err(TryLockError::WouldBlock) if left > 0 => {
-                left -= 1;
-                thread::sleep(LOCK_RETRY_PAUSE);
-            }
-            Err(TryLockError::WouldBlock) => {
-                let holder = fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok());
-                return Err(LockError::Held { holder });
-            }
-            Err(TryLockError::Error(error)) => return Err(LockError::Failed(error)),
-        }
-    }
+    take_over(ErrorKind::WouldBlock, || Ok(lock.try_lock()?)).map_err(|error| match error.kind() {
+        ErrorKind::WouldBlock => LockError::Held {
+            holder: fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok()),
+        },
+        _ => LockError::Failed(error),
+    })?;
     // The process id is shown to people, and in the error of the next process. A full disk must not prevent
     // the start.
     let _ = lock

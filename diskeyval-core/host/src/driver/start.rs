@@ -15,6 +15,7 @@ use tracing::{info, warn};
 use crate::driver::memory::with_memory;
 use crate::net::discovery::without_loopback;
 use crate::net::rotation::with_repeated_names;
+use crate::takeover::take_over;
 use crate::{Directory, Renewal, StartError, io_error_text, log, readable_secret_warning};
 use diskeyval_proto::identity::{Identity, of_certificate};
 use diskeyval_proto::tls::Policy;
@@ -112,14 +113,14 @@ pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
         && address.host() == "::"
         && bound.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::AddrInUse)
     {
-        bound = TcpListener::bind((Ipv4Addr::UNSPECIFIED, address.port()));
+        bound = bind_first(&[(Ipv4Addr::UNSPECIFIED, address.port()).into()]);
     }
     bound.map_err(|source| StartError::Bind { address: address.clone(), source })
 }
 
 /// Binds the first address that can be used. `::` also takes IPv4, which by default it does not on Windows and the BSDs.
 fn bind_first(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
-    match addresses {
+    take_over(io::ErrorKind::AddrInUse, || match addresses {
         [address @ SocketAddr::V6(_)] if address.ip().is_unspecified() => {
             let socket = Socket::new(Domain::IPV6, Type::STREAM, None)?;
             // OpenBSD has no sockets for both families.
@@ -131,7 +132,7 @@ fn bind_first(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
             Ok(socket.into())
         }
         _ => TcpListener::bind(addresses),
-    }
+    })
 }
 
 /// Checks everything that can be wrong, and locks the directory. Writes the real port and address of the
