@@ -9,7 +9,7 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
 use crate::args::{LogFormat, LogLevel};
-use crate::terminal;
+use crate::notices;
 
 static IS_SILENCED: AtomicBool = AtomicBool::new(false);
 static IS_JSON: AtomicBool = AtomicBool::new(false);
@@ -50,22 +50,35 @@ pub(crate) fn error(message: &str) {
     write("ERROR", "error: ", message);
 }
 
+/// Returns the line that stands for lines which nobody has read in time.
+pub(crate) fn dropped_lines(count: u64) -> String {
+    format(
+        "WARN",
+        "warning: ",
+        &format!("{count} lines of this log were dropped, because stderr was not read"),
+    ) + "\n"
+}
+
 fn write(level: &str, prefix: &str, message: &str) {
+    write_line(&format(level, prefix, message));
+}
+
+fn format(level: &str, prefix: &str, message: &str) -> String {
     if !IS_JSON.load(Ordering::Relaxed) {
-        return write_line(&format!("{prefix}{message}"));
+        return format!("{prefix}{message}");
     }
     let mut timestamp = String::new();
     // Writing to a string cannot fail.
     let _ = SystemTime.format_time(&mut Writer::new(&mut timestamp));
     let message = serde_json::Value::from(message);
-    write_line(&format!(r#"{{"timestamp":"{timestamp}","level":"{level}","message":{message}}}"#));
+    format!(r#"{{"timestamp":"{timestamp}","level":"{level}","message":{message}}}"#)
 }
 
 /// The line may contain text from an unknown peer.
 fn write_line(line: &str) {
     let line =
         if IS_JSON.load(Ordering::Relaxed) { text::json_line(line.to_owned()) } else { text::one_line(line) };
-    terminal::notice(&format!("{line}\n"));
+    notices::print(&format!("{line}\n"));
 }
 
 /// Receives one whole line with each write of the subscriber.

@@ -18,6 +18,7 @@ mod lines;
 mod locked;
 mod log;
 mod node;
+mod notices;
 mod paths;
 mod progress;
 mod prompt;
@@ -49,12 +50,17 @@ fn main() -> ExitCode {
         return failure.report();
     }
     let done = Args::read().and_then(run);
-    done.map_or_else(|failure| failure.report(), |()| ExitCode::SUCCESS)
+    let code = done.map_or_else(|failure| failure.report(), |()| ExitCode::SUCCESS);
+    notices::flush();
+    code
 }
 
 fn run(args: Args) -> Result<(), Failure> {
     log::start(args.log.unwrap_or_else(|| args.command.log_level()), args.log_format);
     terminal::set_pretty(args.pretty);
+    if let Command::Node(_) | Command::Dev(_) = args.command {
+        notices::start_queue().map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
+    }
     if let Command::Node(_)
     | Command::Ctl(_)
     | Command::Client(_)

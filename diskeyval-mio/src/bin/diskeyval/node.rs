@@ -15,6 +15,7 @@ use tracing::{Level, info, warn};
 use crate::args::NodeArgs;
 use crate::commands::InProcess;
 use crate::exit::Failure;
+use crate::notices;
 use crate::prompt::Owner;
 use crate::session::{self, Ending, Hangups, Session};
 use crate::table::{count, size};
@@ -210,7 +211,7 @@ fn watch(node: &Node, session: &Arc<Session>, reports_leaders: bool, discovers: 
     let joins = !discovers && is_no_member(node);
     thread::Builder::new().name("notices-of-node".to_owned()).spawn(move || {
         if reports_leaders && known.0.is_some() {
-            terminal::notice(&leadership(&known, &own));
+            notices::print(&leadership(&known, &own));
         }
         for notice in events {
             match notice.event() {
@@ -230,7 +231,7 @@ fn watch(node: &Node, session: &Arc<Session>, reports_leaders: bool, discovers: 
             let Some(Event::Leader { leader, term }) = notice.event() else { continue };
             let news = (leader.clone(), *term);
             if reports_leaders && news != known {
-                terminal::notice(&leadership(&news, &own));
+                notices::print(&leadership(&news, &own));
             }
             known = news;
         }

@@ -12,6 +12,7 @@ use rustyline::{Config, DefaultEditor};
 
 use crate::commands::{self, Source, Target, Watch};
 use crate::exit::Failure;
+use crate::notices;
 use crate::session::Session;
 use crate::{log, terminal};
 
@@ -31,7 +32,7 @@ fn open() -> Result<DefaultEditor, ReadlineError> {
     let mut editor = DefaultEditor::with_config(config)?;
     // Some terminals do not support this. Then notices go to stderr.
     if let Ok(printer) = editor.create_external_printer() {
-        terminal::print_by(printer)?;
+        notices::print_by(printer)?;
     }
     Ok(editor)
 }
@@ -118,7 +119,7 @@ fn watch<T: Target>(
     connect: &(impl Fn() -> Result<T, Failure> + Sync),
     editor: &mut DefaultEditor,
 ) -> Result<(), Failure> {
-    let show = |lines: String| lines.lines().for_each(|line| terminal::notice(&format!("{line}\n")));
+    let show = |lines: String| lines.lines().for_each(|line| notices::print(&format!("{line}\n")));
     show(watch.next_lines(&mut connect()?, 0)?);
     let is_over = AtomicBool::new(false);
     let mut follow = || {

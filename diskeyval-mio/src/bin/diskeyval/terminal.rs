@@ -1,12 +1,9 @@
-//! The terminal: its original settings, and output besides the prompt.
+//! The terminal: its original settings, and whether a person reads the answers.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, SyncSender};
+#[cfg(unix)]
 use std::sync::{Mutex, PoisonError};
-use std::thread;
-
-use rustyline::ExternalPrinter;
 
 use crate::args::When;
 
@@ -35,42 +32,6 @@ pub(crate) fn is_stdin_a_null_device() -> bool {
     false
 }
 
-/// The largest number of notices that wait for the prompt.
-const MAX_WAITING: usize = 1024;
-
-/// The receiver of notices while there is a prompt. If they were written to stderr, they would appear in
-/// the middle of the input.
-static BESIDE_THE_PROMPT: Mutex<Option<SyncSender<String>>> = Mutex::new(None);
-
-/// From now on, `printer` prints the notices. It may wait for the person at the prompt, so it has its own
-/// thread, and the node never waits for it.
-pub(crate) fn print_by(mut printer: impl ExternalPrinter + Send + 'static) -> io::Result<()> {
-    let (sender, receiver) = mpsc::sync_channel::<String>(MAX_WAITING);
-    thread::Builder::new().name("notices".to_owned()).spawn(move || {
-        for notice in receiver {
-            if printer.print(notice.clone()).is_err() {
-                to_stderr(&notice);
-            }
-        }
-    })?;
-    *BESIDE_THE_PROMPT.lock().unwrap_or_else(PoisonError::into_inner) = Some(sender);
-    Ok(())
-}
-
-/// Prints a notice, which ends with a line feed: above the prompt if there is one, otherwise to stderr.
-pub(crate) fn notice(text: &str) {
-    let prompt = BESIDE_THE_PROMPT.lock().unwrap_or_else(PoisonError::into_inner);
-    match &*prompt {
-        Some(sender) if sender.try_send(text.to_owned()).is_ok() => {}
-        _ => to_stderr(text),
-    }
-}
-
-fn to_stderr(text: &str) {
-    // Stderr may be closed.
-    let _ = io::stderr().write_all(text.as_bytes());
-}
-
 #[cfg(unix)]
 static FOUND: Mutex<Option<rustix::termios::Termios>> = Mutex::new(None);
 
@@ -97,15 +58,11 @@ pub(crate) fn remember() {
 /// Leaves the prompt: notices go to stderr, and the terminal gets its original settings. You can call this
 /// more than once, and without a prompt.
 pub(crate) fn restore() {
-    let prompt = BESIDE_THE_PROMPT.lock().unwrap_or_else(PoisonError::into_inner).take();
     #[cfg(unix)]
     if let Some(found) = &*FOUND.lock().unwrap_or_else(PoisonError::into_inner) {
         use rustix::termios::{OptionalActions, tcsetattr};
         // The terminal may be gone.
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, found);
     }
-    if prompt.is_some() {
-        // Starts a new line after the unfinished input.
-        to_stderr("\n");
-    }
+    crate::notices::leave_prompt();
 }
