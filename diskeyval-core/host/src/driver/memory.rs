@@ -73,8 +73,18 @@ fn tightest_cgroup(read: impl Fn(&Path) -> Option<String>) -> Option<(u64, PathB
             files.extend(names.iter().map(|name| Path::new(root).join(group).join(name)));
         }
     }
+    // Of groups with the same limit, the outer one counts the most usage.
+    let limits = files.into_iter().filter_map(|file| Some((limit_in(&file, &read)?, file)));
+    limits.min_by_key(|(limit, file)| (*limit, file.components().count()))
+}
+
+/// Returns the limit in a file of a cgroup. Version 1 also shows the limit of the groups above, which a container cannot see.
+fn limit_in(file: &Path, read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
     // Without a limit, a file has `max`, or a huge number.
-    files.into_iter().filter_map(|file| Some((read(&file)?.trim().parse().ok()?, file))).min()
+    let own: u64 = read(file)?.trim().parse().ok()?;
+    let stat =
+        file.ends_with("memory.limit_in_bytes").then(|| read(&file.with_file_name("memory.stat"))).flatten();
+    Some(stat.and_then(|stat| field(&stat, "hierarchical_memory_limit ")).map_or(own, |above| own.min(above)))
 }
 
 #[cfg(test)]
@@ -107,6 +117,8 @@ mod tests {
             ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "536870912\n"),
         ];
         assert_eq!(cgroup_limit(files(&first)), Some(512 << 20));
+        let task = ("/sys/fs/cgroup/memory/memory.stat", "rss 5\nhierarchical_memory_limit 4096\n");
+        assert_eq!(cgroup_limit(files(&[first[0], first[1], task])), Some(4096));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use diskeyval_proto::{Instant, MemoryUsage};
 
-use super::{field, machine_memory, read, resource_limit, tightest_cgroup};
+use super::{field, limit_in, machine_memory, read, resource_limit, tightest_cgroup};
 
 /// The time between two measurements. They cause no turn of their own.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -74,7 +74,7 @@ fn cgroup_usage(limit: &Path, read: impl Fn(&Path) -> Option<String>) -> Option<
     let (used, stat) = (number(&limit.with_file_name(used))?, read(&limit.with_file_name("memory.stat"))?);
     Some((
         caches.iter().filter_map(|name| field(&stat, name)).fold(used, u64::saturating_sub),
-        number(limit)?,
+        limit_in(limit, &read)?,
     ))
 }
 
