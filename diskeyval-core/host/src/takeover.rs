@@ -1,4 +1,4 @@
-//! Takes over a port, socket or directory from a node that has just ended.
+//! Takes over a port or a directory from a node that has just ended.
 //!
 //! A process that was killed may still hold it. So may a child that another thread of the program is starting: until the child
 //! executes its program, it has copies of all descriptors.

@@ -49,7 +49,7 @@ pub(super) fn bind(path: &Path) -> io::Result<(Socket, UnixListener)> {
     let address = SocketPath::new(&path)?;
     match bind_socket(&socket, &address.given) {
         Err(Errno::ADDRINUSE) => {
-            crate::takeover::take_over(ErrorKind::AddrInUse, || remove_stale(&path))?;
+            remove_stale(&path)?;
             bind_socket(&socket, &address.given)?;
         }
         bound => bound?,
