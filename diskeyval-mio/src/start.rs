@@ -69,13 +69,14 @@ fn make_with<P: DiskBackend>(
     )
     .map_err(no_sockets)?;
     net.loopback = Loopback::new(&config, local_addr);
+    let volume = directory.as_ref().map(diskeyval_host::VolumeGauge::of);
     let start_disk = |directory| Disk::start(&node, on(directory), net.waker());
     // If a later step fails, dropping this ends the disk thread.
     let disk = directory.map(start_disk).transpose().map_err(no_thread)?;
     let limits = settings.limits().clone();
     let recorders = Recorders::open(&config, &settings, &seed)?;
     let turns = Turns::new(node, Engine::open(settings, seed), disk.is_some(), config.election_timeout);
-    let turns = turns.recorded_by(recorders);
+    let turns = turns.recorded_by(recorders).on_volume(volume);
     let budget = config.proposal_timeout;
     let about = NodeInfo::node(&config);
     let (shared, threads, driving) = assemble(about, turns, net, disk, &limits, renewal)?;

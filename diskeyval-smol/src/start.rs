@@ -65,11 +65,13 @@ async fn start_with<P: DiskBackend>(
         &executor,
     );
     net.watch_loopback(Loopback::new(&config, local_addr));
+    let volume = directory.as_ref().map(diskeyval_host::VolumeGauge::of);
     let disk = directory.map(|directory| Disk::start(node.clone(), on(directory), waker.clone()));
     let limits = settings.limits().clone();
     let turns =
         Turns::new(node.clone(), Engine::open(settings, seed), disk.is_some(), config.election_timeout)
-            .recorded_by(recorders);
+            .recorded_by(recorders)
+            .on_volume(volume);
     let about = NodeInfo::node(&config);
     let (shared, driver) = assemble(about, turns, net, disk, &limits, renewal, (executor, waker));
     diskeyval_host::discover(&config, &shared.link, local_addr)?;

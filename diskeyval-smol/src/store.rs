@@ -328,7 +328,7 @@ impl<K> Store<K> {
     }
 
     /// Returns all keys and values as this node has applied them, frozen at one revision. No data is copied. Like
-    /// [`Read::Local`], the view can be stale.
+    /// [`Read::Local`], the view can be stale, and may lack any key before `wait_serving` has returned.
     ///
     /// # Errors
     /// [`Error::Refused`] if the node has stopped.

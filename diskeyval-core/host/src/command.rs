@@ -11,6 +11,7 @@ mod help;
 mod history;
 mod kinds;
 pub mod line;
+mod loading;
 mod locks;
 mod members;
 pub mod peer;

@@ -8,4 +8,5 @@ pub(crate) mod permissions;
 pub(crate) mod recover;
 pub(crate) mod restore;
 pub(crate) mod text_files;
+pub(crate) mod volume;
 pub(crate) mod worker;

@@ -38,6 +38,7 @@ pub use disk::files::{DiskBackend, Files, completes_with, describe_disk_op};
 pub use disk::recover::{RecoverError, Recoverable, Recovered};
 pub use disk::restore::{restore, restore_named};
 pub use disk::text_files::{describe_lookalike, read_pem, read_text};
+pub use disk::volume::VolumeGauge;
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
 pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt, SettingsExt, is_lock_key, options};
 pub use diskeyval_redis::copied as redis_keys;

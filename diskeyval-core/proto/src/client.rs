@@ -273,7 +273,11 @@ impl TakeTurns for ClientEngine {
             Input::Ask { ticket, request, budget } => self.ask(ticket, request, budget),
             Input::Dropped { ticket } => self.requests.dropped(ticket),
             // It reports no changes, and has no directory and no keys.
-            Input::Memory(_) | Input::Listen { .. } | Input::Disk { .. } => {}
+            Input::Memory(_)
+            | Input::Volume(_)
+            | Input::Date(_)
+            | Input::Listen { .. }
+            | Input::Disk { .. } => {}
             link_input => self.take_link_input(link_input),
         }
     }

@@ -30,6 +30,7 @@ mod replica_tests;
 mod reported;
 mod scans;
 mod slow_disks;
+mod slow_leaders;
 mod standing;
 mod state;
 #[cfg(test)]
@@ -130,6 +131,7 @@ pub struct Engine {
     reported: Reported,
     announced: Announced,
     peer_facts: peer_facts::PeerFacts,
+    slow_leaders: slow_leaders::SlowLeaders,
     revision_ages: crate::types::RevisionAges,
     disk: Disk,
     phase: Phase,
@@ -232,6 +234,7 @@ impl Engine {
             self.raft.deadline().or(request, Timer::Request).or(stop, Timer::Disk).or(tick, Timer::Expiry);
         let own = own
             .or(self.applying.deadline(self.now), Timer::Commit)
+            .or(self.slow_leaders.deadline(), Timer::Link)
             .or(self.state.memory.deadline(), Timer::Snapshot);
         let own = own.or_other(self.transport.deadline()).or_other(self.recovery.deadline());
         let own =
@@ -334,6 +337,8 @@ impl Engine {
             Input::Listen { changes } => self.reported.listening = changes,
             Input::Dropped { ticket } => self.requests.dropped(ticket),
             Input::Memory(usage) => self.note_memory(usage),
+            Input::Volume(bytes) => self.disk.volume = Some(bytes),
+            Input::Date(date) => self.recovery.date = Some(date),
             Input::Disk { op, result } if is_damaged => self.salvage_done(op, result),
             Input::Disk { op, result } => self.disk_done(op, result),
             Input::Opened { conn, who, origin } => self.transport.opened(conn, who, origin),
@@ -378,9 +383,10 @@ impl Engine {
 
     /// Returns the requests of clients, and the parts of this node that serve them.
     fn clients(&mut self) -> (&mut Clients, Server<'_>) {
+        let is_loading = self.is_loading();
         let Engine { now, settings, transport, state, requests, clients, .. } = self;
         let (now, limits, kv) = (*now, &settings.limits, &state.kv);
-        (clients, Server { now, limits, kv, transport, requests })
+        (clients, Server { now, is_loading, limits, kv, transport, requests })
     }
 
     /// Lets clients use this node while it is a member and knows a leader. Otherwise they have to find another node.
@@ -419,6 +425,7 @@ impl Engine {
     fn pass_on(&mut self, asker: Asker, answer: Answer) {
         match asker {
             Asker::Program(ticket) => self.effects.push_back(Effect::Answer { ticket, answer }),
+            Asker::Watches => self.state.end_position_check(&answer, &mut self.requests),
             Asker::Client(number) => {
                 let (clients, mut server) = self.clients();
                 clients.answer(number, answer, &mut server);
@@ -452,6 +459,10 @@ impl Engine {
             if !is(Mutant::RecoveredStepsDown) {
                 self.finish_recovery();
             }
+            if self.slow_leaders.deadline().is_some_and(|at| at <= self.now) {
+                self.slow_leaders.run_round(parts!(self));
+            }
+            self.state.check_positions(self.now, &mut self.requests);
             self.raft.tick();
             self.transport.tick();
             self.deliver_all();
@@ -483,6 +494,7 @@ impl Engine {
             self.expire();
             if let Some(next) = self.reported.other_leader(self.leader_and_term()) {
                 self.effects.push_back(Effect::Event(self.reported.report_leader(next)));
+                self.slow_leaders.leader_changed(parts!(self));
             }
             self.report_not_admitted();
             self.finish_stop();

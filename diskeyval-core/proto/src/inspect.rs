@@ -187,6 +187,7 @@ impl Word {
             | Frame::Welcome { .. }
             | Frame::Confirm
             | Frame::Ping
+            | Frame::Service(Service::EchoRequest | Service::Echo, _)
             | Frame::Probe(_)
             | Frame::ProbeDetails(_) => true,
             Frame::Raft(Received::Directive(Directive::Heartbeat(heartbeat), _)) => heartbeat.round == 0,
@@ -276,6 +277,9 @@ impl Word {
                 | Service::Placement(_)
                 | Service::Overdue
                 | Service::Progress
+                | Service::EchoRequest
+                | Service::Echo
+                | Service::Complaint(_)
                 | Service::Replicated { .. }
                 | Service::NotReconfigured { .. } => Claim::Other,
             },

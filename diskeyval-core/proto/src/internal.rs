@@ -33,7 +33,8 @@ pub use crate::tls::provider;
 pub use crate::types::config::{MIN_MEMORY, options, without_cluster};
 pub use crate::types::{
     Action, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Kept, Latencies, Lifetime, Lookup,
-    Lookups, Measured, Patch, TOUCHED, TTLS, Tally, compact, counter, key_in_queue, millis, whole,
+    Lookups, Measured, Patch, TOUCHED, TTLS, Tally, compact, counter, key_in_queue, millis, revision_ceiling,
+    whole,
 };
 use crate::types::{
     Address, Batch, BatchResult, Cause, ClusterId, Config, ConfigError, Error, Instant, IntoBytes, KeyRange,
@@ -133,6 +134,10 @@ extend!(OpExt for Op {
 
 extend!(PositionExt for Position {
     fn new(cluster: Option<ClusterId>, revision: u64) -> Self { Position::new(cluster, revision) }
+});
+
+extend!(RecovererExt for crate::storage::Recoverer {
+    fn at(self, date: Option<Duration>) -> Self { self.at(date) }
 });
 
 extend!(RedisExt for Redis {

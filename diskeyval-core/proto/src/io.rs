@@ -5,24 +5,25 @@
 //! performed at once**: the engine holds back whatever has to wait, for example for an fsync. Effects on one
 //! connection must be performed in order. There is no order between connections.
 
+mod disk;
 mod request;
 
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt;
 use core::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+pub use self::disk::{DiskDone, DiskError, DiskOp};
 pub use self::request::LockEntry;
 use crate::identity::Identity;
 use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Page, Scan, View};
 use crate::types::{
     Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId, Error,
-    Fault, FileName, Index, Instant, KeyRange, LeaseId, Lookups, MemberChange, MemoryUsage, NodeId, OpId,
-    Outcome, Position, Status, Term, Ticket, Update, Versioned,
+    Fault, Index, Instant, KeyRange, LeaseId, Lookups, MemberChange, MemoryUsage, NodeId, OpId, Outcome,
+    Position, Status, Term, Ticket, Update, Versioned,
 };
 
 /// An event that the driver reports to the engine.
@@ -100,6 +101,12 @@ pub enum Input {
     },
     /// A measurement of the process. With a few each second, the engine defragments its keys, and refuses growth before memory runs out.
     Memory(MemoryUsage),
+    /// The bytes that the files of this node can take: their present sizes, and the free space.
+    #[doc(hidden)]
+    Volume(u64),
+    /// The time since 1970, for the [`Request::Recover`] or [`Request::Restore`] that follows.
+    #[doc(hidden)]
+    Date(Duration),
 }
 
 /// The side that opened a connection.
@@ -282,6 +289,8 @@ pub enum Read {
     Lease,
     /// Returns what this node has applied, which can be stale by any amount. Never waits for another node. Like a read by a valid
     /// lease at the leader, a read of one key runs on the thread of the caller while the node is between two turns.
+    ///
+    /// Before `wait_serving` has returned, the node has only its last snapshot, or no keys at all.
     #[doc(alias = "serializable")]
     #[doc(alias = "stale")]
     Local,
@@ -348,107 +357,6 @@ pub enum Effect {
         fault: Fault,
     },
 }
-
-/// An operation on a node's directory. The directory is a flat set of files with the names of [`FileName`];
-/// leave all other files alone.
-///
-/// Operations are performed one after the other. Continue with the next one after a failure: the engine
-/// decides what a failure means.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum DiskOp {
-    /// Lists all files and their sizes.
-    List,
-    /// Creates a file of `size` zero bytes, with its disk blocks allocated. No file of this name exists. Name
-    /// and size must be durable when the operation is done. If it fails, the file may exist or not.
-    Create {
-        /// The file.
-        file: FileName,
-        /// Size in bytes.
-        size: u64,
-    },
-    /// Writes `parts`, one after the other, to an existing file, and extends the file if they end after its
-    /// end. Data and size need to be durable only after a later [`DiskOp::Sync`].
-    Write {
-        /// The file.
-        file: FileName,
-        /// Offset of the first byte.
-        at: u64,
-        /// The bytes.
-        parts: Vec<Bytes>,
-    },
-    /// Makes everything written to a file durable.
-    #[doc(alias = "fsync")]
-    Sync {
-        /// The file.
-        file: FileName,
-    },
-    /// Reads `len` bytes, or fewer if the file ends before.
-    Read {
-        /// The file.
-        file: FileName,
-        /// Offset of the first byte.
-        at: u64,
-        /// Number of bytes.
-        len: usize,
-    },
-    /// Deletes a file durably. Succeeds if the file does not exist.
-    Remove {
-        /// The file.
-        file: FileName,
-    },
-    /// Quarantines a file: renames it durably, so that an operator can inspect it. The new name contains
-    /// `under` and must not be a [`FileName`]. Succeeds if the file does not exist, because an earlier
-    /// attempt may have renamed it.
-    #[doc(alias = "quarantine")]
-    SetAside {
-        /// The file.
-        file: FileName,
-        /// Number that distinguishes this quarantined file from others.
-        under: u64,
-    },
-}
-
-/// Result of a successful [`DiskOp`].
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum DiskDone {
-    /// Success of any operation other than the two below.
-    Done,
-    /// Files and their sizes in bytes, in any order, for [`DiskOp::List`].
-    Listed(Vec<(FileName, u64)>),
-    /// Bytes read by [`DiskOp::Read`]. Pass a buffer of their own, not a slice of a larger one: the engine
-    /// may keep them.
-    Read(Bytes),
-}
-
-/// Reason why a [`DiskOp`] failed. Part of the operation may have been performed.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum DiskError {
-    /// The disk is full.
-    #[doc(alias = "ENOSPC")]
-    Full,
-    /// Too many files are open in this process or on this machine. The engine tries again, as it does on a
-    /// full disk.
-    #[doc(alias = "EMFILE")]
-    TooManyOpen,
-    /// The file does not exist.
-    Missing,
-    /// Any other error, as text.
-    Failed(String),
-}
-
-impl fmt::Display for DiskError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            DiskError::Full => "the disk is full",
-            DiskError::TooManyOpen => "too many files are open",
-            DiskError::Missing => "the file does not exist",
-            DiskError::Failed(why) => why,
-        })
-    }
-}
-
-impl core::error::Error for DiskError {}
 
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, Hash)]
@@ -519,7 +427,7 @@ pub enum Watched {
         position: Position,
     },
     /// Updates after the position are no longer known: too many followed, this node has received a snapshot, or the position is
-    /// of another cluster. Read the keys again, and watch from the position of the view.
+    /// of another cluster or ahead of this one. Read the keys again, and watch from the position of the view.
     Gap {
         /// All keys, as this node has applied them. Those of a client are not here, unless it has asked for them.
         view: View,

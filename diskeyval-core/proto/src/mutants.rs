@@ -342,7 +342,14 @@ mutants! {
     DialsStoredAddresses, "dials-stored-addresses", "A4", "A clone with a name of its own dials the members in its log.";
     LinksToClones, "links-to-clones", "A4", "A member links to an unlisted process without looking for a listed one of that id.";
     ListsFormerProcess, "lists-former-process", "A3", "An address that is listed again stands for the process that was there before.";
-    StopsWithoutNotice, "stops-without-notice", "A6", "An observer that is admitted while it stops does not notify the leader.";
+    SlowLeaderStays, "slow-leader-stays", "V16", "A leader stays although a majority complains.";
+    MinorityDeposesLeader, "minority-deposes-leader", "V17", "A leader yields to fewer complaints than a majority.";
+    EqualLeaderYields, "equal-leader-yields", "V17", "A voter complains without comparing its leader with the other voters.";
+    PreferredLeaderYields, "preferred-leader-yields", "V17", "A leader with a higher priority yields although no call fails.";
+    ComplaintsNeverBackOff, "complaints-never-back-off", "V17", "Voters complain as soon after a change of leader as before.";
+    LogOutgrowsVolume, "log-outgrows-volume", "V18", "No snapshot is due before the disk is full.";
+    SpareTakesRoom, "spare-takes-room", "V18", "The preallocated segment takes the room of a snapshot.";
+    SnapshotWithoutGain, "snapshot-without-gain", "V18", "On a small volume, a snapshot is due although it releases no segment.";
     ChunksAreRepeated, "chunks-are-repeated", "F2", "A leader sends chunks of a snapshot again that are still on their way.";
     UnstoredFeed, "unstored-feed", "A7", "An observer keeps the entries of its member only in memory.";
     FastestGetsTheVote, "fastest-gets-the-vote", "A6", "The best successor is passed over because it lags for a moment.";

@@ -77,6 +77,8 @@ pub(crate) struct PendingRequests {
     /// The nodes whose disks are full, as far as this node knows.
     full_disks: Vec<NodeId>,
     pub(crate) metrics: Metrics,
+    /// The writes that were refused as overloaded.
+    pub(crate) overloads: u64,
 }
 
 /// The leader that requests are sent to. A new term or a new link counts as another route.
@@ -174,6 +176,7 @@ impl PendingRequests {
             id,
             full_disks: Vec::new(),
             metrics: Metrics::default(),
+            overloads: 0,
         }
     }
 
@@ -199,6 +202,7 @@ impl PendingRequests {
         if purpose.is_limited() {
             if let Err(refusal) = self.admit(&content, deadline) {
                 self.metrics.writes_refused += 1;
+                self.overloads += u64::from(matches!(refusal, Refusal::Overloaded { .. }));
                 return self.report_end(purpose, &content, Err(refusal.into()));
             }
             self.pending_writes += 1;
@@ -553,7 +557,10 @@ impl PendingRequests {
                 self.metrics.proposals_committed += 1;
                 self.window.last_success = Some(self.now);
             }
-            Err(Error::Refused(_)) => self.metrics.writes_refused += 1,
+            Err(Error::Refused(refusal)) => {
+                self.metrics.writes_refused += 1;
+                self.overloads += u64::from(matches!(refusal, Refusal::Overloaded { .. }));
+            }
             Err(Error::Unknown(_)) => self.metrics.writes_unknown += 1,
         }
         self.report_end(write.purpose, &write.content, result);

@@ -59,7 +59,9 @@ use link::{Link, Phase};
 use provisional_peers::KnownMembers;
 pub(crate) use views::PeerView;
 use wire::VERSIONS;
-pub(crate) use wire::{Frame, Hello, Service, WriteRejection, write_client, write_goodbye, write_ping};
+pub(crate) use wire::{
+    Complaint, Frame, Hello, Service, Urgency, WriteRejection, write_client, write_goodbye, write_ping,
+};
 
 /// The first pause between two dials to the same peer. It doubles up to [`MAX_BACK_OFF`].
 const MIN_BACK_OFF: Duration = Duration::from_millis(25);

@@ -19,6 +19,7 @@ mod lookup;
 pub(crate) mod membership;
 mod memory;
 mod revision_ages;
+mod revisions;
 pub(crate) mod state_bytes;
 pub(crate) mod status;
 mod stored_status;
@@ -64,6 +65,8 @@ pub use membership::{Member, MemberChange};
 pub use memory::MemoryUsage;
 pub use revision_ages::Age;
 pub(crate) use revision_ages::RevisionAges;
+pub use revisions::revision_ceiling;
+pub(crate) use revisions::{Succession, is_successor};
 pub use status::{
     CertificateStatus, Certificates, DiscoveryStatus, MemberStatus, Metrics, Part, RoleName, Standing, Status,
 };

@@ -58,7 +58,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
         &["bounded", "io", "types"],
         "no peers, connections, time or randomness: the state must be the same on every node",
     ),
-    ("io.rs", &["identity", "kv", "types"], "the contract, on one page"),
+    ("io.rs", &["identity", "kv", "types"], "the contract"),
     ("io/", &["kv", "types"], "the same"),
     ("turn.rs", &["io"], "how any engine is used"),
     ("store/", &["bounded", "io", "text", "types"], "it stores records without interpreting them"),
@@ -130,7 +130,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ),
     (
         "internal.rs",
-        &["engine", "explain", "fleet", "io", "kv", "record", "store", "tls", "types"],
+        &["engine", "explain", "fleet", "io", "kv", "record", "storage", "store", "tls", "types"],
         "what the host and the Redis server need",
     ),
     ("internal/", &["inspect", "kv", "testkit", "types"], "the same"),

@@ -16,6 +16,7 @@ mod examples;
 mod exports;
 mod functions;
 mod guarantees;
+mod machines;
 mod manual;
 mod mistakes;
 #[cfg(target_os = "linux")]

@@ -196,6 +196,17 @@ impl World<'_> {
         self.nodes[node].disk.set_full(is_full);
     }
 
+    /// Gives the disk of a node a size, and reports that to its process.
+    pub(crate) fn set_volume(&mut self, node: usize, bytes: u64) {
+        self.say(&[node], || format!("the volume of {} has {bytes} bytes", name(node)));
+        self.nodes[node].disk.set_size(bytes);
+        self.report_volume(node, bytes);
+    }
+
+    pub(crate) fn report_volume(&mut self, node: usize, bytes: u64) {
+        self.give(node, Input::Volume(bytes));
+    }
+
     pub(super) fn fill_disk(&mut self, node: usize, lasting: Duration) {
         self.set_disk_full(node, true);
         self.undo_in(lasting, Undo::DiskRoom(node));

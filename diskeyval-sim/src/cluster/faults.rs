@@ -265,6 +265,12 @@ impl World<'_> {
         self.network.move_away(node, Far { delay, rate });
     }
 
+    /// Lets the bytes from one node to another take longer.
+    pub(crate) fn set_slower(&mut self, from: usize, to: usize, by: Duration) {
+        self.say(&[from, to], || format!("bytes from {} to {} take {by:?} longer", name(from), name(to)));
+        self.network.set_slower(from, to, by);
+    }
+
     pub(crate) fn move_back(&mut self, node: usize) {
         self.with_network(|network, now, _| network.move_back(now, node));
     }

@@ -25,6 +25,8 @@ pub(crate) struct Disk {
     /// Added to the latency of each operation.
     slower: Duration,
     trouble: Trouble,
+    /// The most bytes that all files can take.
+    size: Option<u64>,
     /// Where the last flushes of the log are, the most recent first.
     flushes: VecDeque<Extent>,
     /// The medium was damaged.
@@ -121,6 +123,7 @@ impl Disk {
             DiskError::Failed("input/output error".into())
         };
         match what {
+            _ if self.size.is_some_and(|size| self.outgrows(size, what)) => return Err(DiskError::Full),
             DiskOp::List => {
                 let mut listed: Vec<_> = self.files.iter().map(|(name, file)| (*name, file.size())).collect();
                 let first = chance.place(listed.len().max(1));
@@ -190,6 +193,19 @@ impl Disk {
             }
         }
         Ok(DiskDone::Done)
+    }
+
+    /// Returns whether an operation would let the files grow beyond a size.
+    fn outgrows(&self, size: u64, what: &DiskOp) -> bool {
+        let growth = match what {
+            DiskOp::Create { size, .. } => *size,
+            DiskOp::Write { file, at, parts } => {
+                let end = at + parts.iter().map(|part| part.len() as u64).sum::<u64>();
+                self.files.get(file).map_or(0, |file| end.saturating_sub(file.size()))
+            }
+            _ => 0,
+        };
+        growth > 0 && self.files.values().map(File::size).sum::<u64>() + growth > size
     }
 
     /// Ends the process, and with `power` the machine. Operations that are still queued are lost. The one in
@@ -285,6 +301,10 @@ impl Disk {
 
     pub(crate) fn set_slower(&mut self, slower: Duration) {
         self.slower = slower;
+    }
+
+    pub(crate) fn set_size(&mut self, size: u64) {
+        self.size = Some(size);
     }
 
     pub(crate) fn is_full(&self) -> bool {

@@ -13,7 +13,9 @@ pub(crate) mod outside;
 mod quota;
 mod ranges;
 mod room;
+mod sick_machines;
 mod small_changes;
+mod small_volumes;
 
 use core::fmt;
 use core::time::Duration;
@@ -308,6 +310,22 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             ExtraSetting::NarrowLinks { rate } => narrow_links::the_leader_stays(world, core, bounds, rate)?,
             ExtraSetting::SmallChanges { writes } => {
                 small_changes::make_a_snapshot_due(world, core, bounds, writes)?
+            }
+            ExtraSetting::SickMachine { leads, delay, rate, starved } => {
+                sick_machines::one_is_sick(
+                    world,
+                    core,
+                    bounds,
+                    leads,
+                    sick_machines::Sickness { delay, rate, starved },
+                )?;
+            }
+            ExtraSetting::BadLinks { delay, rate, seconds } => {
+                sick_machines::all_links_are_bad(world, core, delay, rate, seconds)?
+            }
+            ExtraSetting::BadRoute { delay } => sick_machines::one_route_is_bad(world, core, delay)?,
+            ExtraSetting::SmallVolumes { keys, tenths } => {
+                small_volumes::writes_go_on(world, core, bounds, keys, tenths)?
             }
             ExtraSetting::Quota { .. }
             | ExtraSetting::DefaultLimits {}

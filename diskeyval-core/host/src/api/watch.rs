@@ -73,7 +73,7 @@ pub enum WatchEvent<U = Update> {
     /// A key was changed.
     Update(U),
     /// Updates are missing: too many happened since the position at which the watch began, the node has received a snapshot, or
-    /// this is another cluster. Read the keys again. Everything after `to` will be reported.
+    /// this is another cluster, or it was rolled back. Read the keys again. Everything after `to` will be reported.
     Gap {
         /// The position at which the watch continues. Views of the same node are not older.
         to: Position,

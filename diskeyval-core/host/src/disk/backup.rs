@@ -51,7 +51,9 @@ impl fmt::Display for BackupError {
                         return write!(f, "{path} exists already: choose another name");
                     }
                     io::ErrorKind::PermissionDenied => "let this user use the file, or choose another one",
-                    io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => "make room there",
+                    io::ErrorKind::StorageFull
+                    | io::ErrorKind::QuotaExceeded
+                    | io::ErrorKind::FileTooLarge => "make room there",
                     _ => "check the path",
                 };
                 write!(f, "{path}: {source}; {remedy}")

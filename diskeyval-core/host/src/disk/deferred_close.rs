@@ -2,15 +2,20 @@
 //! done on a thread of its own.
 
 use std::fs::File;
+use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, JoinHandle};
 
 use crate::Clock;
 
+type Queued = (File, Arc<()>);
+
 /// A queue of files to close, and its thread.
 #[derive(Debug, Default)]
 pub(crate) struct DeferredClose {
-    running: Option<(Sender<File>, JoinHandle<()>)>,
+    running: Option<(Sender<Queued>, JoinHandle<()>)>,
+    /// Each queued file has a clone.
+    queued: Arc<()>,
 }
 
 impl DeferredClose {
@@ -24,8 +29,13 @@ impl DeferredClose {
         }
         // Without a thread, the file is closed here.
         if let Some((files, _)) = &self.running {
-            let _ = files.send(file);
+            let _ = files.send((file, self.queued.clone()));
         }
+    }
+
+    /// Returns `true` if all files are closed.
+    pub(crate) fn is_idle(&self) -> bool {
+        Arc::strong_count(&self.queued) == 1
     }
 
     /// Waits until all files are closed. Returns `false` if there were none since the last call.
@@ -40,7 +50,7 @@ impl DeferredClose {
 
 /// Closes each file that arrives, and then sleeps for as long as that took. A snapshot removes dozens of files, and the
 /// node needs the processor as well.
-fn close_all(files: &Receiver<File>) {
+fn close_all(files: &Receiver<Queued>) {
     let clock = Clock::new();
     for file in files {
         let begin = clock.now();

@@ -30,6 +30,7 @@ pub struct Directory {
     path: PathBuf,
     /// Holds the lock until it is dropped.
     _lock: File,
+    pub(super) volume: crate::VolumeGauge,
     #[cfg(unix)]
     handle: File,
 }
@@ -82,6 +83,7 @@ impl Directory {
         rustix::fs::access(&path, rustix::fs::Access::WRITE_OK).map_err(|error| failed(error.into()))?;
         let directory = Directory {
             _lock: lock,
+            volume: Default::default(),
             #[cfg(unix)]
             handle: File::open(&path).map_err(failed)?,
             path: path.clone(),
@@ -108,6 +110,18 @@ impl Directory {
 
     pub(crate) fn entries(&self) -> io::Result<fs::ReadDir> {
         fs::read_dir(&self.path)
+    }
+
+    /// Returns the bytes that this user can still write, if the system tells.
+    pub(crate) fn free_bytes(&self) -> Option<u64> {
+        #[cfg(unix)]
+        {
+            // Some file systems in user space report only zeros.
+            let found = rustix::fs::fstatvfs(&self.handle).ok().filter(|found| found.f_blocks > 0)?;
+            Some(found.f_bavail.saturating_mul(found.f_frsize))
+        }
+        #[cfg(not(unix))]
+        None
     }
 
     /// Makes the creation and removal of files durable.

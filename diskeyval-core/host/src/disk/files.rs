@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
+use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName};
+use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName, Instant};
 use tracing::warn;
 
 use crate::disk::deferred_close::DeferredClose;
 use crate::disk::permissions;
 use crate::error::too_many_open;
-use crate::{Directory, log};
+use crate::{Clock, Directory, log};
 
 /// Carries out disk operations.
 #[doc(alias = "Perform")]
@@ -29,6 +30,9 @@ const MAX_OPEN: usize = 8;
 /// How much of a new file is filled at a time, and the largest size of combined writes.
 const CHUNK: usize = 1 << 20;
 
+/// The least time between two measurements of the volume. An idle node reads its files once a second.
+const MEASURE_INTERVAL: Duration = Duration::from_millis(500);
+
 /// The files of a directory.
 #[derive(Debug)]
 pub struct Files {
@@ -38,6 +42,9 @@ pub struct Files {
     /// A buffer to combine writes to adjacent places.
     write_buffer: Vec<u8>,
     removed: DeferredClose,
+    clock: Clock,
+    /// When to measure the volume again.
+    measure_at: Instant,
 }
 
 /// An open file.
@@ -53,10 +60,18 @@ struct OpenFile {
 impl DiskBackend for Files {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
         let description = describe_disk_op(&what);
+        if matches!(what, DiskOp::Create { .. } | DiskOp::Read { .. }) {
+            self.measure_volume();
+        }
         let done = match what {
             DiskOp::List => self.list().map(DiskDone::Listed),
             DiskOp::Create { file, size } => self.create(file, size).map(|()| DiskDone::Done),
-            DiskOp::Write { file, at, parts } => self.write(file, at, &parts).map(|()| DiskDone::Done),
+            DiskOp::Write { file, at, parts } => match self.write(file, at, &parts) {
+                // Removed files may still occupy the space.
+                Err(error) if is_full(&error) && self.removed.wait() => self.write(file, at, &parts),
+                written => written,
+            }
+            .map(|()| DiskDone::Done),
             DiskOp::Sync { file } => self.sync(file).map(|()| DiskDone::Done),
             DiskOp::Read { file, at, len } => self.read(file, at, len).map(DiskDone::Read),
             DiskOp::Remove { file } => self.remove(file).map(|()| DiskDone::Done),
@@ -75,12 +90,33 @@ impl Files {
     /// Carries out operations in this directory.
     pub fn new(directory: Directory) -> Files {
         let (open, removed) = (BTreeMap::new(), DeferredClose::default());
-        Files { directory, open, uses: 0, write_buffer: Vec::new(), removed }
+        Files {
+            directory,
+            open,
+            uses: 0,
+            write_buffer: Vec::new(),
+            removed,
+            clock: Clock::new(),
+            measure_at: Instant::ZERO,
+        }
     }
 
     #[cfg(test)]
     fn open_files(&self) -> usize {
         self.open.len()
+    }
+
+    fn measure_volume(&mut self) {
+        let now = self.clock.now();
+        // A removed file that is still open is neither listed nor free.
+        if now >= self.measure_at && self.removed.is_idle() {
+            self.measure_at = now + MEASURE_INTERVAL;
+            if let (Some(free), Ok(files)) = (self.directory.free_bytes(), self.list()) {
+                self.directory
+                    .volume
+                    .set(files.iter().map(|(_, size)| *size).fold(free, u64::saturating_add));
+            }
+        }
     }
 
     fn list(&self) -> io::Result<Vec<(FileName, u64)>> {

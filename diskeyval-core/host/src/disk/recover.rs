@@ -4,10 +4,13 @@ use std::fmt;
 use std::fs;
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
 use diskeyval_proto::Recovery;
+use diskeyval_proto::internal::{RecovererExt, revision_ceiling};
 use diskeyval_proto::storage::{NoRecovery, Recoverer};
 
+use crate::driver::clock::since_1970;
 use crate::driver::start;
 use crate::{Directory, DiskBackend, Files, StartError};
 
@@ -69,11 +72,15 @@ impl Recoverable {
         // `Directory::open` would create a missing directory.
         fs::metadata(dir).map_err(unusable)?;
         let text = dir.to_str().ok_or_else(|| unusable(io::Error::other("its name is no text")))?;
-        let mut recoverer = Recoverer::new(start::seed()?);
+        let date = since_1970();
+        let mut recoverer = Recoverer::new(start::seed()?).at(Some(date));
         let mut files = Files::new(Directory::open(text)?);
         run_disk_ops(&mut recoverer, &mut files)?;
         match recoverer.found().cloned() {
-            Some(report) => Ok(Recoverable { recoverer, files, report }),
+            Some(report) => {
+                warn_if_ahead(&report, date);
+                Ok(Recoverable { recoverer, files, report })
+            }
             None => Err(unfinished("the reading").into()),
         }
     }
@@ -99,6 +106,16 @@ impl Recoverable {
             }
             None => Err(unfinished("the writing").into()),
         }
+    }
+}
+
+/// Warns if the revisions of a new cluster are above those that a restore would choose at this date.
+pub(crate) fn warn_if_ahead(report: &Recovery, date: Duration) {
+    if report.revision > revision_ceiling(date) {
+        tracing::warn!(
+            target: crate::log::START, node = %report.node,
+            "the revisions are ahead of the date: check the clock of this machine, and give a later `restore` the last revision with `--above`"
+        );
     }
 }
 

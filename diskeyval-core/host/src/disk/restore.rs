@@ -13,12 +13,10 @@ use diskeyval_proto::{
 };
 
 use crate::disk::directory::{end_restore, is_half_restored};
+use crate::disk::recover::warn_if_ahead;
 use crate::driver::clock::since_1970;
 use crate::driver::start;
 use crate::{BackupError, Clock, Directory, DiskBackend, Files, StartError};
-
-/// How many revisions are reserved for each second since 1970: no cluster writes a million entries a second for long.
-const REVISIONS_PER_SECOND: u64 = 1 << 20;
 
 /// How long a directory may take to get the keys of a backup.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
@@ -93,19 +91,22 @@ fn restore_with<P: DiskBackend>(
     let seed = start::seed()?;
     let files = perform(Files::new(Directory::begin_restore(text)?));
     let now = since_1970();
-    let request = Request::Restore {
-        backup: Box::new(backup.as_of(now)),
-        above: above.max(now.as_secs().saturating_mul(REVISIONS_PER_SECOND)),
-    };
-    let recovery = run(Engine::open(settings, seed), files, request)?;
+    let request = Request::Restore { backup: Box::new(backup.as_of(now)), above };
+    let recovery = run(Engine::open(settings, seed), files, request, now)?;
+    warn_if_ahead(&recovery, now);
     end_restore(dir).map_err(unreadable)?;
     Ok(recovery)
 }
 
 /// Runs a node without connections until it has carried out the request and stopped.
-fn run(mut engine: Engine, mut files: impl DiskBackend, request: Request) -> Result<Recovery, BackupError> {
+fn run(
+    mut engine: Engine,
+    mut files: impl DiskBackend,
+    request: Request,
+    date: Duration,
+) -> Result<Recovery, BackupError> {
     let clock = Clock::new();
-    let mut inputs: Vec<Input> = Vec::new();
+    let mut inputs = vec![Input::Date(date)];
     let mut request = Some(request);
     let mut recovery = None;
     loop {

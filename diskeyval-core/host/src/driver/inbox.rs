@@ -80,6 +80,7 @@ struct State<R> {
     end: Option<StopReason>,
     /// How many leases were requested.
     leases: u64,
+    backups: u64,
     /// The clock of the flight recorder, and the time at which the first of `messages` arrived.
     clock: Option<Clock>,
     first_at: Option<Instant>,
@@ -97,6 +98,7 @@ impl<R: Requester> Inbox<R> {
             asleep: false,
             end: None,
             leases: 0,
+            backups: 0,
             clock: None,
             first_at: None,
         };
@@ -226,9 +228,15 @@ impl<R: Requester> Inbox<R> {
         edit(&mut self.lock().messages)
     }
 
-    /// Adds the refused requests to the counters.
+    pub(crate) fn count_backup(&self) {
+        self.lock().backups += 1;
+    }
+
+    /// Adds the refused requests and the backups to the counters.
     pub(crate) fn add_to(&self, metrics: &mut Metrics) {
-        self.lock().admission.add_to(metrics);
+        let state = self.lock();
+        state.admission.add_to(metrics);
+        metrics.backups_taken = state.backups;
     }
 
     /// Refuses all requests, present and future: the node has ended.

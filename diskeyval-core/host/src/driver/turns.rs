@@ -22,11 +22,12 @@ use diskeyval_proto::{
 };
 use tracing::{debug, error, warn};
 
+use crate::disk::recover::warn_if_ahead;
 use crate::driver::memory::MemoryGauge;
 use crate::driver::problem_log;
 use crate::{
     Clock, DroppedWrites, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
-    PendingRecordings, Recorders, Requester, StopReason, TimeSource, log,
+    PendingRecordings, Recorders, Requester, StopReason, TimeSource, VolumeGauge, log,
 };
 
 /// How often to check whether a certificate expires soon.
@@ -190,6 +191,7 @@ pub struct Turns<R> {
     check_problems_at: Instant,
     recorders: Recorders,
     memory: Option<MemoryGauge>,
+    volume: Option<VolumeGauge>,
 }
 
 /// A request that the engine has not answered yet.
@@ -228,6 +230,7 @@ impl<R: Requester> Turns<R> {
         Turns {
             memory: engine.as_node().and_then(|node| MemoryGauge::new(node.memory_bytes()?)),
             event_log: EventLog::new(node.clone()),
+            volume: None,
             time: TimeSource::System(recorders.clock().clone()),
             recorders,
             node,
@@ -258,6 +261,12 @@ impl<R: Requester> Turns<R> {
     #[must_use]
     pub fn recorded_by(self, recorders: Recorders) -> Turns<R> {
         Turns { time: TimeSource::System(recorders.clock().clone()), recorders, ..self }
+    }
+
+    /// Passes the measurements of a volume on to the engine.
+    #[must_use]
+    pub fn on_volume(self, volume: Option<VolumeGauge>) -> Turns<R> {
+        Turns { volume, ..self }
     }
 
     /// Returns the flight recorder, for [`Link::with_flight`](crate::Link::with_flight).
@@ -324,6 +333,9 @@ impl<R: Requester> Turns<R> {
         if let Some(usage) = self.memory.as_mut().and_then(|gauge| gauge.poll(now)) {
             feed(Input::Memory(usage));
         }
+        if let Some(bytes) = self.volume.as_ref().and_then(VolumeGauge::take) {
+            feed(Input::Volume(bytes));
+        }
         if !self.messages.is_empty() {
             self.dropped_writes.take().into_iter().for_each(|ticket| feed(Input::Dropped { ticket }));
         }
@@ -343,6 +355,8 @@ impl<R: Requester> Turns<R> {
                 InboxMessage::Request { request, budget, mut reply } => {
                     if matches!(request, Request::Stop | Request::Leave) {
                         self.stop_by.get_or_insert(now + self.stop_timeout);
+                    } else if matches!(request, Request::Recover) {
+                        feed(Input::Date(self.time.date_of(now)));
                     }
                     let has_effect = request.has_effect();
                     if has_effect {
@@ -412,6 +426,9 @@ impl<R: Requester> Turns<R> {
                     }
                     if let Answer::Backup(Ok(backup)) = &mut answer {
                         backup.set_date(self.time.date_of(now));
+                    }
+                    if let Answer::Recovered(Ok(report)) = &answer {
+                        warn_if_ahead(report, self.time.date_of(now));
                     }
                     if let Some(loopback) = adapter.loopback() {
                         loopback.add_to(&mut answer);

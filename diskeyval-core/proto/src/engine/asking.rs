@@ -36,7 +36,7 @@ impl Engine {
             }
             Request::Get { key, read } => self.read(ticket, Wanted::Key(key), read, deadline),
             Request::LookUp(keys, read) => self.read(ticket, Wanted::Keys(keys), read, deadline),
-            Request::View => self.requests.answer(ticket, Answer::View(self.state.view())),
+            Request::View => self.requests.answer(ticket, Answer::View(self.local_view())),
             Request::ViewWith { read } | Request::ViewOf { read, .. } => {
                 self.read(ticket, Wanted::View, read, deadline);
             }
@@ -134,7 +134,7 @@ impl Engine {
         match what {
             Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).cloned())),
             Wanted::Keys(keys) => Answer::LookedUp(Ok(state.kv.look_up(&keys))),
-            Wanted::View => Answer::Viewed(Ok(state.view())),
+            Wanted::View => Answer::Viewed(Ok(self.local_view())),
             Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_some(&scan)))),
             Wanted::Backup => {
                 let snapshot = freeze(&self.raft, &state.kv).ok_or_else(|| refusal(self).into());

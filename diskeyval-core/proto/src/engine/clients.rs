@@ -75,6 +75,7 @@ struct Counts {
 #[derive(Debug)]
 pub(super) struct Server<'e> {
     pub(super) now: Instant,
+    pub(super) is_loading: bool,
     pub(super) limits: &'e Limits,
     pub(super) kv: &'e Machine,
     pub(super) transport: &'e mut Transport,
@@ -317,6 +318,7 @@ impl Clients {
         // A state that is older than what the client has seen elsewhere would lead it back.
         let fresh = |read| match Read::from(read) {
             Read::Local if server.kv.applied().0 < seen && !is(Mutant::SeenIgnored) => Read::Linearizable,
+            Read::Local if server.is_loading => Read::Linearizable,
             read => read,
         };
         let refused = |why: String| Failure::Refused(why, false);
@@ -476,7 +478,8 @@ impl Clients {
                     keys: Packed::of(&keys.into_iter().map(Into::into).collect::<Vec<_>>()),
                 }
             }
-            Answer::Status(status) if server.transport.clients.takes_full_status(conn) => {
+            Answer::Status(mut status) if server.transport.clients.takes_full_status(conn) => {
+                status.trouble = status.trouble.take().or(status.sick_members.pop().map(|(_, text)| text));
                 let supplement = crate::types::StatusSupplement::of(&status);
                 ClientReply::FullStatus(Packed::of(&[(supplement, (*status).into())]))
             }

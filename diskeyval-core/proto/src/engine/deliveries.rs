@@ -22,6 +22,7 @@ impl Engine {
                 self.raft.note_version(&peer, self.transport.version_of(&peer));
                 self.raft.link_up(&peer, incarnation);
                 self.disk.times.link_up(&peer);
+                self.slow_leaders.link_down(&peer);
                 if self.state.kv.members().is_some_and(|members| !members.names(&peer, incarnation)) {
                     self.introduce_to(&peer);
                 }
@@ -37,7 +38,10 @@ impl Engine {
                 self.autopilot.introduce_self(parts!(self), &peer);
                 self.autopilot.tell_handover(parts!(self), &peer);
             }
-            Delivery::Restarted(peer) => self.raft.note_new_process(&peer),
+            Delivery::Restarted(peer) => {
+                self.raft.note_new_process(&peer);
+                self.raft.pass_over(&peer, self.now);
+            }
             Delivery::UpDamaged(peer) => {
                 self.check_bootstrap();
                 self.raft.link_up_damaged(&peer);
@@ -50,6 +54,8 @@ impl Engine {
                 }
                 self.peer_facts.link_down(&peer);
                 self.admin.link_down(&peer);
+                self.slow_leaders.link_down(&peer);
+                self.state.quota.link_down(&peer);
                 self.autopilot.link_down(parts!(self), &peer);
                 self.disk.times.link_down(&peer);
                 if self.observer.uplink().is_none()

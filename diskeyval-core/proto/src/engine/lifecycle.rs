@@ -99,6 +99,7 @@ impl Engine {
             phase: Phase::Running,
             effects: VecDeque::new(),
             peer_facts: Default::default(),
+            slow_leaders: Default::default(),
             revision_ages: Default::default(),
             applying: super::Applying::new(settings),
         }
@@ -328,6 +329,7 @@ impl Engine {
     }
 
     pub(super) fn members_applied(&mut self) {
+        self.slow_leaders.members_changed(parts!(self));
         let Some(members) = self.state.kv.members() else { return };
         if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {
             self.transport.set_members(entry.index, members.clone());
@@ -408,6 +410,9 @@ impl Engine {
 
     /// Continues to write snapshots to the disk.
     pub(super) fn write_snapshots(&mut self) {
+        if let Some(volume) = self.disk.volume {
+            self.raft.store_mut().set_volume(volume, self.state.kv.snapshot_bytes());
+        }
         if self.snapshots.had_no_room(&self.raft) {
             self.recovery_has_no_room();
         }
@@ -508,7 +513,8 @@ impl Engine {
         self.snapshots = Snapshots::new(settings);
         self.snapshots.wake(self.now);
         self.reported.restart();
-        (self.seat, self.announced, self.revision_ages, self.peer_facts) = Default::default();
+        (self.seat, self.announced, self.revision_ages, self.peer_facts, self.slow_leaders) =
+            Default::default();
         #[cfg(any(test, feature = "inspect"))]
         {
             self.disk.found = None;
@@ -545,13 +551,15 @@ impl Engine {
                 let refusal = nothing("it is being done already");
                 return self.requests.refuse(ticket, &Request::Recover, refusal);
             }
-            let recoverer = Recoverer::numbered_from(self.disk.next_op, &mut next_incarnation.prng);
+            let recoverer = Recoverer::numbered_from(self.disk.next_op, &mut next_incarnation.prng)
+                .at(self.recovery.date);
             self.recovery.salvaging = Some(Box::new(recoverer));
             self.recovery.begin(ticket, deadline, None);
             self.observer.abandon_feed(parts!(self));
             return self.transport.close_all(&CloseReason::Starting);
         }
-        let whole = check_healthy(self).and_then(|()| whole_state(&self.own, &self.raft, &self.state.kv));
+        let whole = check_healthy(self)
+            .and_then(|()| whole_state(&self.own, &self.raft, &self.state.kv, self.recovery.date));
         let (snapshot, report) = match whole {
             Ok(whole) => whole,
             Err(refusal) => return self.requests.refuse(ticket, &Request::Recover, refusal),
@@ -573,7 +581,7 @@ impl Engine {
             && !self.recovery.is_under_way()
             && !self.snapshots.is_installing();
         let restored = if is_new {
-            restored(&self.own, &self.raft, self.settings.storage, backup, above)
+            restored(&self.own, &self.raft, self.settings.storage, backup, above, self.recovery.date)
         } else {
             Err(nothing("a backup is restored by a new node, and this one is starting, or has data"))
         };

@@ -62,9 +62,21 @@ impl LocalState {
 }
 
 impl Engine {
+    /// Returns `true` until this process has applied what it had stored, or has got its first copy of the keys.
+    pub(super) fn is_loading(&self) -> bool {
+        !self.serves_its_state() || self.state.kv.applied() < self.raft.recalled()
+    }
+
+    /// Returns the keys as they are.
+    pub(super) fn local_view(&self) -> View {
+        let mut view = self.state.view();
+        view.usage.is_incomplete = self.is_loading();
+        view
+    }
+
     pub(crate) fn local_state(&self) -> LocalState {
         let refusal = self.check_request(&Request::ViewWith { read: Read::Local }, false);
-        LocalState { view: self.state.view(), max_key: self.settings.limits.max_key, refusal }
+        LocalState { view: self.local_view(), max_key: self.settings.limits.max_key, refusal }
     }
 
     /// Returns the keys, unless this node is opening or would refuse a read.

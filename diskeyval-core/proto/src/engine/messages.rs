@@ -152,6 +152,9 @@ impl Engine {
             Service::Overdue => self.autopilot.peer_is_overdue(from),
             Service::Progress => self.autopilot.note_progress(parts!(self), from),
             Service::NoSuccessor => {}
+            Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
+            Service::Echo => self.slow_leaders.note_echo(from, self.now),
+            Service::Complaint(complaint) => self.slow_leaders.note_complaint(parts!(self), from, complaint),
             Service::Program { version, uses_lease_reads } => {
                 self.peer_facts.note_version(from, version);
                 self.raft.note_lease_reads(from, uses_lease_reads);

@@ -24,11 +24,11 @@ use crate::client::Uplink;
 use crate::engine::parts::{Facts, Parts};
 use crate::fleet::replicas::Replica;
 use crate::io::{Input, Origin};
-use crate::kv::{LEAP, Snapshot};
+use crate::kv::Snapshot;
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Address, CloseReason, ClusterId, Configuration, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat,
-    Status, Term, Timer,
+    Status, Term, Timer, is_successor,
 };
 pub(super) use feeds::Feeds;
 use subscription::{Subscriber, Subscription};
@@ -213,6 +213,8 @@ impl Observer {
         node.effects.append(&mut uplink.effects);
         node.transport.redirect_clients(None);
         node.transport.set_outside(false);
+        // Nothing would end a lowered quota of which this node has only heard.
+        node.state.quota.take_over(&[], &node.own.id);
     }
 
     /// Returns `true` if an input concerns a connection of the observer.
@@ -266,10 +268,7 @@ impl Observer {
             Some(status) if is_damaged => {
                 *must_reset = status.members.iter().all(|one| one.node_id != node.own.id)
             }
-            // Only a recovery or a restore lets the revisions leap.
-            Some(status) => {
-                *must_reset = status.last_applied.0 / LEAP > node.raft.log().last().index.0 / LEAP
-            }
+            Some(status) => *must_reset = is_successor(status.last_applied.0, node.raft.log().last().index.0),
         }
         let unknown = node.requests.metrics.writes_unknown;
         if is_called {

@@ -56,6 +56,8 @@ impl Opener {
 /// The directory of this node, as far as the log does not manage it.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Disk {
+    /// The last [`Input::Volume`](crate::Input::Volume).
+    pub(super) volume: Option<u64>,
     /// Opens the storage at the start; `None` once that is done.
     pub(super) opening: Option<Box<Opener>>,
     /// The number of the next disk operation.

@@ -1,7 +1,7 @@
 //! The quota: the most bytes that the state may have.
 //!
 //! 1. Each member has its own, and reports it on each link. The least one counts. The quota of a member that is down still counts
-//!    for the nodes that have heard it.
+//!    for the nodes that have heard it. But a quota that is lowered for lack of memory ends with its link.
 //! 2. The leader refuses a write that adds a key or makes a value longer, unless the state stays within the quota even if that
 //!    write and all entries before it take effect. So no entry depends on a quota, and members with different ones agree.
 //! 3. A full store has to be able to clean itself up. So times to live, and batches that free as much as they add, may use a
@@ -10,6 +10,8 @@
 //!    takes a higher one. The steps are fixed, so a restart does not raise the quota again.
 
 use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
 use core::time::Duration;
 
 use crate::io::Event;
@@ -44,6 +46,8 @@ enum OwnQuota {
 #[derive(Clone, Debug, Hash)]
 struct Reported {
     quota: usize,
+    /// The highest quota that the peer has reported on its present link.
+    configured: Option<usize>,
     log_bytes: usize,
     /// The peer has a new link, and may have restarted without a quota. The report ends at this time unless it is repeated.
     ends_at: Option<Instant>,
@@ -137,6 +141,14 @@ impl Quota {
 
     /// Reports the quota to a newly linked peer, and waits for the peer's report for this long.
     pub(super) fn link_up(&mut self, peer: &NodeId, now: Instant, wait: Duration, transport: &mut Transport) {
+        self.link_down(peer);
+        if let (OwnQuota::Is(quota), Some(_)) = (self.own, self.lowered) {
+            transport.send_service(
+                peer,
+                Service::Limits { quota: Some(quota as u64), log_bytes: self.log_bytes as u64 },
+                &[],
+            );
+        }
         if !matches!(self.own, OwnQuota::None) {
             transport.send_service(peer, self.report(), &[]);
         }
@@ -146,22 +158,54 @@ impl Quota {
         }
     }
 
+    pub(super) fn link_down(&mut self, peer: &NodeId) {
+        if let Some(reported) = self.peers.get_mut(peer) {
+            (reported.quota, self.checked) = (reported.configured.take().unwrap_or(reported.quota), None);
+        }
+    }
+
+    /// Returns the peer that lowers the quota of the cluster, if one does, and a description.
+    pub(super) fn trouble(&self) -> Option<(NodeId, String)> {
+        let (quota, peer) = self.least.as_ref()?;
+        let configured = self.peers.get(peer)?.configured.filter(|configured| configured > quota)?;
+        let [from, to] = [configured, *quota].map(|bytes| bytes >> 20);
+        Some((
+            peer.clone(),
+            format!(
+                "{peer} is short of memory, and has lowered its quota from {from} to {to} MiB: give it more memory, or stop it"
+            ),
+        ))
+    }
+
     /// Handles the report of a peer.
     pub(super) fn receive(&mut self, from: &NodeId, quota: Option<u64>, log_bytes: u64) {
         let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
+        let configured = quota.map(size).max(self.peers.get(from).and_then(|reported| reported.configured));
         if let Some(quota) = quota.map(size).or(self.of(from)) {
-            self.peers.insert(from.clone(), Reported { quota, log_bytes: size(log_bytes), ends_at: None });
+            self.peers.insert(
+                from.clone(),
+                Reported { quota, configured, log_bytes: size(log_bytes), ends_at: None },
+            );
             self.checked = None;
         }
     }
 
-    /// Takes the quotas that the member of an observer knows.
+    /// Takes the quotas that the member of an observer knows, in place of all that no present link has reported.
     pub(super) fn take_over(&mut self, members: &[MemberStatus], own: &NodeId) {
         let reported = |member: &MemberStatus| {
-            let reported = Reported { quota: member.quota_bytes?, log_bytes: self.log_bytes, ends_at: None };
+            let reported = Reported {
+                quota: member.quota_bytes?,
+                configured: None,
+                log_bytes: self.log_bytes,
+                ends_at: None,
+            };
             (member.node_id != *own).then(|| (member.node_id.clone(), reported))
         };
-        (self.peers, self.checked) = (members.iter().filter_map(reported).collect(), None);
+        self.peers.retain(|_, reported| reported.configured.is_some());
+        for (peer, reported) in members.iter().filter_map(reported) {
+            self.peers.entry(peer).or_insert(reported);
+        }
+        self.checked = None;
     }
 
     /// Finds the least quota again if reports or members have changed.

@@ -11,6 +11,7 @@
 use alloc::boxed::Box;
 use alloc::string::ToString;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -25,7 +26,7 @@ use crate::requests::PendingRequests;
 use crate::storage::{NoRecovery, Recoverer};
 use crate::types::{
     Asker, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant, OpId, Refusal,
-    StorageKind, Term, Timer,
+    StorageKind, Succession, Term, Timer,
 };
 
 /// The recovery in progress, if any.
@@ -34,6 +35,8 @@ pub(super) struct Recovery {
     under_way: Option<UnderWay>,
     /// Turns the files of a damaged node into the storage of its new cluster.
     pub(super) salvaging: Option<Box<Recoverer>>,
+    /// The last [`Input::Date`](crate::Input::Date).
+    pub(super) date: Option<Duration>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -118,7 +121,12 @@ fn next_cluster(own: &Own, raft: &Raft) -> ClusterId {
 }
 
 /// Returns the state after all log entries, as snapshot of a single-node cluster.
-pub(super) fn whole_state(own: &Own, raft: &Raft, kv: &Machine) -> Result<(Snapshot, Report), Refusal> {
+pub(super) fn whole_state(
+    own: &Own,
+    raft: &Raft,
+    kv: &Machine,
+    date: Option<Duration>,
+) -> Result<(Snapshot, Report), Refusal> {
     let cluster = next_cluster(own, raft);
     let unreadable = |at: Index| Refusal::Halted(Fault::Unreadable { at });
     let former = raft.log().genesis().cloned().ok_or(Refusal::Stopped)?;
@@ -135,7 +143,7 @@ pub(super) fn whole_state(own: &Own, raft: &Raft, kv: &Machine) -> Result<(Snaps
     let last = EntryId { term: raft.term(), ..kept };
     // The entry of the membership does not matter any more.
     let held = Snapshot { last, genesis: former.clone(), configuration: last, machine };
-    let next = held.alone(&own.id, own.incarnation, cluster);
+    let next = held.alone(&own.id, own.incarnation, cluster, Succession::Recovery(date));
     // Only a faulty leader can have sent such an index.
     let next = next.ok_or_else(|| nothing("its log has come to the last revision that there is"))?;
     let report = Report {
@@ -159,6 +167,7 @@ pub(super) fn restored(
     storage: StorageKind,
     backup: Backup,
     above: u64,
+    date: Option<Duration>,
 ) -> Result<(Snapshot, Report), Refusal> {
     let cluster = next_cluster(own, raft);
     let mut held = backup.into_snapshot();
@@ -169,8 +178,9 @@ pub(super) fn restored(
     held.last.index = kept.max(Index(above.saturating_sub(1)));
     // The new cluster begins with its first term, however many the former one has had.
     held.last.term = Term(1);
-    let next =
-        held.alone(&own.id, own.incarnation, cluster).filter(|next| next.last.index <= Index::MAX_KEPT);
+    let next = held
+        .alone(&own.id, own.incarnation, cluster, Succession::Restore(date))
+        .filter(|next| next.last.index <= Index::MAX_KEPT);
     let next = next.ok_or_else(|| nothing("there are no revisions left above those of the backup"))?;
     let report = Report {
         node: own.id.clone(),

@@ -2,6 +2,7 @@
 
 mod comparison;
 mod directories;
+mod machines;
 mod names;
 
 use alloc::boxed::Box;

@@ -53,6 +53,8 @@ pub(super) fn status(engine: &Engine) -> Status {
         commit_index: engine.raft.commit(),
         last_applied: engine.state.kv.applied(),
         keys: engine.state.kv.keys(),
+        keys_incomplete: engine.is_loading(),
+        sick_members: sick_members(engine),
         state_bytes: engine.state.kv.bytes(),
         model_bytes: engine.model_bytes(),
         memory: engine.state.memory.usage,
@@ -67,6 +69,7 @@ pub(super) fn status(engine: &Engine) -> Status {
             .lacks_room()
             .then(|| NO_ROOM.into())
             .or_else(|| engine.memory_trouble())
+            .or_else(|| engine.raft.store().volume_trouble())
             .or_else(|| slow.trouble()),
         certificates: None,
         redis_certificates: alloc::vec::Vec::new(),
@@ -76,6 +79,18 @@ pub(super) fn status(engine: &Engine) -> Status {
         callers: engine.clients.callers(),
         revision_ages: engine.revision_ages.as_of(engine.now),
     }
+}
+
+fn sick_members(engine: &Engine) -> Vec<(NodeId, String)> {
+    // A client, and so an observer, gets this list as the trouble of its node.
+    let reported = engine.observer.status_of_member().and_then(|status| {
+        let trouble = status.trouble.filter(|trouble| !SlowDisks::is_trouble(trouble))?;
+        Some((status.node_id.clone(), alloc::format!("{}: {trouble}", status.node_id)))
+    });
+    [engine.slow_leaders.trouble(engine.facts()), engine.state.quota.trouble(), reported]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// Returns the members as an observer sees them: it has one link, and knows the rest from the member there.

@@ -1,15 +1,19 @@
 //! The state of the store at a node, and the watches that wait for it to change.
 
 use alloc::boxed::Box;
+use core::time::Duration;
 
 use super::memory::Memory;
 use super::quota::Quota;
 use super::ticks::ExpiryClock;
-use crate::io::Answer;
+use crate::io::{Answer, Watched};
 use crate::kv::{Applied, Journal, JournalScope, Machine, View};
 use crate::raft::Raft;
-use crate::requests::{PendingRequests, PendingWatch, Watches};
+use crate::requests::{PendingRequests, PendingWatch, Wanted, Watches};
 use crate::types::{Asker, Content, Index, Instant, Limits, Payload, Refusal, Write};
+
+/// The time limit of the read that checks the positions of watches. It is repeated.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The request that waits for the journal, with its deadline.
 type Reader = (Asker, Instant);
@@ -137,7 +141,24 @@ impl State {
         };
         match refusal {
             Some(refusal) => requests.answer(ticket, Answer::Watched(Err(refusal.into()))),
-            None => self.watches.add(ticket, watch),
+            None => self.watches.add(ticket, watch, self.kv.applied()),
+        }
+    }
+
+    /// Asks for the latest revision if watches are ahead of this node.
+    #[inline]
+    pub(super) fn check_positions(&mut self, now: Instant, requests: &mut PendingRequests) {
+        if self.watches.begin_check() {
+            requests.read(Asker::Watches, Wanted::View, false, now + CHECK_TIMEOUT);
+        }
+    }
+
+    /// Gives a gap to the watches that are ahead of the cluster.
+    #[cold]
+    pub(super) fn end_position_check(&mut self, answer: &Answer, requests: &mut PendingRequests) {
+        let latest = if let Answer::Viewed(Ok(view)) = answer { Some(view.revision()) } else { None };
+        for ticket in self.watches.end_check(latest) {
+            requests.answer(ticket, Answer::Watched(Ok(Watched::Gap { view: self.kv.view() })));
         }
     }
 

@@ -56,7 +56,7 @@ kinds! {
     SlowDisk = "slow_disk",
     /// The disk of this node or of a member is full.
     FullDisk = "full_disk",
-    /// Another trouble of this machine.
+    /// Another trouble of this machine, or a member that is a slow leader or lowers the quota.
     Machine = "machine",
     /// The keys take 95 % of the quota.
     QuotaFull = "quota_full",
@@ -106,6 +106,9 @@ pub fn problems(status: &Status) -> Vec<Problem> {
         problems.extend(of_learner(status, member));
         problems.extend(lag(member));
     }
+    problems.extend(
+        status.sick_members.iter().map(|(id, text)| Problem::new(ProblemKind::Machine, id, text.clone())),
+    );
     problems.sort_by_key(|problem| problem.kind);
     problems
 }

@@ -135,6 +135,11 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
             f.write_str(if said.is_temporary { "my data is temporary" } else { "my data lasts" })
         }
         Service::Overdue => f.write_str("half of my time is over"),
+        Service::EchoRequest => f.write_str("echo request"),
+        Service::Echo => f.write_str("echo"),
+        Service::Complaint(one) => {
+            write!(f, "complaint t{}: {} ms, {:?}", one.term, one.round_trip_ms, one.urgency)
+        }
         Service::Progress => f.write_str("a successor makes progress"),
         Service::NoSuccessor => f.write_str("you have no successor"),
         Service::Limits { quota: Some(quota), .. } => write!(f, "my quota is {quota}"),

@@ -179,6 +179,8 @@ pub fn node(number: usize) -> Status {
         discovery: None,
         latencies: Default::default(),
         history_after: 0,
+        keys_incomplete: false,
+        sick_members: Vec::new(),
         callers: Vec::new(),
         revision_ages: Default::default(),
     }

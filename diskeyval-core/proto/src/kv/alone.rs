@@ -4,11 +4,7 @@
 
 use super::Snapshot;
 use crate::mutants::{Mutant, is};
-use crate::types::{ClusterId, EntryId, Genesis, Incarnation, Index, Membership, NodeId, Seat};
-
-/// No cluster commits this many entries while one of its nodes is disconnected, or after the readable part of
-/// that node's log.
-pub(crate) const LEAP: u64 = 1 << 40;
+use crate::types::{ClusterId, EntryId, Genesis, Incarnation, Index, Membership, NodeId, Seat, Succession};
 
 impl Snapshot {
     /// Returns the same keys and sessions as the state of a cluster with this node as its only member.
@@ -18,10 +14,12 @@ impl Snapshot {
         node: &NodeId,
         incarnation: Incarnation,
         cluster: ClusterId,
+        succession: Succession,
     ) -> Option<Snapshot> {
-        let leap = if is(Mutant::RecoveredKeepsRevisions) { 1 } else { LEAP };
+        let first = succession.first_revision(self.last.index.0)?;
+        let first = if is(Mutant::RecoveredKeepsRevisions) { self.last.index.0 + 1 } else { first };
         let cluster = if is(Mutant::RecoveredKeepsCluster) { self.genesis.cluster } else { cluster };
-        let last = EntryId { index: Index(self.last.index.0.checked_add(leap)?), ..self.last };
+        let last = EntryId { index: Index(first), ..self.last };
         let address = self.machine.members().and_then(|members| members.member(node)?.address.clone());
         let seat = Seat { id: node.clone(), bound: Some(incarnation), address };
         let members = Membership::of(alloc::vec![seat]);

@@ -307,6 +307,11 @@ impl Machine {
         self.pair_bytes + self.expiries.bytes()
     }
 
+    /// Returns about the size of a snapshot of this state.
+    pub(crate) fn snapshot_bytes(&self) -> u64 {
+        state_bytes::of_snapshot(self.keys(), self.pair_bytes, self.expiries.bytes())
+    }
+
     /// Returns the part of these bytes that locks take.
     pub(crate) fn lock_bytes(&self) -> usize {
         self.lock_bytes
@@ -459,7 +464,7 @@ impl Machine {
     /// Returns all keys at a later time.
     pub(crate) fn view_at(&self, time: u64) -> View {
         let position = Position::new(self.cluster, self.applied.0);
-        let usage = Usage { bytes: self.bytes(), quota: 0, replaced: self.replaced };
+        let usage = Usage { bytes: self.bytes(), quota: 0, is_incomplete: false, replaced: self.replaced };
         let (map, expiries, deletions) = (self.map.clone(), self.expiries.clone(), self.deletions.clone());
         View { map, position, expiries, deletions, time, usage }
     }

@@ -19,7 +19,6 @@ mod snapshot;
 mod view;
 
 pub use crate::types::lock_key::is_lock_key;
-pub(crate) use alone::LEAP;
 pub use backup::{Backup, BackupReader, BackupStream, BadBackup};
 pub(crate) use clients::CLIENT_WINDOW;
 pub(crate) use expiries::{Expiries, MOST_AT_ONCE};

@@ -31,6 +31,8 @@ pub struct Usage {
     pub bytes: usize,
     /// The quota of the cluster, or 0 if there is none.
     pub quota: usize,
+    /// The node is still loading its keys, so any key may be missing.
+    pub is_incomplete: bool,
     /// The memory that changes had replaced until then.
     pub(crate) replaced: u64,
 }

@@ -67,8 +67,15 @@ impl Common {
 
     /// Returns the place of a voter in the order of turns: preferred leaders come first.
     fn rank<'i>(&self, id: &'i NodeId) -> (Reverse<u8>, &'i NodeId) {
-        let other = || self.preference.others.get(id).copied().unwrap_or_default();
-        (Reverse(if *id == self.id { self.preference.own } else { other() }), id)
+        (Reverse(self.priority_of(id)), id)
+    }
+
+    pub(super) fn priority_of(&self, id: &NodeId) -> u8 {
+        if *id == self.id {
+            self.preference.own
+        } else {
+            self.preference.others.get(id).copied().unwrap_or_default()
+        }
     }
 }
 

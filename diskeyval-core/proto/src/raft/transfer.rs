@@ -1,5 +1,5 @@
 //! Leadership transfer: because the leader stops, on request, because another member is preferred, or
-//! because the disk of the leader is full (`room.rs`).
+//! because the leader has a full disk (`room.rs`) or is slow (`engine/slow_leaders.rs`).
 //!
 //! 1. The successor is a linked voter. It gets `TimeoutNow` once its log is as long as the leader's, which
 //!    accepts no proposals meanwhile. It may write the time once.
@@ -19,6 +19,7 @@ use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::message::Directive;
 use crate::raft::read_index::Requester;
+use crate::raft::{Raft, Role, Transition};
 use crate::types::{Instant, NodeId};
 
 /// The number of stable election timeouts before a transfer to a preferred leader.
@@ -70,6 +71,8 @@ pub(super) struct Preference {
     tried: Option<NodeId>,
     /// The number of failed attempts in a row.
     failures: u32,
+    /// The members that were slow leaders, and until when they are not preferred.
+    passed_over: BTreeMap<NodeId, Instant>,
 }
 
 impl Preference {
@@ -92,6 +95,10 @@ impl Preference {
 
     fn is_above_own(&self, id: &NodeId) -> bool {
         self.others.get(id).is_some_and(|priority| *priority > self.own)
+    }
+
+    fn is_passed_over(&self, id: &NodeId, now: Instant) -> bool {
+        self.passed_over.get(id).is_some_and(|until| now < *until)
     }
 
     fn stable_time(&self, election_timeout: Duration) -> Duration {
@@ -171,7 +178,9 @@ impl Leader {
     pub(super) fn most_advanced(&self, common: &Common) -> Option<NodeId> {
         self.voters(common.configuration())
             .filter(|(id, _)| self.follower(id).is_some_and(|follower| follower.linked))
-            .max_by_key(|(_, progress)| (progress.matched, progress.last_contact))
+            .max_by_key(|(id, progress)| {
+                (!common.preference.is_passed_over(id, common.now), progress.matched, progress.last_contact)
+            })
             .map(|(id, _)| id.clone())
     }
 
@@ -235,6 +244,7 @@ impl Leader {
         let preferred = self
             .voters(common.configuration())
             .filter(|(id, _)| common.preference.is_above_own(id) && !common.peers.full.contains(*id))
+            .filter(|(id, _)| !common.preference.is_passed_over(id, common.now))
             .filter(|(id, _)| {
                 self.follower(id).is_some_and(|follower| follower.linked && self.has_caught_up(follower))
             })
@@ -244,5 +254,36 @@ impl Leader {
             common.preference.tries(&to);
             self.begin_transfer(common, to, Vec::new());
         }
+    }
+}
+
+impl Raft {
+    pub(crate) fn priority_of(&self, id: &NodeId) -> u8 {
+        self.common.priority_of(id)
+    }
+
+    /// Ignores the priority of a member until this time.
+    pub(crate) fn pass_over(&mut self, id: &NodeId, until: Instant) {
+        let Common { preference, now, .. } = &mut self.common;
+        preference.passed_over.insert(id.clone(), until);
+        preference.passed_over.retain(|_, until| *now < *until);
+    }
+
+    /// Transfers leadership to the best of these voters, unless a transfer is in progress.
+    pub(crate) fn yield_to(&mut self, voters: &[&NodeId]) {
+        let (Role::Leader(leader), common) = (&mut self.role, &mut self.common) else { return };
+        let able = leader.voters(common.configuration()).filter(|(id, _)| voters.contains(id));
+        let best = able.max_by_key(|(id, progress)| {
+            (!common.preference.is_passed_over(id, common.now), common.priority_of(id), progress.matched)
+        });
+        if let Some(to) = best.filter(|_| leader.transfer.is_none()).map(|(id, _)| id.clone()) {
+            leader.begin_transfer(common, to, Vec::new());
+        }
+    }
+
+    /// Steps down, and leaves the next election to the other voters.
+    pub(crate) fn step_aside(&mut self) {
+        self.common.election.steps_aside = true;
+        self.transition(Transition::Follow(self.common.term, None));
     }
 }

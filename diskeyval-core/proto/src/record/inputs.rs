@@ -47,6 +47,9 @@ pub(super) enum Record<'i> {
     Dropped(Ticket),
     /// Since version 3.
     Memory(crate::types::MemoryUsage),
+    /// Since version 4.
+    Volume(u64),
+    Date(Duration),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -112,6 +115,8 @@ impl<'i> Record<'i> {
             Input::Listen { changes } => Record::Listen(*changes),
             Input::Dropped { ticket } => Record::Dropped(*ticket),
             Input::Memory(usage) => Record::Memory(*usage),
+            Input::Volume(bytes) => Record::Volume(*bytes),
+            Input::Date(date) => Record::Date(*date),
         }
     }
 
@@ -130,6 +135,8 @@ impl<'i> Record<'i> {
             Record::Listen(changes) => Input::Listen { changes },
             Record::Dropped(ticket) => Input::Dropped { ticket },
             Record::Memory(usage) => Input::Memory(usage),
+            Record::Volume(bytes) => Input::Volume(bytes),
+            Record::Date(date) => Input::Date(date),
             Record::Start(_) | Record::Turn(_) | Record::Effects(_) | Record::End => return None,
         })
     }

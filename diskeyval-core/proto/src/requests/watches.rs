@@ -33,6 +33,10 @@ pub(crate) struct Watches {
     new: Vec<Asker>,
     /// The others were compared with every update up to this revision.
     compared: u64,
+    /// The watches that began after the revision of this node. Either the node lags, or the cluster was rolled back.
+    ahead: BTreeSet<Asker>,
+    /// Those of them for which a linearizable read is in progress.
+    checked: Option<BTreeSet<Asker>>,
 }
 
 impl Watches {
@@ -46,6 +50,8 @@ impl Watches {
             of_ranges: Vec::new(),
             new: Vec::new(),
             compared: 0,
+            ahead: BTreeSet::new(),
+            checked: None,
         }
     }
 
@@ -53,7 +59,10 @@ impl Watches {
         self.waiting.len()
     }
 
-    pub(crate) fn add(&mut self, ticket: Asker, watch: PendingWatch) {
+    pub(crate) fn add(&mut self, ticket: Asker, watch: PendingWatch, applied: Index) {
+        if watch.after.revision() > applied.0 {
+            self.ahead.insert(ticket);
+        }
         match watch.range.only_key() {
             Some(key) => self.by_key.entry(key.clone()).or_default().push(ticket),
             None => self.of_ranges.push(ticket),
@@ -66,6 +75,7 @@ impl Watches {
     fn remove(&mut self, ticket: Asker) -> Option<PendingWatch> {
         let watch = self.waiting.remove(&ticket)?;
         self.deadlines.remove(&(watch.deadline, ticket));
+        self.ahead.remove(&ticket);
         match watch.range.only_key() {
             Some(key) => {
                 if let Some(tickets) = self.by_key.get_mut(key) {
@@ -140,10 +150,30 @@ impl Watches {
         answers
     }
 
+    /// Returns `true` if a linearizable read has to begin now.
+    #[inline]
+    pub(crate) fn begin_check(&mut self) -> bool {
+        let is_due = !self.ahead.is_empty() && self.checked.is_none();
+        if is_due {
+            self.checked = Some(self.ahead.clone());
+        }
+        is_due
+    }
+
+    /// Takes the revision that this read has found, unless it has failed. Removes and returns the watches that are still ahead.
+    pub(crate) fn end_check(&mut self, latest: Option<u64>) -> Vec<Asker> {
+        let Some((mut checked, latest)) = self.checked.take().zip(latest) else { return Vec::new() };
+        self.ahead.retain(|ticket| !checked.contains(ticket));
+        checked
+            .retain(|ticket| self.waiting.get(ticket).is_some_and(|watch| watch.after.revision() > latest));
+        checked.into_iter().filter(|ticket| self.remove(*ticket).is_some()).collect()
+    }
+
     /// Removes all watches.
     pub(crate) fn close(&mut self) -> Vec<Asker> {
         self.deadlines.clear();
         self.by_key.clear();
+        self.ahead.clear();
         self.of_ranges.clear();
         mem::take(&mut self.waiting).into_keys().collect()
     }

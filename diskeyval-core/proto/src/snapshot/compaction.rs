@@ -132,7 +132,7 @@ impl Compaction {
         let is_wanted = self.asked.iter().any(|asked| asked.wanted > self.durable.index);
         let grown = raft.log().total_taken_bytes() - self.grown_then;
         let (store, worth) = (raft.store(), self.every.max(self.size));
-        let is_crowded = store.needs_snapshot() || (store.wants_snapshot(worth) && is_new);
+        let is_crowded = store.needs_snapshot() || (store.wants_snapshot(worth, kv.applied()) && is_new);
         // A log that stays for a follower is not shortened by one snapshot after the other.
         let is_of_use = is_new && (!self.is_held || grown > self.log_bytes as u64 / 4);
         let is_long = self.is_log_long(raft) && is_of_use && !is(Mutant::LongLogIsLeft);

@@ -96,6 +96,7 @@ pub struct Recoverer {
     report: Option<Recovery>,
     /// The number of quarantined files, and the number in their new names.
     aside: Option<(usize, u64)>,
+    date: Option<core::time::Duration>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -124,7 +125,12 @@ impl Recoverer {
             salt: prng.next_u64(),
         };
         let stage = Stage::Reads(Box::new(Salvage::new(first_op)), Decoder::default());
-        Recoverer { next, stage, report: None, aside: None }
+        Recoverer { next, stage, report: None, aside: None, date: None }
+    }
+
+    /// Sets the time since 1970, which limits the first revision.
+    pub(crate) fn at(self, date: Option<core::time::Duration>) -> Recoverer {
+        Recoverer { date, ..self }
     }
 
     /// Returns the next operations on the directory. Carry them out in order.
@@ -231,7 +237,12 @@ impl Recoverer {
         if held.last.term > Term::MAX_KEPT {
             return Err(nothing("its log has come to the last term that there is", left_out));
         }
-        let Some(next) = held.alone(&node, self.next.incarnation, self.next.cluster) else {
+        let Some(next) = held.alone(
+            &node,
+            self.next.incarnation,
+            self.next.cluster,
+            crate::types::Succession::Recovery(self.date),
+        ) else {
             return Err(nothing("its log has come to the last revision that there is", left_out));
         };
         self.report = Some(Recovery {

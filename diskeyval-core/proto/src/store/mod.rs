@@ -233,8 +233,18 @@ impl Store {
 
     /// Returns whether the log takes so much disk space that a snapshot should be written. `worth` is the log
     /// size in bytes that justifies one.
-    pub(crate) fn wants_snapshot(&self, worth: u64) -> bool {
-        self.wal.as_ref().is_some_and(|wal| wal.wants_snapshot(worth))
+    pub(crate) fn wants_snapshot(&self, worth: u64, applied: Index) -> bool {
+        self.wal.as_ref().is_some_and(|wal| wal.wants_snapshot(worth) || wal.is_short_of_room(applied))
+    }
+
+    /// Sets the bytes that the files can take, and about the size of the next snapshot.
+    pub(crate) fn set_volume(&mut self, bytes: u64, snapshot: u64) {
+        self.wal.iter_mut().for_each(|wal| wal.set_volume(bytes, snapshot));
+    }
+
+    /// Returns a description, if the volume is too small for the data.
+    pub(crate) fn volume_trouble(&self) -> Option<alloc::string::String> {
+        self.wal.as_ref()?.volume_trouble()
     }
 
     // Repair of corrupted files.

@@ -13,6 +13,7 @@
 mod scrub;
 mod segments;
 mod snapshots;
+mod volume;
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -120,6 +121,9 @@ struct Room {
     has_no_room: bool,
     /// Whether there was no space for a segment of normal size at the opening.
     is_crowded: bool,
+    volume: Option<volume::Volume>,
+    /// Whether the next segment waits, so that a snapshot has room.
+    leaves_room: bool,
     /// The next unused file number.
     next_number: u64,
 }
@@ -276,6 +280,8 @@ impl Wal {
                 reserve_is_refused: false,
                 has_no_room: false,
                 is_crowded: false,
+                volume: None,
+                leaves_room: false,
                 next_number: found.next_number,
             },
             queue: Queue {

@@ -6,7 +6,7 @@ use super::link::Link;
 use super::{Dial, Idle, MAX_BACK_OFF, Transport, wire};
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
-use crate::types::{CloseReason, ConnId, Deadline, DialId, Instant, Timer};
+use crate::types::{CloseReason, ConnId, Deadline, DialId, Instant, NodeId, Timer};
 
 impl Transport {
     /// Dials peers, sends pings, and closes links that have timed out.
@@ -92,6 +92,13 @@ impl Transport {
         // The first ping of a later link is due after a third of the timeout.
         let next = Deadline { at: self.now + self.timeouts.rpc / 3, why: Timer::Link };
         self.idle = Some(Idle { next: self.next_deadline().unwrap_or(next), has_member_link });
+    }
+
+    /// Closes the link to a member, to get rid of the bytes that are queued on it.
+    pub(crate) fn reconnect(&mut self, peer: &NodeId) {
+        if let Some(conn) = self.peers.get(peer).and_then(|peer| peer.link) {
+            self.shut(conn, CloseReason::Replaced, true);
+        }
     }
 
     /// Returns when the next timer is due.

@@ -17,13 +17,14 @@ use crate::transport::frame;
 use crate::types::entry::{read_batch, write_batch, write_head};
 use crate::types::{
     Address, ClusterId, EntryId, Incarnation, Index, MAX_KNOWN, Member, MemberChange, NodeId, StorageKind,
+    Term,
 };
 
 /// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
 /// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`],
 /// [`Service::Ending`], [`Service::NoSuccessor`], [`Service::Program`], [`Service::Replicated`], [`Service::Lags`],
 /// probes, and the log entries of level 3. Version 5 added [`Service::Introduction`], the details of probes, and observers.
-/// Version 6 added [`Service::Placement`], also in probes, [`Service::Overdue`] and [`Service::Progress`].
+/// Version 6 added [`Service::Placement`], also in probes, [`Service::Overdue`], [`Service::Progress`], echoes and complaints.
 pub(crate) const VERSIONS: (u16, u16) = (1, 6);
 
 /// The longest reason in a goodbye, in bytes.
@@ -158,6 +159,29 @@ pub(crate) enum Service {
     Overdue,
     /// From a leader: a successor has made progress. To a leader: I have written more of a snapshot. Requires version 6.
     Progress,
+    /// Answer at once with `Echo`. Requires version 6.
+    EchoRequest,
+    /// Requires version 6.
+    Echo,
+    /// My leader is much slower than a majority without it. Requires version 6.
+    Complaint(Complaint),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Complaint {
+    pub(crate) term: Term,
+    pub(crate) round_trip_ms: u64,
+    pub(crate) urgency: Urgency,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(crate) enum Urgency {
+    /// The leader has changed lately, so the voter still waits.
+    Patient,
+    /// The leader should yield.
+    Due,
+    /// Also a preferred leader should yield.
+    CallsFail,
 }
 
 impl Service {
@@ -165,7 +189,12 @@ impl Service {
     pub(crate) fn version(&self) -> u16 {
         match self {
             Service::Introduction(_) | Service::HostName(_) => 5,
-            Service::Placement(_) | Service::Overdue | Service::Progress => 6,
+            Service::Placement(_)
+            | Service::Overdue
+            | Service::Progress
+            | Service::EchoRequest
+            | Service::Echo
+            | Service::Complaint(_) => 6,
             Service::Limits { .. }
             | Service::OutOfMemory { .. }
             | Service::Ending { .. }
@@ -208,6 +237,9 @@ impl Service {
             | Service::Placement(_)
             | Service::Overdue
             | Service::Progress
+            | Service::EchoRequest
+            | Service::Echo
+            | Service::Complaint(_)
             | Service::TooNew { .. } => false,
         }
     }
@@ -408,7 +440,7 @@ fn write_frame(out: &mut BytesMut, head: &Head, payload: &[u8]) {
 mod tests {
     use super::*;
     use crate::raft::Append;
-    use crate::types::{Entry, Payload, Term};
+    use crate::types::{Entry, Payload};
     use proptest::prelude::*;
 
     fn body(write: impl FnOnce(&mut BytesMut)) -> Bytes {
@@ -540,6 +572,12 @@ mod tests {
         };
         assert_eq!(service(Service::Placement(placement))[..], [7, 24, 1, 1, b'm', 1, 0, 0, 1, 9]);
         assert_eq!([Service::Overdue, Service::Progress].map(service), [&[7, 25][..], &[7, 26]]);
+        let complaint =
+            Service::Complaint(Complaint { term: Term(3), round_trip_ms: 50, urgency: Urgency::Due });
+        assert_eq!(
+            [Service::EchoRequest, Service::Echo, complaint].map(service),
+            [&[7, 27][..], &[7, 28], &[7, 29, 3, 50, 1]]
+        );
     }
 
     #[test]

@@ -192,6 +192,8 @@ pub(crate) enum Asker {
     Program(Ticket),
     /// A client that this node serves. The node counts their requests.
     Client(u64),
+    /// The node itself, which checks the positions of watches.
+    Watches,
 }
 
 impl From<Ticket> for Asker {

@@ -21,3 +21,8 @@ pub(crate) fn most_of_batch(operations: usize, encoded: usize) -> usize {
     let keys = encoded.min(operations.saturating_mul(super::config::MAX_KEY));
     encoded + keys + operations * (of_pair(0, 0) + of_expiry(0))
 }
+
+/// Returns about the size of a snapshot, given the number of keys, and what the pairs and their expiries count for the quota.
+pub(crate) fn of_snapshot(keys: usize, pairs: usize, expiries: usize) -> u64 {
+    (pairs.saturating_sub(keys * (OVERHEAD - 16)) + expiries / 4) as u64
+}

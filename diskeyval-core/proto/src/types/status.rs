@@ -44,6 +44,10 @@ pub struct Status {
     pub last_applied: Index,
     /// Number of keys.
     pub keys: usize,
+    /// `true` until this process has applied what it had stored, or has got its first copy of the keys. Local reads may miss any key
+    /// meanwhile. `false` at a remote client.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub keys_incomplete: bool,
     /// Bytes of the keys and values, as they count for the quota.
     #[doc(alias = "used_memory")]
     pub state_bytes: usize,
@@ -68,7 +72,7 @@ pub struct Status {
     pub state_hash: u128,
     /// Members as this node knows them, with itself.
     pub members: Vec<MemberStatus>,
-    /// A problem of this machine, and what to do about it: the disk has no room for the node to start or is
+    /// A problem of this machine, and what to do about it: the disk has no room for the node to start, is too small for the data or
     /// too slow for the election timeout, memory is short, or other members cannot connect to its listen address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trouble: Option<String>,
@@ -90,6 +94,9 @@ pub struct Status {
     pub(crate) history_after: u64,
     #[serde(skip)]
     pub(crate) callers: Vec<super::Caller>,
+    /// Members whose machines harm the cluster, each with a description.
+    #[serde(skip)]
+    pub(crate) sick_members: Vec<(NodeId, String)>,
 }
 
 /// What a node with [`Discovery`](crate::Discovery) has found and decided, in words for people.
@@ -448,4 +455,6 @@ metrics! {
     snapshots_installed,
     /// Chunks of snapshots sent to lagging followers.
     snapshot_pieces_sent,
+    /// Backups that the command has saved through this node, or that its program has asked for.
+    backups_taken,
 }

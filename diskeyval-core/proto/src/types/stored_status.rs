@@ -31,6 +31,8 @@ pub(crate) struct StoredStatus {
     last_applied: Index,
     keys: usize,
     #[serde(skip)]
+    keys_incomplete: bool,
+    #[serde(skip)]
     state_bytes: usize,
     #[serde(skip)]
     model_bytes: usize,
@@ -59,6 +61,8 @@ pub(crate) struct StoredStatus {
     history_after: u64,
     #[serde(skip)]
     callers: Vec<super::Caller>,
+    #[serde(skip)]
+    sick_members: Vec<(NodeId, String)>,
 }
 
 #[derive(Serialize, Deserialize)]

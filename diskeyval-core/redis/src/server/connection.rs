@@ -133,6 +133,18 @@ impl Connection {
         Some(words.get(1)?)
     }
 
+    /// Returns `true` if the next request names keys, and the view has all of them.
+    pub(super) fn reads_only_keys_of(&self, view: &diskeyval_proto::View) -> bool {
+        let Some(Request::Command(words)) = self.waiting.front() else { return false };
+        let is_there = |place: usize| {
+            words
+                .get(place)
+                .is_some_and(|name| view.get(&self.session.caller.keyspace.stored(name)).is_some())
+        };
+        crate::commands::table::of(words)
+            .is_ok_and(|command| command.names_keys() && command.keys(words.len()).all(is_there))
+    }
+
     pub(super) fn reply(&mut self, reply: &Reply) {
         if !self.was_aborted {
             reply.write(self.session.version, &mut self.unread);

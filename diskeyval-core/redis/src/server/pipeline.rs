@@ -15,6 +15,7 @@ use crate::ClientId;
 use crate::commands::{Call, Postponed, Run, table};
 use crate::protocol::Reply;
 use crate::transaction::{Limits, ReadWriteSet};
+use diskeyval_proto::internal::ViewExt;
 
 /// Other clients get their turn when edits have copied so many bytes, or when scripts have run for so long.
 const MAX_COPIED: usize = 32 << 20;
@@ -70,6 +71,7 @@ pub(super) fn execute(
     let (limits, mut requests, mut postponed) = (call.keys.limits, Vec::new(), None);
     let (mut answered, mut bytes, mut scripts_began) = (0, 0, None);
     let goes_on = connection.waiting.len() + connection.parser.len() > 0
+        && !call.keys.view.usage().is_incomplete
         && can_share(&connection.session, &first, may_write, limits);
     let mut next = Some(first);
     while let Some(request) = next.take() {

@@ -167,12 +167,17 @@ impl Server {
         }
     }
 
-    /// Returns whether a client goes on with a view. After the node has lost its state, a retry needs a majority again.
+    /// Returns whether a client goes on with a view. After the node has lost its state, a retry needs a majority again. So
+    /// does a local read that would take the missing keys of a loading node for absent.
     fn may_use(&mut self, id: ClientId, queue: Queue, view: &View) -> bool {
         let Some(connection) = self.connections.get_mut(&id).filter(|connection| !connection.is_closing)
         else {
             return false;
         };
+        if queue == Queue::Local && view.usage().is_incomplete && !connection.reads_only_keys_of(view) {
+            self.queues.push(Queue::Linearizable, id, self.now);
+            return false;
+        }
         let is_stale = queue.is_for_retries() && view.revision() < connection.retries.revision;
         if is_stale {
             self.queues.push(Queue::Update, id, self.now);

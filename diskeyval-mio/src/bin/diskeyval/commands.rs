@@ -45,6 +45,9 @@ pub(crate) trait Target {
     /// Returns the piece after a chunk.
     fn next_piece(&mut self) -> Result<Piece, Failure>;
 
+    /// Lets the node count a backup that is saved.
+    fn note_backup(&mut self);
+
     /// Returns the options by which `ctl` reaches this node, each with a space after it.
     fn options(&self) -> String {
         String::new()

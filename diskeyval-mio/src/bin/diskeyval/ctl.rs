@@ -160,6 +160,13 @@ impl Target for Connection<'_> {
         self.piece(line)
     }
 
+    fn note_backup(&mut self) {
+        // Earlier releases refuse this line. The backup is saved in any case.
+        if let Err(error) = self.exchange(b"attached saved") {
+            self.lose(&error);
+        }
+    }
+
     fn options(&self) -> String {
         let (option, path) = self.named_by;
         match env::var_os(variables::name_of(option)).is_some_and(|variable| variable == path) {

@@ -29,14 +29,16 @@ enum Theme {
     Quota,
     Burst,
     MassExpiry,
+    Machines,
 }
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     // Runs with masses of keys cost several times as much as the others.
     let (theme, nodes) = match choices.below(16) {
-        0..=3 => (Theme::Overload, *choices.pick(&[3, 3, 3, 3, 5, 4, 2, 1])),
+        3 | 9 => (Theme::Machines, *choices.pick(&[3, 3, 3, 5])),
+        0..=2 => (Theme::Overload, *choices.pick(&[3, 3, 3, 3, 5, 4, 2, 1])),
         4 | 5 => (Theme::Regions, *choices.pick(&[3, 3, 5])),
-        6..=9 => (Theme::CatchUp, *choices.pick(&[3, 3, 3, 5])),
+        6..=8 => (Theme::CatchUp, *choices.pick(&[3, 3, 3, 5])),
         10..=13 => (Theme::Quota, *choices.pick(&[3, 3, 3, 5, 4, 1])),
         14 => (Theme::Burst, 3),
         _ => (Theme::MassExpiry, 3),
@@ -45,7 +47,8 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         nodes: wishes.nodes.or(Some(nodes)),
         hostile: wishes.hostile.or(Some(HOSTILE)),
         whole: true,
-        ..wishes.clone()
+        // Other faults leave files of which a node knows nothing, or uneven clocks.
+        faults: wishes.faults.clone().or((theme == Theme::Machines).then(|| vec![Fault::Crash])),
     };
     let mut setting = Setting { doomed: false, ruin: false, steady: false, ..draw_setting(choices, wishes) };
     let mut deeds = Vec::new();
@@ -79,6 +82,19 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
             draw_quotas(choices, &setting, &mut deeds);
             draw_overload(choices, wishes, &setting, 1 << 20, &mut deeds);
         }
+        Theme::Machines => {
+            let Setting { noise, nodes, hostile, lease, buffer, torn, .. } = setting;
+            setting = Setting {
+                noise,
+                hostile,
+                lease,
+                buffer,
+                torn,
+                compact_every: 320 << 10,
+                ..Setting::plain(nodes)
+            };
+            deeds.push(draw_machines(choices).deed());
+        }
         Theme::Burst => draw_burst(choices, &setting, &mut deeds),
         Theme::MassExpiry => {
             keep_all_nodes(&mut setting);
@@ -93,6 +109,20 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         leave_room(&mut plan);
     }
     plan
+}
+
+/// Draws a sick machine, bad links, or small volumes.
+fn draw_machines(choices: &mut Choices<'_>) -> ExtraSetting {
+    let (far, narrow) = (millis(choices, 15, 40), between(choices, 30_000, 120_000));
+    let (delay, rate) = *choices.pick(&[(far, u32::MAX), (Duration::ZERO, narrow)]);
+    let leads = choices.chance(3, 4);
+    match choices.below(10) {
+        0..=2 => ExtraSetting::SickMachine { leads, delay, rate, starved: false },
+        3 => ExtraSetting::SickMachine { leads, delay: Duration::ZERO, rate: u32::MAX, starved: true },
+        4 | 5 => ExtraSetting::BadLinks { delay, rate, seconds: between(choices, 15, 45) },
+        6 => ExtraSetting::BadRoute { delay: far * 2 },
+        _ => ExtraSetting::SmallVolumes { keys: between(choices, 1, 30), tenths: between(choices, 27, 60) },
+    }
 }
 
 /// Draws a small quota for all nodes. In half of the runs, some have a smaller one.

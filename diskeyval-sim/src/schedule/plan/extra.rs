@@ -86,6 +86,15 @@ kinds! {
         Platform = "platform" { zones: u32 [0..=7], temporary: bool },
         /// Keys, values and pending requests have the default limits, as in each run with the program of a user.
         DefaultLimits = "default-limits" {},
+        /// In the recovery phase, the links of the leader, or else of a follower, take `delay` longer and carry `rate` bytes a second.
+        /// If that node is `starved`, it runs a tenth of the time.
+        SickMachine = "sick-machine" { leads: bool, delay: Duration [SHORT], rate: u32 [20_000..=u32::MAX], starved: bool },
+        /// In the recovery phase, all links are equally bad for so many `seconds`, and a few writers keep them busy.
+        BadLinks = "bad-links" { delay: Duration [SHORT], rate: u32 [20_000..=u32::MAX], seconds: u32 [1..=3600] },
+        /// In the recovery phase, the link from the leader to one follower takes `delay` longer.
+        BadRoute = "bad-route" { delay: Duration [SHORT] },
+        /// In the recovery phase, so many `keys` are overwritten. Each volume holds two snapshots, and so many `tenths` of a segment.
+        SmallVolumes = "small-volumes" { keys: u32 [1..=100], tenths: u32 [27..=1000] },
     }
 }
 

@@ -167,7 +167,11 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn backup(&self) -> Result<BackupStream, Error> {
-        wait(self.as_ref().require_node()?.backup(Read::Linearizable))
+        wait(self.as_ref().require_node()?.uncounted_backup(Read::Linearizable))
+    }
+
+    fn note_backup(&self) {
+        self.as_ref().link.inbox.count_backup();
     }
 
     fn record(&self) -> Option<FlightRecording> {

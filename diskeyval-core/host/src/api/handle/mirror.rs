@@ -171,6 +171,9 @@ impl<T: Send + Sync + 'static> Shared<T> {
             Watched::Gap { view } => next.reload(&view, &self.range),
         }
         let mut state = lock(&self.state);
+        // After a rollback, the copy would not reach an earlier target.
+        let has_gone_back = next.position().revision() < state.view.position().revision();
+        state.freshness.target.take_if(|_| has_gone_back);
         state.freshness.reach(next.position());
         state.changes += u64::from(is_changed);
         let _former = std::mem::replace(&mut state.view, next);

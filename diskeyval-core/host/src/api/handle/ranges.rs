@@ -82,6 +82,12 @@ impl Handle {
 
     /// Returns a backup of all keys at one revision.
     pub fn backup(&self, read: Read) -> Pending<BackupStream> {
+        self.link.inbox.count_backup();
+        self.uncounted_backup(read)
+    }
+
+    /// A command counts its backup only when the file is saved.
+    pub(super) fn uncounted_backup(&self, read: Read) -> Pending<BackupStream> {
         self.ask(Request::Backup { read }, answered!(Backup))
     }
 

@@ -43,6 +43,7 @@ impl Turns<Promise> {
             expiry_warnings: ExpiryWarnings::default(),
             recorders: Recorders::none(self.node.clone()),
             memory: None,
+            volume: None,
             ..*self
         }
     }

@@ -8,7 +8,7 @@
 //!   node sends no line unasked. It answers each line `remaining` with `ok MILLISECONDS`, for which the lock is held at least, or
 //!   with `ok` if it only knows that the lock is not ending.
 //! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
-//!   followed by that many bytes, then the answer to `backup`.
+//!   followed by that many bytes, then the answer to `backup`. `attached saved` lets the node count the backup.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
 //! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
 
@@ -73,6 +73,10 @@ impl<'s> Caller<'s> {
 
     /// Carries out a command that needs this connection. The node may end meanwhile.
     fn attached(&mut self, node: impl Operate, command: &[u8], is_connected: Awaited<'_>) -> io::Result<()> {
+        if command == b"saved" {
+            node.note_backup();
+            return self.send_line("ok");
+        }
         let timed = command.strip_prefix(b"timed ");
         if let Ok(Some(request @ Request::Lock { .. })) = Request::parse(timed.unwrap_or(command))
             && let Request::Lock { name, ttl: wait } = &request

@@ -182,7 +182,7 @@ impl Autopilot {
         self.handover.take().map(|ending| ending.tickets).unwrap_or_default()
     }
 
-    pub(super) fn notice_of(&self, node: Facts<'_>, id: &NodeId) -> Option<Notice> {
+    pub(in crate::engine) fn notice_of(&self, node: Facts<'_>, id: &NodeId) -> Option<Notice> {
         if *id == node.own.id {
             self.handover.as_ref()?.handover.notice
         } else {
@@ -194,7 +194,6 @@ impl Autopilot {
     pub(in crate::engine) fn tell_handover(&self, node: &mut Parts<'_>, peer: &NodeId) {
         // The notice outlasts the handover: a leader may admit a replica that is writing its last entries, and must not promote it.
         let is_stopping = self.handover.is_none()
-            && !is(Mutant::StopsWithoutNotice)
             && node.transport.replicas().is_some_and(|replicas| replicas.placement.is_ending);
         let last =
             is_stopping.then_some(Notice { departure: Departure::End, since: node.now, is_overdue: false });

@@ -349,12 +349,12 @@ fn a_preallocated_segment_is_completed_once_there_is_room() {
     };
     assert_eq!(
         sizes(&node),
-        [1 << 20, 1 << 19, 1 << 20],
-        "what was before, a reserve, and what is written to"
+        [1 << 19, 1 << 20],
+        "a reserve, and what is written to: a snapshot has released the rest"
     );
     node.refuses = nothing;
     node.advance(Duration::from_secs(2));
-    assert_eq!(sizes(&node), [1 << 20, 1 << 19, 1 << 20, 1 << 20]);
+    assert_eq!(sizes(&node), [1 << 19, 1 << 20, 1 << 20]);
     node.set("there is room", 10).expect("a write");
 }
 

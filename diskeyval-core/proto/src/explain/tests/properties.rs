@@ -88,6 +88,8 @@ fn some_status() -> impl Strategy<Value = Status> {
             discovery: None,
             latencies: Default::default(),
             history_after: 0,
+            keys_incomplete: false,
+            sick_members: Vec::new(),
             callers: Vec::new(),
             revision_ages: Default::default(),
         },

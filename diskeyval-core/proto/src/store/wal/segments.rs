@@ -62,6 +62,9 @@ impl Wal {
         if self.is_rotating() || self.superblock.target.segments.len() + left > MAX_SEGMENTS {
             return;
         }
+        if (self.is_writing_snapshot() || self.is_releasing()) && self.has_to_leave_room() {
+            return;
+        }
         if let Some((number, size)) = self.spare_for(wanted) {
             let named = Named { number, size, after: self.floor };
             self.room.spare = Spare::None;
@@ -96,11 +99,21 @@ impl Wal {
             return;
         }
         self.keep_reserve();
+        self.room.leaves_room = self.has_to_leave_room();
         match self.room.spare {
             Spare::Refused { again_at } if self.now < again_at => {}
+            Spare::None | Spare::Refused { .. } if self.room.leaves_room => self.room.spare = Spare::None,
+            Spare::Ready { number, .. } if self.room.leaves_room && self.is_writing_snapshot() => {
+                self.ops.ask(DiskOp::Remove { file: FileName::Segment(number) }, Purpose::Removal);
+                self.room.spare = Spare::None;
+            }
             Spare::None | Spare::Refused { .. } => self.make_spare(0),
             Spare::Asked { .. } | Spare::Ready { .. } => {}
         }
+    }
+
+    pub(super) fn has_spare(&self) -> bool {
+        matches!(self.room.spare, Spare::Asked { .. } | Spare::Ready { .. })
     }
 
     /// Creates a file that is never named, so that the next opening removes it. This guarantees space for its
@@ -114,7 +127,7 @@ impl Wal {
     }
 
     /// Returns the size of the first segment if there is no space for one of normal size.
-    fn small_segment(&self) -> u64 {
+    pub(super) fn small_segment(&self) -> u64 {
         blocks(self.room.segment_bytes / 2)
     }
 
@@ -131,7 +144,7 @@ impl Wal {
     }
 
     /// Returns how much of the segment that is written to is used, or about to be.
-    fn used_bytes(&self) -> u64 {
+    pub(super) fn used_bytes(&self) -> u64 {
         let head = self.flight.as_ref().map_or(self.head, |flight| flight.end);
         if self.is_rotating() || head == u64::MAX { 0 } else { head }
     }

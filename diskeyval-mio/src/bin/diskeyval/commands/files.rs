@@ -20,9 +20,10 @@ pub(super) const LARGEST_VALUE: u64 = 16 << 20;
 pub(super) fn run(target: &mut impl Target, command: &CallerCommand, source: Source) -> Result<(), Failure> {
     let answer = match command {
         CallerCommand::Keys { .. } => return send(target, command, "-"),
-        CallerCommand::Export { file, .. }
-        | CallerCommand::Backup { file }
-        | CallerCommand::Record { file } => {
+        CallerCommand::Backup { file } => {
+            return send(target, command, file).inspect(|()| target.note_backup());
+        }
+        CallerCommand::Export { file, .. } | CallerCommand::Record { file } => {
             return send(target, command, file);
         }
         CallerCommand::GetRaw { key } => return get_raw(target, key),

@@ -28,6 +28,10 @@ impl<N: Operate> Target for InProcess<'_, N> {
         }
     }
 
+    fn note_backup(&mut self) {
+        self.node.note_backup();
+    }
+
     fn is_client(&self) -> bool {
         self.node.is_client()
     }

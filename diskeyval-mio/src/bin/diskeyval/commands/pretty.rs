@@ -117,7 +117,8 @@ fn status(status: &Value) -> String {
         _ => String::new(),
     };
     let level = status.get("level").map(|level| format!(", level {level}")).unwrap_or_default();
-    let keys = count(number(&status["keys"]), "key", "keys");
+    let incomplete = if status["keysIncomplete"] == true { " (incomplete: still loading)" } else { "" };
+    let keys = count(number(&status["keys"]), "key", "keys") + incomplete;
     let facts = format!(
         "As {} sees it: {keys}{used}, revision {}{level}.{}",
         cell(&status["nodeId"]),
