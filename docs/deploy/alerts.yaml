@@ -34,6 +34,12 @@ groups:
         expr: diskeyval_tolerated_failures == 0 and diskeyval_leader == 1
         for: 5m
         annotations: {summary: "The loss of one more voter stops the cluster. Read `ctl health`."}
+      # Remove this rule if you take no daily backups.
+      - alert: DiskeyvalBackupMissing
+        expr: |
+          sum by (job, namespace) (increase(diskeyval_backups_taken_total[26h])) == 0
+          and on (job, namespace) last_over_time(diskeyval_backups_taken_total[1w] offset 26h)
+        annotations: {summary: "No backup was saved for 26 hours. Read the log of the timer or the job."}
       - alert: DiskeyvalLogLarge
         expr: diskeyval_log_bytes > 0.75 * diskeyval_log_limit_bytes
         for: 1m

@@ -35,3 +35,16 @@ tests:
     alert_rule_test:
       - {alertname: DiskeyvalNewCluster, eval_time: 5m}
       - {alertname: DiskeyvalNewCluster, eval_time: 125m}
+  - name: one node saves backups for two days, and then none
+    interval: 1h
+    input_series:
+      - {series: 'diskeyval_backups_taken_total{job="shop", instance="a"}', values: 0x19 1x23 2x40}
+      - {series: 'diskeyval_backups_taken_total{job="shop", instance="b"}', values: 0x84}
+    alert_rule_test:
+      - {alertname: DiskeyvalBackupMissing, eval_time: 10h}
+      - {alertname: DiskeyvalBackupMissing, eval_time: 68h}
+      - alertname: DiskeyvalBackupMissing
+        eval_time: 71h
+        exp_alerts:
+          - exp_labels: {job: shop}
+            exp_annotations: {summary: "No backup was saved for 26 hours. Read the log of the timer or the job."}
