@@ -83,7 +83,8 @@ pub(crate) fn is_disaster(plan: &Plan) -> bool {
     };
     let is_in_memory = plan.setting.memory;
     // Faults alone take a copy only if the cluster can spare it. But a learner whose damage nobody has noticed can get a vote.
-    if !ends && kills == 0 && is_in_memory {
+    // Nor does anything protect the first voters of the cluster that memory-only replicas found after they have all restarted.
+    if !ends && kills == 0 && is_in_memory && discovery.scenario != Scenario::RestartAll {
         return false;
     }
     // Nobody restarts a replica that is ending.
