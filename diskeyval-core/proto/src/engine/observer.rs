@@ -148,13 +148,22 @@ impl Observer {
         }
     }
 
-    /// Returns the full cluster of a replica that no leader calls. A member with links would hear of its removal.
+    /// Returns the full cluster of a replica that no leader calls. A member with links would hear of its removal, unless its peers
+    /// were removed with it. Then probes find members that its log lacks.
     fn cluster_to_observe(&self, node: Facts<'_>) -> Option<ClusterId> {
         let (replicas, own) = (node.transport.replicas()?, node.transport.own_probe().cluster());
         let is_dismissed = node.seat.removed_by.is_some()
             && node.raft.leader().is_none_or(|leader| !node.transport.is_linked(leader));
+        let is_outdated = || {
+            node.transport.found_members().any(|(_, one, cluster)| {
+                own == Some(cluster)
+                    && one.is_full()
+                    && one.id != node.own.id
+                    && !node.raft.configuration().has_name(&one.id)
+            })
+        };
         let is_called = node.raft.has_living_leader() && !is_dismissed
-            || node.is_member() && !node.transport.has_no_member_link();
+            || node.is_member() && !node.transport.has_no_member_link() && !is_outdated();
         if is_called || node.transport.original().is_some() || is(Mutant::NobodyObserves) {
             return None;
         }
