@@ -494,7 +494,7 @@ impl Engine {
             self.expire();
             if let Some(next) = self.reported.other_leader(self.leader_and_term()) {
                 self.effects.push_back(Effect::Event(self.reported.report_leader(next)));
-                self.slow_leaders.leader_changed(parts!(self));
+                self.slow_leaders.note_leader(parts!(self));
             }
             self.report_not_admitted();
             self.finish_stop();

@@ -329,7 +329,8 @@ impl Engine {
     }
 
     pub(super) fn members_applied(&mut self) {
-        self.slow_leaders.members_changed(parts!(self));
+        // For a former observer, neither term nor leader has changed.
+        self.slow_leaders.note_leader(parts!(self));
         let Some(members) = self.state.kv.members() else { return };
         if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {
             self.transport.set_members(entry.index, members.clone());

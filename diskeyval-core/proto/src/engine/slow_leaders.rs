@@ -19,7 +19,7 @@ use core::time::Duration;
 use super::parts::{Facts, Parts};
 use crate::mutants::{Mutant, is};
 use crate::transport::{Complaint, Service, Urgency};
-use crate::types::{Instant, NodeId};
+use crate::types::{Instant, NodeId, Term};
 use round_trips::{QUIET, RoundTrips};
 
 /// A new leader has so many election timeouts to bring its followers up to date.
@@ -33,8 +33,8 @@ const REPORTED_FOR: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct SlowLeaders {
-    /// The last leader that this node has had.
-    leader: Option<NodeId>,
+    /// The last leader that this node has had, and its term. A follower of a slow leader often loses it for a while within that term.
+    leader: Option<(Term, NodeId)>,
     round_trips: RoundTrips,
     /// When the next round is due. Only a follower needs a timer for that.
     round_at: Option<Instant>,
@@ -52,29 +52,29 @@ impl SlowLeaders {
         self.round_at
     }
 
-    /// Handles another term or leader.
+    /// Begins to judge the leader of a new term. One that is elected again has not yielded, so what is known of it stays.
     #[cold]
-    pub(super) fn leader_changed(&mut self, node: &mut Parts<'_>) {
+    pub(super) fn note_leader(&mut self, node: &mut Parts<'_>) {
+        let term = node.raft.term();
+        let Some(leader) = node.raft.leader().filter(|_| self.leader_of(term).is_none()).cloned() else {
+            return;
+        };
+        let former = self.leader.replace((term, leader.clone())).map(|(_, former)| former);
+        let (is_new, had_to_yield) = (former.as_ref() != Some(&leader), self.yields_at.take().is_some());
         self.complaints.clear();
-        if let Some((former, _)) = self.leader.as_ref().zip(self.yields_at.take()) {
-            node.raft.pass_over(former, node.now + QUIET);
-            self.round_trips.back_off(node.now);
-        }
-        let leader = node.raft.leader();
-        let is_new = leader.is_some() && leader != self.leader.as_ref();
         if is_new {
-            self.leader = leader.cloned();
             self.round_trips.forget_leader();
         }
+        if let Some(former) = former.filter(|_| is_new && had_to_yield) {
+            node.raft.pass_over(&former, node.now + QUIET);
+            self.round_trips.back_off(node.now);
+        }
         let pause = node.settings.election_timeout * if is_new { GRACE_TIMEOUTS } else { 1 };
-        self.round_at = leader.filter(|leader| **leader != node.own.id).map(|_| node.now + pause);
+        self.round_at = (leader != node.own.id).then_some(node.now + pause);
     }
 
-    /// Begins the rounds of a former observer, for which neither term nor leader has changed.
-    pub(super) fn members_changed(&mut self, node: &mut Parts<'_>) {
-        if self.round_at.is_none() && node.raft.leader().is_some() && !node.raft.is_leader() {
-            self.leader_changed(node);
-        }
+    fn leader_of(&self, term: Term) -> Option<NodeId> {
+        self.leader.clone().filter(|(its_term, _)| *its_term == term).map(|(_, leader)| leader)
     }
 
     pub(super) fn link_down(&mut self, peer: &NodeId) {
@@ -92,12 +92,11 @@ impl SlowLeaders {
         let voters = node.raft.configuration();
         // A majority of complaints has to be able to take over.
         let could_lead = voters.counts(own, node.own.incarnation) && !node.raft.is_disk_full(own);
-        let leader =
-            node.raft.leader().filter(|leader| could_lead && voters.is_majority(0, |id| id != *leader));
-        let Some(leader) = leader else {
+        let Some(leader) = &self.leader_of(node.raft.term()) else { return self.round_at = None };
+        if !could_lead || !voters.is_majority(0, |id| id != leader) {
             self.round_trips.forget_leader();
             return self.round_at = Some(now + timeout * GRACE_TIMEOUTS);
-        };
+        }
         let counted = &node.requests.metrics;
         self.round_trips.note_failed_calls(
             node.requests.overloads + counted.proposal_timeouts + counted.read_barriers_failed,
@@ -122,8 +121,9 @@ impl SlowLeaders {
     /// Counts a complaint. Voters repeat theirs in each round, so the steps of yielding need no timer.
     pub(super) fn note_complaint(&mut self, node: &mut Parts<'_>, from: &NodeId, complaint: Complaint) {
         let (now, timeout, voters) = (node.now, node.settings.election_timeout, node.raft.configuration());
-        let is_current = complaint.term == node.raft.term() && node.raft.leader() == self.leader.as_ref();
-        let Some(leader) = self.leader.clone().filter(|_| is_current && voters.has_name(from)) else {
+        let is_current = complaint.term == node.raft.term();
+        let Some(leader) = self.leader_of(complaint.term).filter(|_| is_current && voters.has_name(from))
+        else {
             return;
         };
         self.complaints.retain(|_, (_, at)| now.since(*at) < timeout * COMPLAINT_TIMEOUTS);
