@@ -9,7 +9,7 @@ use crate::store::{KeepsClient, Store};
 
 /// A lease: keys that are set with it ([`Node::set_with`](crate::Node::set_with)) are deleted when it ends.
 ///
-/// The node renews it every third of its time to live. It ends when it is dropped or [revoked](Lease::revoke), when the node
+/// The node renews it at least every third of its time to live. It ends when it is dropped or [revoked](Lease::revoke), when the node
 /// stops, or when the node could not reach the cluster in time: then it [is lost](Lease::is_lost), and stays lost.
 ///
 /// Dropping a lease in an outage is fine: it ends as soon as there is contact again.

@@ -39,6 +39,7 @@ mod cluster;
 mod disk;
 mod driver;
 mod events;
+mod executor;
 mod holder;
 mod lease;
 mod mirror;

@@ -25,7 +25,7 @@ impl Node {
     /// A node that finds a corrupted file starts as well, but does not vote, replicate or serve until the cluster
     /// readmits it ([`Notice::Damaged`](crate::Notice::Damaged), [`Standing::Damaged`](crate::Standing::Damaged)).
     ///
-    /// The node runs on the executor of smol, which has threads of its own. To use another executor, create the node
+    /// The node runs on a thread that all nodes of the process share. To use another executor, create the node
     /// with [`with_driver`](Node::with_driver).
     ///
     /// # Errors

@@ -105,7 +105,7 @@ pub type Node = Store<kind::Node>;
 /// call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The client ends when its last handle, lease, lock, watcher
 /// and mirror are dropped.
 ///
-/// The client runs on the executor of smol, which has threads of its own. Dropping a future has the effect that *Cancellation*
+/// The client runs on a thread that all nodes and clients of the process share. Dropping a future has the effect that *Cancellation*
 /// describes at the method of [`Node`].
 pub type Client = Store<kind::Client>;
 
@@ -141,9 +141,9 @@ impl<K> Store<K> {
         Ok(store)
     }
 
-    /// Runs the driver on the executor of smol, and waits until the directory is read.
+    /// Runs the driver on that thread, and waits until the directory is read.
     pub(crate) async fn spawn((store, driver): (Store<K>, Driver)) -> Result<Store<K>, StartError> {
-        smol::spawn(driver).detach();
+        crate::executor::spawn(driver);
         match store.handle.wait_open().await {
             Ok(()) => Ok(store),
             Err(fault) => {

@@ -377,6 +377,11 @@ impl Engine {
         self.autopilot.has_settled
     }
 
+    /// Returns how often a key was compared with the range of a watch.
+    pub(crate) fn watch_steps(&self) -> u64 {
+        self.state.watches.steps
+    }
+
     pub(crate) fn is_handing_over(&self) -> bool {
         self.autopilot.handover.is_some()
     }

@@ -98,6 +98,7 @@ extend!(ConfigExt for Config {
 extend!(EngineExt for Engine {
     fn prepare_apply(&self) { self.prepare_apply() }
     fn reader(&self) -> Option<Reader> { self.reader() }
+    fn watch_steps(&self) -> u64 { self.watch_steps() }
     fn has_settled(&self) -> bool { self.has_settled() }
     fn is_handing_over(&self) -> bool { self.is_handing_over() }
     fn memory_bytes(&self) -> Option<usize> { self.memory_bytes() }
@@ -107,6 +108,10 @@ extend!(EngineExt for Engine {
 #[cfg(feature = "record")]
 extend!(FlightRecorderExt for crate::record::FlightRecorder {
     fn note_answers(&mut self) { self.note_answers() }
+});
+
+extend!(InstantExt for Instant {
+    fn coalesced(self, slack: Duration) -> Instant { self.coalesced(slack) }
 });
 
 extend!(KeyRangeExt for KeyRange {

@@ -347,6 +347,7 @@ mutants! {
     EqualLeaderYields, "equal-leader-yields", "V17", "A voter complains without comparing its leader with the other voters.";
     PreferredLeaderYields, "preferred-leader-yields", "V17", "A leader with a higher priority yields although no call fails.";
     ComplaintsNeverBackOff, "complaints-never-back-off", "V17", "Voters complain as soon after a change of leader as before.";
+    SlowFollowerWaits, "slow-follower-waits", "V11", "A follower learns of a commit only after its own acknowledgement.";
     LogOutgrowsVolume, "log-outgrows-volume", "V18", "No snapshot is due before the disk is full.";
     SpareTakesRoom, "spare-takes-room", "V18", "The preallocated segment takes the room of a snapshot.";
     SnapshotWithoutGain, "snapshot-without-gain", "V18", "On a small volume, a snapshot is due although it releases no segment.";

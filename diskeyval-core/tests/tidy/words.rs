@@ -144,7 +144,7 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: &["diskeyval-smol/src/"],
-        but: &[],
+        but: &["diskeyval-smol/src/executor.rs"],
         words: &["thread", "block_on"],
         why: "this adapter never blocks its executor",
     },

@@ -56,6 +56,8 @@ pub(crate) struct Net {
     connections: BTreeMap<u64, Connection>,
     /// Inbound connections without a certificate yet. The lowest number is the oldest.
     strangers: BTreeSet<u64>,
+    /// The connections that this turn has given something to do.
+    ordered: Vec<u64>,
 }
 
 /// The data that all connection tasks of a node share.
@@ -121,6 +123,7 @@ impl Net {
             next: 1,
             connections: BTreeMap::new(),
             strangers: BTreeSet::new(),
+            ordered: Vec::new(),
         }
     }
 
@@ -192,12 +195,13 @@ impl Net {
     }
 
     /// Sends bytes on a connection, if it still exists.
-    pub(crate) fn send(&self, to: ConnId, bytes: Bytes) {
+    pub(crate) fn send(&mut self, to: ConnId, bytes: Bytes) {
         if let Some(connection) = self.connections.get(&to.0)
             && connection.stage == Stage::Open
             && !bytes.is_empty()
         {
             connection.queue.send(bytes);
+            self.ordered.push(to.0);
         }
     }
 
@@ -207,12 +211,13 @@ impl Net {
             debug!(node = %self.common.node, conn = %which, %why, "closing a connection");
             connection.stage = Stage::Going;
             connection.queue.close();
+            self.ordered.push(which.0);
         }
     }
 
     /// Wakes the connection tasks once per turn, so that the bytes of a turn are sent together.
-    pub(crate) fn flush(&self) {
-        for connection in self.connections.values() {
+    pub(crate) fn flush(&mut self) {
+        for connection in self.ordered.drain(..).filter_map(|id| self.connections.get(&id)) {
             connection.queue.flush();
         }
     }

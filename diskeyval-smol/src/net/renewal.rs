@@ -27,6 +27,7 @@ impl Net {
                 inputs.push(Input::Closed { conn, why });
                 connection.stage = Stage::Going;
                 connection.queue.close();
+                connection.queue.flush();
             }
         }
     }

@@ -39,7 +39,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
-use diskeyval_proto::internal::{Caller, RequestExt};
+use diskeyval_proto::internal::{Caller, InstantExt, RequestExt};
 
 pub use block_on::{Blocking, wait, without_waiting};
 use held_leases::HeldLeases;
@@ -125,6 +125,7 @@ pub struct Link {
     locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
     pub(crate) held_leases: HeldLeases,
     key_watches: KeyWatches,
+    latest_revision: Arc<Mutex<mirror::LatestRevision>>,
     /// Each registration that watches its key has a clone.
     watching_registrations: Arc<()>,
     transaction_queues: TransactionQueues,
@@ -190,6 +191,7 @@ impl Link {
             locks: Mutex::default(),
             held_leases: HeldLeases::default(),
             key_watches: KeyWatches::default(),
+            latest_revision: Arc::default(),
             watching_registrations: Arc::default(),
             transaction_queues: TransactionQueues::default(),
             flight: None,
@@ -302,6 +304,12 @@ impl Handle {
     /// Returns a handle whose next request ends at this time at the latest. The requests of one call share its time limit this way.
     pub(super) fn until(&self, end: Instant) -> Handle {
         self.with_timeout(end.since(self.now()))
+    }
+
+    /// Shortens the time of a periodic task by less than a sixth, so that it ends together with others and they share a turn.
+    fn coalesced(&self, span: Duration) -> Duration {
+        let now = self.now();
+        (now + span).coalesced(span / 6).since(now)
     }
 
     /// Returns when a call that begins now has to end.

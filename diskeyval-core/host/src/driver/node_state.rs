@@ -27,6 +27,8 @@ pub struct NodeState {
     is_settling: bool,
     /// The time until which each lease of this node is valid, by `clock`.
     leases: BTreeMap<u64, Instant>,
+    /// The lease that the last change has ended. Such a change concerns nothing else.
+    pub(crate) ended_lease: Option<u64>,
     clock: TimeSource,
 }
 
@@ -61,6 +63,7 @@ impl NodeState {
             Some(valid_until) => _ = self.leases.insert(handle, valid_until),
             None => _ = self.leases.remove(&handle),
         }
+        self.ended_lease = valid_until.is_none().then_some(handle);
         valid_until.is_none()
     }
 

@@ -5,7 +5,7 @@
 //! end begins again. A scan of which the program reads one page after the other cannot: its pages are of one revision.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::mem;
 use core::ops::ControlFlow::{self, Break, Continue};
@@ -48,8 +48,7 @@ pub(super) struct Questions {
     /// What the node could not answer. It is asked again after a pause.
     rejected: Vec<u64>,
     again_at: Option<Instant>,
-    /// No question expires before this time.
-    earliest: Option<Instant>,
+    deadlines: BTreeSet<(Instant, u64)>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -276,7 +275,7 @@ impl Questions {
             to_send: VecDeque::new(),
             rejected: Vec::new(),
             again_at: None,
-            earliest: None,
+            deadlines: BTreeSet::new(),
         }
     }
 
@@ -328,7 +327,6 @@ impl Questions {
             }
             other => return Err(other),
         };
-        self.earliest = Some(self.earliest.map_or(deadline, |earliest| earliest.min(deadline)));
         self.insert(Question { ticket, deadline, what });
         Ok(())
     }
@@ -341,11 +339,13 @@ impl Questions {
 
     fn put(&mut self, number: u64, question: Question) {
         self.reads += usize::from(question.what.is_read());
+        self.deadlines.insert((question.deadline, number));
         self.open.insert(number, question);
     }
 
     fn take(&mut self, number: u64) -> Option<Question> {
         let question = self.open.remove(&number)?;
+        self.deadlines.remove(&(question.deadline, number));
         self.reads -= usize::from(question.what.is_read());
         Some(question)
     }
@@ -431,20 +431,20 @@ impl Questions {
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
-        self.earliest.into_iter().chain(self.again_at).min()
+        self.deadlines.first().map(|(at, _)| *at).into_iter().chain(self.again_at).min()
     }
 
     pub(super) fn has_expired(&self) -> bool {
-        self.earliest.is_some_and(|earliest| earliest <= self.now)
+        self.deadlines.first().is_some_and(|(at, _)| *at <= self.now)
     }
 
     /// Ends the questions whose time is over.
     pub(super) fn expire(&mut self, refusal: &Refusal, requests: &mut PendingRequests) {
-        for (_, question) in self.open.extract_if(.., |_, question| question.deadline <= self.now) {
-            self.reads -= usize::from(question.what.is_read());
+        while self.has_expired()
+            && let Some(question) = self.deadlines.pop_first().and_then(|(_, number)| self.take(number))
+        {
             requests.answer(question.ticket, question.what.expired(refusal));
         }
-        self.earliest = self.open.values().map(|question| question.deadline).min();
     }
 
     /// Ends all questions, because the client stops.
@@ -452,6 +452,6 @@ impl Questions {
         for question in mem::take(&mut self.open).into_values() {
             requests.answer(question.ticket, question.what.failed()(Refusal::Stopped.into()));
         }
-        (self.reads, self.earliest) = (0, None);
+        (self.reads, self.deadlines) = Default::default();
     }
 }

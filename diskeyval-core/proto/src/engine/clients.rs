@@ -37,8 +37,8 @@ const MOST_TTL: Duration = Duration::from_secs(60);
 /// The time to grant or renew a session.
 const SESSION_WITHIN: Duration = Duration::from_secs(2);
 
-/// The most requests of one client at once. Others, and the program of this node, need some of its limits.
-const MOST_ASKED: usize = 4096;
+/// The most requests of one client at once, and besides them the most watches. Others, and the program of this node, need some of its limits.
+const MOST_ASKED: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")];
 
 /// The most first pages, and the most next pages, that one client can wait for. All may be found in one turn, and a next page
 /// cannot be refused once it is found.
@@ -66,7 +66,8 @@ pub(super) struct Clients {
 
 #[derive(Clone, Copy, Debug, Default, Hash)]
 struct Counts {
-    all: usize,
+    /// As [`MOST_ASKED`].
+    all: [usize; 2],
     /// Requests for pages, by [`Worth`].
     pages: [usize; 2],
 }
@@ -100,12 +101,17 @@ enum Asked {
         /// `None` unless it is a page of a scan.
         page: Option<Worth>,
         begun: Option<Begun>,
+        is_watch: bool,
         key_bytes: usize,
     },
     Nothing,
 }
 
 impl Asked {
+    fn is_watch(&self) -> bool {
+        matches!(self, Asked::Answer { is_watch: true, .. })
+    }
+
     fn key_bytes(&self) -> usize {
         if let Asked::Answer { key_bytes, .. } = self { *key_bytes } else { 0 }
     }
@@ -127,7 +133,7 @@ impl Clients {
         self.key_bytes += asked.key_bytes();
         self.asked.insert(self.last_asked, (conn, asked));
         let counts = self.counts.entry(conn).or_default();
-        counts.all += 1;
+        counts.all[usize::from(asked.is_watch())] += 1;
         if let Asked::Answer { page: Some(worth), .. } = asked {
             counts.pages[worth as usize] += 1;
         }
@@ -139,7 +145,7 @@ impl Clients {
         let (conn, asked) = self.asked.remove(&number)?;
         self.key_bytes -= asked.key_bytes();
         if let Some(counts) = self.counts.get_mut(&conn) {
-            counts.all -= 1;
+            counts.all[usize::from(asked.is_watch())] -= 1;
             if let Asked::Answer { page: Some(worth), .. } = asked {
                 counts.pages[worth as usize] -= 1;
             }
@@ -148,9 +154,10 @@ impl Clients {
     }
 
     /// Returns why this client cannot ask for more now.
-    fn check_count(&self, conn: ConnId) -> Result<(), Failure> {
-        match self.counts.get(&conn).is_some_and(|counts| counts.all >= MOST_ASKED) {
-            true => Err(Failure::Unable(format!("{MOST_ASKED} requests of the client are under way"))),
+    fn check_count(&self, conn: ConnId, is_watch: bool) -> Result<(), Failure> {
+        let (most, what) = MOST_ASKED[usize::from(is_watch)];
+        match self.counts.get(&conn).is_some_and(|counts| counts.all[usize::from(is_watch)] >= most) {
+            true => Err(Failure::Unable(format!("{most} {what} of the client are under way"))),
             false => Ok(()),
         }
     }
@@ -224,7 +231,7 @@ impl Clients {
                 let keeps_results = floor < seq && server.kv.results_of(LeaseId(session)) > FEW_RESULTS;
                 let has_room = || if keeps_results { server.check_results() } else { Ok(()) };
                 if let Err(failure) =
-                    may_write.and_then(|()| self.check_count(conn)).and_then(|()| has_room())
+                    may_write.and_then(|()| self.check_count(conn, false)).and_then(|()| has_room())
                 {
                     self.tally(conn, server, |tally| tally.refusals += 1);
                     let result = Err(failure);
@@ -314,7 +321,8 @@ impl Clients {
         if server.transport.clients.is_behind(conn) {
             return Err(unread_answers());
         }
-        self.check_count(conn)?;
+        let is_watch = matches!(what, ClientQuestion::Watch { .. });
+        self.check_count(conn, is_watch)?;
         // A state that is older than what the client has seen elsewhere would lead it back.
         let fresh = |read| match Read::from(read) {
             Read::Local if server.kv.applied().0 < seen && !is(Mutant::SeenIgnored) => Read::Linearizable,
@@ -367,7 +375,10 @@ impl Clients {
             ClientQuestion::Status => Request::Status,
         };
         Ok((
-            self.ticket(conn, Asked::Answer { question, page, begun: request.begin(server.now), key_bytes }),
+            self.ticket(
+                conn,
+                Asked::Answer { question, page, begun: request.begin(server.now), is_watch, key_bytes },
+            ),
             request,
         ))
     }

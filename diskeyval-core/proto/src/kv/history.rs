@@ -4,17 +4,13 @@ mod packed;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
-use alloc::vec::Vec;
 
 use crate::mutants::{Mutant, is};
-use crate::types::{Index, KeyRange, Update};
+use crate::types::{Index, Update};
 use packed::{Chunks, Packed};
 
 /// The memory of one update besides its key and values, in bytes.
 const OVERHEAD: usize = 128;
-
-/// The most bytes of updates in one answer.
-const MAX_ANSWER: usize = 256 << 10;
 
 /// The latest updates of all keys, in order, without a gap.
 #[derive(Clone, Debug, Default, Hash)]
@@ -145,28 +141,18 @@ impl History {
         }
     }
 
-    /// Returns the key of each update after a revision.
-    pub(crate) fn keys_after(&self, revision: u64) -> impl Iterator<Item = &[u8]> {
-        self.after(revision).map(|kept| self.key(kept))
-    }
-
-    /// The updates of a range after a revision, as many as fit into one answer, and up to which revision that is all of them.
-    /// A batch is returned as a whole. `applied` is the revision of the state.
-    pub(crate) fn find(&self, range: &KeyRange, revision: u64, applied: u64) -> (Vec<Update>, u64) {
-        let mut found = Vec::new();
-        let mut bytes = 0;
-        for kept in self.after(revision).filter(|kept| range.contains(self.key(kept))) {
-            let last = found.last().map_or(revision, |last: &Update| last.revision);
-            if bytes > 0 && bytes + kept.size() > MAX_ANSWER && kept.revision() != last {
-                return (found, last);
-            }
-            bytes += kept.size();
-            found.push(match kept {
+    /// Returns the revision and the key of each update after a revision, with a function that reads the whole update.
+    pub(crate) fn updates_after(
+        &self,
+        revision: u64,
+    ) -> impl Iterator<Item = (u64, &[u8], impl Fn() -> Update)> {
+        self.after(revision).map(move |kept| {
+            let read = move || match kept {
                 Kept::Small(packed) => self.chunks.unpack(packed),
                 Kept::Large(update) => Update::clone(update),
-            });
-        }
-        (found, applied.max(revision))
+            };
+            (kept.revision(), self.key(kept), read)
+        })
     }
 }
 
@@ -214,7 +200,7 @@ mod tests {
         push(&mut history, "k", 1, 10_000);
         history.drop_oversized(20_000);
         assert!(history.reaches_back_to(0));
-        let update = Update { revision: 2, ..history.find(&KeyRange::one("k"), 0, 1).0.remove(0) };
+        let update = Update { revision: 2, ..history.updates_after(0).next().expect("an update").2() };
         history.go_on_to(Index(2));
         (0..3).for_each(|_| history.push(update.clone()));
         assert_eq!(history.after(1).count(), 3, "watches that wait get all of them");
@@ -222,20 +208,5 @@ mod tests {
         assert!(
             history.after(0).next().is_none() && history.reaches_back_to(2) && !history.reaches_back_to(1)
         );
-    }
-
-    #[test]
-    fn an_answer_has_a_bounded_size_and_says_how_far_it_looked() {
-        let mut history = History::new(usize::MAX);
-        for revision in 1..=4 {
-            push(&mut history, if revision == 2 { "other" } else { "k" }, revision, 200 << 10);
-        }
-        let revisions = |(found, up_to): (Vec<Update>, u64)| {
-            (found.iter().map(|update| update.revision).collect::<Vec<_>>(), up_to)
-        };
-        let k = KeyRange::one("k");
-        assert_eq!(revisions(history.find(&k, 0, 9)), (alloc::vec![1], 1));
-        assert_eq!(revisions(history.find(&k, 3, 9)), (alloc::vec![4], 9));
-        assert_eq!(revisions(history.find(&KeyRange::one("x"), 0, 9)), (alloc::vec![], 9));
     }
 }

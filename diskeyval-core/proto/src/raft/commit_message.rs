@@ -10,6 +10,9 @@
 //!    they do.
 //!
 //! A follower for which entries are held (`pacing.rs`) needs no commit message, since those entries follow soon.
+//!
+//! A commit message covers only entries that the follower has acknowledged. If a follower waits for a later one, and its
+//! acknowledgement has not come by the end of the pause, it gets an append without entries. That checks its log, and costs an answer.
 
 use core::time::Duration;
 
@@ -18,10 +21,10 @@ use crate::raft::common::Common;
 #[cfg(any(test, feature = "inspect"))]
 use crate::raft::leader::Follower;
 use crate::raft::leader::Leader;
-use crate::raft::message::Directive;
-use crate::raft::progress::Progress;
+use crate::raft::message::{AppendHeader, Directive};
+use crate::raft::progress::{Progress, Replication};
 use crate::raft::{Raft, Role};
-use crate::types::{Index, Instant, NodeId};
+use crate::types::{EntryId, Index, Instant, NodeId};
 
 /// The lowest protocol version with which a node tells that its programs watch for changes.
 const TELLS_OF_WATCHES: u16 = 3;
@@ -51,12 +54,23 @@ impl Common {
 impl Leader {
     /// Tells the followers up to which entry of their logs everything is committed, if they do not know it
     /// yet.
-    pub(super) fn send_commit_messages(&mut self, common: &mut Common) {
+    pub(super) fn send_commit_messages(&mut self, common: &mut Common, header: &AppendHeader) {
         let is_due = self.commit_messages.due_at.is_some_and(|at| common.now >= at);
         let mut is_postponed = false;
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;
             let news = common.commit > progress.matched.max(progress.told_commit);
+            if news && is_awaited(common, peer, progress, self.commit_messages.awaited) {
+                // A read is answered in this turn, and the follower waits beyond it.
+                progress.awaited = progress.awaited.max(common.commit);
+                match progress.awaited_in_flight(common, peer).filter(|_| !is(Mutant::SlowFollowerWaits)) {
+                    Some(prev) if is_due => {
+                        progress.told_commit = prev.index;
+                        common.send_directive(peer, Directive::Append(header.after(prev)));
+                    }
+                    prev => is_postponed |= prev.is_some(),
+                }
+            }
             let unclamped = news && is(Mutant::CommitNoticeUnclamped);
             let commit = if unclamped { common.commit } else { common.commit.min(progress.matched) };
             if commit <= progress.told_commit {
@@ -77,6 +91,18 @@ impl Leader {
     }
 }
 
+impl Progress {
+    /// Returns the last committed entry that was sent to a waiting follower, unless the follower has acknowledged it or knows of its commit.
+    fn awaited_in_flight(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
+        let Replication::Stream { next, .. } = self.replication else { return None };
+        let index = common.commit.min(Index(next.0 - 1));
+        let is_news = self.awaited > self.told_commit && index > self.matched.max(self.told_commit);
+        // A follower with a full disk has rejected the entry.
+        let term = common.log.term(index).filter(|_| is_news && !common.peers.full.contains(peer))?;
+        Some(EntryId { index, term })
+    }
+}
+
 /// Returns `true` if a follower waits for an entry that it does not know to be committed.
 pub(super) fn is_awaited(common: &Common, peer: &NodeId, progress: &Progress, by_all: Index) -> bool {
     progress.awaited.max(by_all) > progress.told_commit
@@ -94,7 +120,11 @@ impl Raft {
         followers.filter(|(_, follower)| follower.linked).map(|(peer, Follower { progress, .. })| {
             let is_owed = !progress.is_held(self.common.now);
             let known = if is_owed { progress.matched.min(self.common.commit) } else { progress.told_commit };
-            (peer, progress.told_commit, known)
+            (
+                peer,
+                progress.told_commit,
+                progress.awaited_in_flight(&self.common, peer).map_or(known, |entry| entry.index),
+            )
         })
     }
 
@@ -102,7 +132,7 @@ impl Raft {
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn sent(&self) -> impl Iterator<Item = (&NodeId, Index)> {
         self.told().filter_map(|(peer, ..)| match self.progress(peer)?.replication {
-            super::Replication::Stream { next, bytes, .. } if bytes < self.common.settings.append_window => {
+            Replication::Stream { next, bytes, .. } if bytes < self.common.settings.append_window => {
                 Some((peer, Index(next.0 - 1)))
             }
             _ => None,

@@ -14,7 +14,7 @@ use crate::raft::check_quorum::KnownQuorum;
 use crate::raft::commit_message::{CommitMessages, is_awaited};
 use crate::raft::common::Common;
 use crate::raft::lease::Lease;
-use crate::raft::message::{Append, Directive, Heartbeat, Outgoing, Pledge};
+use crate::raft::message::{Append, AppendHeader, Directive, Heartbeat, Outgoing, Pledge};
 use crate::raft::narrow_links::RECEIVING;
 use crate::raft::pacing::Pacing;
 use crate::raft::progress::{InFlight, Progress, Replication};
@@ -26,7 +26,7 @@ use crate::raft::transfer::{Transfer, TransferError};
 use crate::types::entry::{MAX_BATCH_ENTRIES, that_fit_a_batch};
 use crate::types::{
     CloseReason, ClusterId, Configuration, Deadline, Entry, EntryId, Genesis, Incarnation, Index, Instant,
-    MAX_BATCH, Membership, NodeId, Payload, Seat, Term, Timer, earlier,
+    MAX_BATCH, Membership, NodeId, Payload, Seat, Timer, earlier,
 };
 
 #[derive(Clone, Debug, Hash)]
@@ -602,7 +602,7 @@ impl Leader {
                 progress.held_until = None;
             }
         }
-        self.send_commit_messages(common);
+        self.send_commit_messages(common, &header);
     }
 
     /// Returns the linked followers that need a snapshot, and the last entry of the one that is being sent
@@ -624,14 +624,6 @@ impl Leader {
             *last = entry;
         }
     }
-}
-
-/// The fields that all append messages of one turn share.
-struct AppendHeader {
-    term: Term,
-    log: ClusterId,
-    configuration: EntryId,
-    commit: Index,
 }
 
 /// Returns the next append message for a follower, if one may be sent now, and the number of its entries.
@@ -675,8 +667,7 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
         Replication::Snapshot { .. } => {}
     }
     progress.told_commit = progress.told_commit.max(header.commit.min(sent_up_to));
-    let AppendHeader { term, log, configuration, commit } = *header;
-    Some((Append { term, log, configuration, prev, commit }, entries))
+    Some((header.after(prev), entries))
 }
 
 /// Creates the genesis of a new cluster. It admits this node and all nodes that are linked now.

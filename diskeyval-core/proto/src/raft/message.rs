@@ -166,3 +166,18 @@ impl Directive {
         }
     }
 }
+
+/// The fields that all append messages of one turn share.
+pub(super) struct AppendHeader {
+    pub(super) term: Term,
+    pub(super) log: ClusterId,
+    pub(super) configuration: EntryId,
+    pub(super) commit: Index,
+}
+
+impl AppendHeader {
+    pub(super) fn after(&self, prev: EntryId) -> Append {
+        let AppendHeader { term, log, configuration, commit } = *self;
+        Append { term, log, configuration, prev, commit }
+    }
+}

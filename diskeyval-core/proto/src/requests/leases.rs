@@ -1,7 +1,7 @@
 //! Leases that this node keeps alive for its program.
 //!
 //! 1. A lease is valid for nine tenths of its time to live, since clocks differ, counted from when it was requested, or the last
-//!    renewal that was answered. Every third of its time to live, it is renewed.
+//!    renewal that was answered. Within a third of its time to live, it is renewed, in one entry with the others that are nearly due.
 //! 2. A lease that is no longer valid is lost, and stays lost: the node ends it, in case the cluster still has it.
 //! 3. The end of a lease is repeated until the cluster has answered it. An outage hardly ages a lease, so its time to live is no limit.
 //! 4. A node that stops ends the leases of its program, as far as it can in its last moments. It renews those that it was asked to
@@ -87,7 +87,7 @@ impl Kept {
     /// Returns a lease that was granted or renewed by a request at this time.
     fn held(id: LeaseId, ttl: Duration, asked: Instant) -> (Kept, Instant) {
         let valid_until = asked + (ttl - ttl / 10);
-        (Kept::Held { id, ttl, valid_until, renew_at: asked + ttl / 3 }, valid_until)
+        (Kept::Held { id, ttl, valid_until, renew_at: (asked + ttl / 3).coalesced(ttl / 6) }, valid_until)
     }
 }
 
@@ -521,14 +521,23 @@ mod tests {
     #[test]
     fn a_lease_is_renewed_in_time_and_counts_from_the_request() {
         let mut requests = granted();
-        assert_eq!(requests.leases.deadline(), Some(at(3)));
+        assert_eq!(requests.leases.deadline(), Some(at(0) + Duration::from_millis(2048)));
         requests.wake(at(3));
         let (seq, actions) = sent(&mut requests);
         assert_eq!(actions, [LeaseAction::Renew(LeaseId(5))]);
         requests.wake(at(6));
         end(&mut requests, seq, 9, OpResult::Matched);
         assert_eq!(requests.take_lease_reports(), [(7, Some(at(3) + Duration::from_millis(8100)))]);
-        assert_eq!(requests.leases.deadline(), Some(at(6)));
+        assert_eq!(requests.leases.deadline(), Some(at(0) + Duration::from_millis(5120)));
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn a_renewal_is_due_between_a_sixth_and_a_third_of_the_time_to_live(asked in 0..1_u64 << 60, bits in 0..38, ms in 0..u64::MAX) {
+            let (asked, ttl) = (Instant::from_nanos(asked), Duration::from_millis(1_u64 + ms % (1_u64 << bits)));
+            let (Kept::Held { renew_at, .. }, _) = Kept::held(LeaseId(1), ttl, asked) else { unreachable!() };
+            assert!((ttl / 6..=ttl / 3).contains(&renew_at.since(asked)));
+        }
     }
 
     #[test]

@@ -1,15 +1,19 @@
 //! Watch requests that wait for an update.
 
+mod range_index;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem;
 
-use bytes::Bytes;
-
 use crate::io::Watched;
-use crate::kv::{History, Machine};
+use crate::kv::{History, Machine, update_bytes};
 use crate::mutants::{Mutant, is};
-use crate::types::{Asker, Index, Instant, KeyRange, Position};
+use crate::types::{Asker, Index, Instant, KeyRange, Position, Update};
+use range_index::RangeIndex;
+
+/// The most bytes of updates in one answer. A batch is returned as a whole.
+const MAX_ANSWER: usize = 256 << 10;
 
 /// A watch that has seen everything up to its position.
 #[derive(Clone, Debug, Hash)]
@@ -21,14 +25,15 @@ pub(crate) struct PendingWatch {
 
 /// The latest updates, and the watches that wait for more.
 ///
-/// Those of one key are found by the key, so an update costs one lookup, however many there are.
+/// An update costs one search of an index, and touches only the watches whose ranges have its key.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Watches {
     pub(crate) history: History,
     waiting: BTreeMap<Asker, PendingWatch>,
     deadlines: BTreeSet<(Instant, Asker)>,
-    by_key: BTreeMap<Bytes, Vec<Asker>>,
-    of_ranges: Vec<Asker>,
+    index: RangeIndex<Asker>,
+    /// How often a key was compared with a range.
+    pub(crate) steps: u64,
     /// New ones, which were not compared with the history yet.
     new: Vec<Asker>,
     /// The others were compared with every update up to this revision.
@@ -39,6 +44,15 @@ pub(crate) struct Watches {
     checked: Option<BTreeSet<Asker>>,
 }
 
+/// The updates for one answer.
+#[derive(Default)]
+struct Found {
+    updates: Vec<Update>,
+    bytes: usize,
+    /// The updates after this revision do not fit.
+    full_at: Option<u64>,
+}
+
 impl Watches {
     /// Creates a history of so many bytes, without watches.
     pub(crate) fn new(history_bytes: usize) -> Watches {
@@ -46,8 +60,8 @@ impl Watches {
             history: History::new(history_bytes),
             waiting: BTreeMap::new(),
             deadlines: BTreeSet::new(),
-            by_key: BTreeMap::new(),
-            of_ranges: Vec::new(),
+            index: RangeIndex::new(),
+            steps: 0,
             new: Vec::new(),
             compared: 0,
             ahead: BTreeSet::new(),
@@ -63,10 +77,7 @@ impl Watches {
         if watch.after.revision() > applied.0 {
             self.ahead.insert(ticket);
         }
-        match watch.range.only_key() {
-            Some(key) => self.by_key.entry(key.clone()).or_default().push(ticket),
-            None => self.of_ranges.push(ticket),
-        }
+        self.index.insert(&watch.range, ticket);
         self.new.push(ticket);
         self.deadlines.insert((watch.deadline, ticket));
         self.waiting.insert(ticket, watch);
@@ -76,17 +87,7 @@ impl Watches {
         let watch = self.waiting.remove(&ticket)?;
         self.deadlines.remove(&(watch.deadline, ticket));
         self.ahead.remove(&ticket);
-        match watch.range.only_key() {
-            Some(key) => {
-                if let Some(tickets) = self.by_key.get_mut(key) {
-                    tickets.retain(|other| *other != ticket);
-                    if tickets.is_empty() {
-                        self.by_key.remove(key);
-                    }
-                }
-            }
-            None => self.of_ranges.retain(|other| *other != ticket),
-        }
+        self.index.remove(&watch.range, ticket);
         Some(watch)
     }
 
@@ -114,29 +115,68 @@ impl Watches {
             return Vec::new();
         }
         let compared = mem::replace(&mut self.compared, applied);
-        let new = mem::take(&mut self.new).into_iter().map(|ticket| (ticket, 0));
-        let mut candidates: Vec<(Asker, u64)> = new.collect();
-        if !self.history.reaches_back_to(compared) {
-            candidates.extend(self.waiting.keys().map(|ticket| (*ticket, compared)));
-        } else if applied != compared {
-            for key in self.history.keys_after(compared) {
-                let of_key = self.by_key.get(key).into_iter().flatten();
-                let of_range = self
-                    .of_ranges
-                    .iter()
-                    .filter(|ticket| self.waiting.get(ticket).is_some_and(|watch| watch.range.contains(key)));
-                candidates.extend(of_key.chain(of_range).map(|ticket| (*ticket, compared)));
+        let (mut late, mut count, mut from) = (RangeIndex::new(), 0, compared);
+        let mut answers = Vec::new();
+        for ticket in mem::take(&mut self.new) {
+            answers.extend(self.take_gap(ticket, 0, kv));
+            if let Some(watch) = self.waiting.get(&ticket).filter(|watch| watch.after.revision() < compared) {
+                late.insert(&watch.range, ticket);
+                (count, from) = (count + 1, from.min(watch.after.revision()));
             }
         }
-        let mut answers = Vec::new();
-        for (ticket, seen) in candidates {
-            let answer = self.waiting.get(&ticket).and_then(|watch| watch.answer(seen, &self.history, kv));
-            if let Some(answer) = answer {
-                self.remove(ticket);
-                answers.push((ticket, answer));
-            }
+        if !self.history.reaches_back_to(compared) {
+            let all: Vec<Asker> = self.waiting.keys().copied().collect();
+            answers.extend(all.into_iter().filter_map(|ticket| self.take_gap(ticket, compared, kv)));
+        }
+        // The new watches catch up together, and then all go on together.
+        let mut found = BTreeMap::new();
+        self.steps += self.search(&late, count, (from, compared), &mut found);
+        self.steps += self.search(&self.index, self.waiting.len(), (compared, applied), &mut found);
+        for (ticket, Found { updates, full_at, .. }) in found {
+            let position = Position::new(kv.cluster(), full_at.unwrap_or(applied));
+            answers.push(
+                self.take_gap(ticket, compared, kv)
+                    .unwrap_or((ticket, Watched::Updates { updates, position })),
+            );
+            self.remove(ticket);
         }
         answers
+    }
+
+    /// Removes and answers a watch if it has missed updates.
+    fn take_gap(&mut self, ticket: Asker, seen: u64, kv: &Machine) -> Option<(Asker, Watched)> {
+        self.waiting.get(&ticket).filter(|watch| watch.has_gap(seen, &self.history, kv))?;
+        self.remove(ticket);
+        Some((ticket, Watched::Gap { view: kv.view() }))
+    }
+
+    /// Adds the updates after one revision and up to another to the answers of so many watches. Returns the steps that this has taken.
+    fn search(
+        &self,
+        index: &RangeIndex<Asker>,
+        mut with_room: usize,
+        (after, up_to): (u64, u64),
+        found: &mut BTreeMap<Asker, Found>,
+    ) -> u64 {
+        let mut steps = 0;
+        if after >= up_to {
+            return steps;
+        }
+        for (revision, key, read) in self.history.updates_after(after) {
+            if revision > up_to || with_room == 0 {
+                break;
+            }
+            let mut update = None;
+            steps += index.find(key, &mut |ticket| {
+                if self.waiting.get(&ticket).is_some_and(|watch| watch.after.revision() < revision)
+                    && let found @ Found { full_at: None, .. } = found.entry(ticket).or_default()
+                {
+                    found.add(update.get_or_insert_with(&read));
+                    with_room -= usize::from(found.full_at.is_some());
+                }
+            });
+        }
+        steps
     }
 
     /// Removes the watches whose time is over. Each has seen everything up to the position that is returned with it.
@@ -172,9 +212,8 @@ impl Watches {
     /// Removes all watches.
     pub(crate) fn close(&mut self) -> Vec<Asker> {
         self.deadlines.clear();
-        self.by_key.clear();
         self.ahead.clear();
-        self.of_ranges.clear();
+        self.index = RangeIndex::new();
         mem::take(&mut self.waiting).into_keys().collect()
     }
 
@@ -184,23 +223,22 @@ impl Watches {
     }
 }
 
+impl Found {
+    fn add(&mut self, update: &Update) {
+        self.bytes += update_bytes(update);
+        let last = self.updates.last().map(|last| last.revision);
+        self.full_at = last.filter(|last| self.bytes > MAX_ANSWER && *last != update.revision);
+        self.updates.extend(self.full_at.is_none().then(|| update.clone()));
+    }
+}
+
 impl PendingWatch {
-    /// Returns the updates after the position, or a gap, or `None` if there is nothing to report yet. The watch was compared
-    /// with all updates up to `seen` before, so only later ones matter, even if the history has lost the others.
-    fn answer(&self, seen: u64, history: &History, kv: &Machine) -> Option<Watched> {
-        let cluster = kv.cluster();
-        let is_elsewhere = self.after.cluster().is_some_and(|other| Some(other) != cluster);
-        if is_elsewhere && !is(Mutant::PositionWithoutCluster) {
-            return Some(Watched::Gap { view: kv.view() });
-        }
-        let seen = if is(Mutant::QuietWatchFallsBehind) { 0 } else { seen };
-        let after = self.after.revision().max(seen);
-        if !history.reaches_back_to(after) {
-            return Some(Watched::Gap { view: kv.view() });
-        }
-        let (updates, up_to) = history.find(&self.range, after, kv.applied().0);
-        let position = Position::new(cluster, up_to);
-        (!updates.is_empty()).then_some(Watched::Updates { updates, position })
+    /// Returns `true` if updates are missing. The watch was compared with all updates up to `seen` before, so only later ones matter.
+    fn has_gap(&self, seen: u64, history: &History, kv: &Machine) -> bool {
+        let is_elsewhere = self.after.cluster().is_some_and(|other| Some(other) != kv.cluster());
+        let is_lost = |after| !history.reaches_back_to(after);
+        is_elsewhere && !is(Mutant::PositionWithoutCluster)
+            || is_lost(self.after.revision()) && (is_lost(seen) || is(Mutant::QuietWatchFallsBehind))
     }
 
     /// The answer of a watch that was compared with every update, and has found none.
@@ -210,5 +248,33 @@ impl PendingWatch {
             None => self.after,
         };
         Watched::Updates { updates: Vec::new(), position }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::Cause;
+
+    #[test]
+    fn each_answer_has_a_bounded_size_and_whole_batches_after_its_own_position() {
+        let mut watches = Watches::new(usize::MAX);
+        for (revision, keys) in (1..).zip([&["k", "k2"][..], &["other"], &["k"], &["k"]]) {
+            watches.history.go_on_to(Index(revision));
+            for key in keys {
+                let value = Some(alloc::vec![0; 200 << 10].into());
+                watches.history.push(Update::new((*key).into(), value, revision, None, Cause::Set));
+            }
+        }
+        for after in 0..5 {
+            let watch =
+                PendingWatch { range: KeyRange::prefix("k"), after: after.into(), deadline: Instant::ZERO };
+            watches.add(Asker::Client(after), watch, Index(4));
+        }
+        let mut found = BTreeMap::new();
+        watches.search(&watches.index, 5, (0, 4), &mut found);
+        let answers =
+            found.values().map(|found| (found.updates[0].revision, found.updates.len(), found.full_at));
+        assert!(answers.eq([(1, 2, Some(1)), (3, 1, Some(3)), (3, 1, Some(3)), (4, 1, None)]));
     }
 }

@@ -66,6 +66,8 @@ struct ClientLink {
     decoder: FrameDecoder,
     /// Answers that wait until it has read earlier ones.
     answers: VecDeque<Queued>,
+    /// The last turn has left answers in that queue.
+    is_behind: bool,
     /// What an observer has got.
     feed: Option<Feed>,
     /// The bytes of the keys and values in these answers.
@@ -86,6 +88,7 @@ impl ClientLink {
             members: Index(0),
             decoder: FrameDecoder::new(MAX_HELLO),
             answers: VecDeque::new(),
+            is_behind: false,
             feed: None,
             waiting: 0,
             out: BytesMut::new(),
@@ -150,7 +153,7 @@ impl ClientLinks {
 
     /// Returns `true` if the client has so much to read that it should ask for nothing more.
     pub(crate) fn is_behind(&self, conn: ConnId) -> bool {
-        self.links.get(&conn).is_some_and(|link| !link.answers.is_empty() && link.feed.is_none())
+        self.links.get(&conn).is_some_and(|link| link.is_behind && link.feed.is_none())
     }
 
     /// Returns `true` if the client understands a value that is read back, and has room for it.
@@ -241,6 +244,7 @@ impl ClientLinks {
                 link.tell_members(*at, members);
             }
             link.encode();
+            link.is_behind = !link.answers.is_empty();
             if link.out.is_empty() {
                 continue;
             }

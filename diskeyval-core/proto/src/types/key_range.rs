@@ -92,13 +92,6 @@ impl KeyRange {
         self.end.as_ref().is_some_and(|end| *end < self.start)
     }
 
-    /// The only key of the range, if it has one by definition.
-    pub(crate) fn only_key(&self) -> Option<&Bytes> {
-        let end = self.end.as_ref()?;
-        let is_one = end.len() == self.start.len() + 1 && end.starts_with(&self.start) && end.ends_with(&[0]);
-        is_one.then_some(&self.start)
-    }
-
     /// The part of the range after a key, or before it.
     pub(crate) fn rest(&self, key: &Bytes, reversed: bool) -> KeyRange {
         match reversed {
@@ -140,11 +133,7 @@ mod tests {
     #[test]
     fn one_key_is_one_key() {
         let range = KeyRange::one("a");
-        assert_eq!(range.only_key().map(|key| &key[..]), Some(&b"a"[..]));
         assert!(range.contains(b"a") && !range.contains(b"a\0") && !range.contains(b""));
-        for range in [KeyRange::all(), KeyRange::prefix("a"), KeyRange::between("a", "b")] {
-            assert_eq!(range.only_key(), None);
-        }
     }
 
     #[test]

@@ -30,6 +30,12 @@ impl Instant {
     pub fn since(self, earlier: Instant) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
+
+    /// Returns a time less than `slack` earlier that other timers share: a multiple of the largest power of two of milliseconds that fits.
+    pub(crate) fn coalesced(self, slack: Duration) -> Instant {
+        let step = slack.as_millis().checked_ilog2().map_or(1, |power| 1_000_000 << power.min(32));
+        Instant(self.0 - self.0 % step)
+    }
 }
 
 impl Add<Duration> for Instant {

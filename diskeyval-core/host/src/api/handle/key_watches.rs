@@ -252,8 +252,7 @@ impl Actions {
             watch.end.get_or_init(|| end);
             watch.ended.notify(usize::MAX);
             let Some(number) = lease else { continue };
-            // Wakes `wait_lost`.
-            link.published.change(|state| !state.lease_left(number).is_zero());
+            link.published.wake_lease(number);
             // The key may still hold the lock, so only the program releases it.
             if matches!(change, KeyChange::Unknown(_)) {
                 continue;

@@ -40,6 +40,8 @@ struct Guard {
 
 impl Drop for Guard {
     fn drop(&mut self) {
+        // Frees the event of the lease.
+        self.handle.link.published.wake_lease(self.number);
         let held = &self.handle.link.held_leases;
         if is(Mutant::DroppedLockIsKept) && !held.contains(self.number) {
             return;
@@ -128,15 +130,14 @@ impl Lease {
         let handle = &self.guard.handle;
         let end = handle.now() + span;
         loop {
+            // Listens before it reads, so that no change is missed.
+            let lost = handle.link.published.listen_to_lease(self.guard.number);
             let remaining = self.remaining();
             let left = end.since(handle.now());
             if remaining.is_zero() || left.is_zero() {
                 return remaining.is_zero();
             }
             // The node reports only that a lease has ended, not that its time passes without a renewal.
-            let lost = handle.link.published.wait(|state| {
-                (self.is_withdrawn() || state.lease_left(self.guard.number).is_zero()).then_some(())
-            });
             handle.within(left.min(remaining), lost).await;
         }
     }

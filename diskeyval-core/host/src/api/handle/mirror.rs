@@ -3,9 +3,8 @@
 //! 1. No thread or task belongs to a mirror: the driver applies each answer of its watch, and sends the next request. An answer has
 //!    whole revisions, and readers see all of it or nothing.
 //! 2. A reader deserializes a value when it first needs it. So the driver runs no deserializer of the program.
-//! 3. A watch cannot tell a quiet cluster from a node that is cut off. So a linearizable read asks for the latest revision now and then.
-//!    Once the copy has reached that revision, it has every write from before the read.
 
+mod freshness;
 mod view;
 
 use std::fmt;
@@ -14,7 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Mutant, is};
-use diskeyval_proto::{Answer, Error, Instant, IntoBytes, KeyRange, Position, Read, Request, Watched};
+use diskeyval_proto::{Answer, Error, IntoBytes, KeyRange, Read, Request, Watched};
 use event_listener::Event;
 use serde::de::DeserializeOwned;
 
@@ -22,12 +21,14 @@ use super::pending::mismatched_answer;
 use super::{Handle, Promise, answered, lock};
 use crate::api::typed::Decoder;
 use crate::{Encoding, InboxMessage};
+use freshness::Freshness;
+pub(super) use freshness::LatestRevision;
 pub use view::MirrorView;
 
-/// How often the latest revision is read, and how long a watch waits for updates.
-const INTERVAL: Duration = Duration::from_secs(1);
+/// How long a watch waits for updates. Its answer shows that the copy has reached a revision.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The time limit of the read.
+/// The time limit of the read of the latest revision.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A local copy of the keys with a prefix, which follows the store by itself. Clones share the copy.
@@ -49,35 +50,6 @@ struct State<T> {
     changes: u64,
     end: Option<Error>,
     freshness: Freshness,
-}
-
-struct Freshness {
-    /// The copy has every write that was acknowledged before this time.
-    as_of: Instant,
-    /// When the last read of the latest revision began.
-    asked_at: Instant,
-    is_asking: bool,
-    /// The result of that read, while the copy has not reached it.
-    target: Option<Position>,
-}
-
-impl Freshness {
-    fn reach(&mut self, position: Position) {
-        if self.target.is_some_and(|target| target.cluster() != position.cluster()) {
-            self.target = None;
-        } else if self.target.take_if(|target| target.revision() <= position.revision()).is_some() {
-            self.as_of = self.asked_at;
-        }
-    }
-
-    /// Returns `true` if the next read has to begin now.
-    fn begins_read(&mut self, now: Instant) -> bool {
-        let is_due = !self.is_asking && self.target.is_none() && now.since(self.asked_at) >= INTERVAL;
-        if is_due {
-            (self.asked_at, self.is_asking) = (now, true);
-        }
-        is_due
-    }
 }
 
 impl Handle {
@@ -103,7 +75,7 @@ impl Handle {
         let began = self.now();
         let request = Request::ViewOf { range: range.clone(), read: Read::Linearizable };
         let view = MirrorView::of(&self.ask(request, answered!(Viewed)).await?, &range, decode);
-        let freshness = Freshness { as_of: began, asked_at: began, is_asking: false, target: None };
+        let freshness = Freshness::new(began);
         let state = Mutex::new(State { view, changes: 0, end: None, freshness });
         let shared = Arc::new(Shared { handle: self.clone(), range, state, changed: Event::new() });
         self.link.inbox.push(shared.next_watch());
@@ -112,29 +84,16 @@ impl Handle {
 }
 
 impl<T: Send + Sync + 'static> Shared<T> {
-    /// Returns a request whose answer goes to a function, as long as the program has this mirror.
-    fn request(
-        self: &Arc<Self>,
-        request: Request,
-        budget: Duration,
-        then: fn(&Arc<Self>, Result<Answer, Error>),
-    ) -> InboxMessage<Promise> {
-        let weak = Arc::downgrade(self);
+    /// Returns a request whose answer is applied, as long as the program has this mirror.
+    fn next_watch(self: &Arc<Self>) -> InboxMessage<Promise> {
+        let (weak, after) = (Arc::downgrade(self), lock(&self.state).view.position());
         let reply = Promise::with_callback(move |answer| {
             if let Some(shared) = weak.upgrade() {
-                then(&shared, answer);
+                shared.watched(answer);
             }
         });
-        InboxMessage::Request { request, budget, reply }
-    }
-
-    fn next_watch(self: &Arc<Self>) -> InboxMessage<Promise> {
-        let after = lock(&self.state).view.position();
-        self.request(
-            Request::Watch { range: self.range.clone(), after, with_keys: true },
-            INTERVAL,
-            Self::watched,
-        )
+        let request = Request::Watch { range: self.range.clone(), after, with_keys: true };
+        InboxMessage::Request { request, budget: self.handle.coalesced(WATCH_TIMEOUT), reply }
     }
 
     fn watched(self: &Arc<Self>, answer: Result<Answer, Error>) {
@@ -153,12 +112,24 @@ impl<T: Send + Sync + 'static> Shared<T> {
             }
         }
         inbox.push(self.next_watch());
-        let begins_read = lock(&self.state).freshness.begins_read(self.handle.now());
-        if begins_read {
-            let no_keys = KeyRange::between(self.range.start().clone(), self.range.start().clone());
-            let read = if is(Mutant::MirrorIsFreshAtOnce) { Read::Local } else { Read::Linearizable };
-            inbox.push(self.request(Request::ViewOf { range: no_keys, read }, READ_TIMEOUT, Self::has_read));
+        if lock(&self.handle.link.latest_revision).begin_read(self.handle.now()) {
+            self.read_latest_revision();
         }
+    }
+
+    /// Sends the read for all mirrors. This mirror may be dropped before the answer.
+    fn read_latest_revision(&self) {
+        let latest = self.handle.link.latest_revision.clone();
+        let reply = Promise::with_callback(move |answer| {
+            lock(&latest).end_read(if let Ok(Answer::Viewed(Ok(view))) = answer {
+                Some(view.position())
+            } else {
+                None
+            });
+        });
+        let no_keys = KeyRange::between(self.range.start().clone(), self.range.start().clone());
+        let read = if is(Mutant::MirrorIsFreshAtOnce) { Read::Local } else { Read::Linearizable };
+        self.handle.link.inbox.ask(Request::ViewOf { range: no_keys, read }, READ_TIMEOUT, reply);
     }
 
     /// Builds the next view without holding the mutex, so that readers never wait for that.
@@ -171,24 +142,12 @@ impl<T: Send + Sync + 'static> Shared<T> {
             Watched::Gap { view } => next.reload(&view, &self.range),
         }
         let mut state = lock(&self.state);
-        // After a rollback, the copy would not reach an earlier target.
-        let has_gone_back = next.position().revision() < state.view.position().revision();
-        state.freshness.target.take_if(|_| has_gone_back);
-        state.freshness.reach(next.position());
+        state.freshness.update(next.position(), lock(&self.handle.link.latest_revision).reading);
         state.changes += u64::from(is_changed);
         let _former = std::mem::replace(&mut state.view, next);
         drop(state);
         if is_changed {
             self.changed.notify(usize::MAX);
-        }
-    }
-
-    fn has_read(self: &Arc<Self>, answer: Result<Answer, Error>) {
-        let State { view, freshness, .. } = &mut *lock(&self.state);
-        freshness.is_asking = false;
-        if let Ok(Answer::Viewed(Ok(latest))) = answer {
-            freshness.target = Some(latest.position());
-            freshness.reach(view.position());
         }
     }
 }
@@ -201,7 +160,8 @@ impl<T> Mirror<T> {
 
     /// Returns how stale the copy is at most: it has every write that was acknowledged longer ago. Does not wait.
     pub fn age(&self) -> Duration {
-        let as_of = lock(&self.shared.state).freshness.as_of;
+        let State { view, freshness, .. } = &mut *lock(&self.shared.state);
+        let as_of = freshness.update(view.position(), lock(&self.shared.handle.link.latest_revision).reading);
         self.shared.handle.now().since(as_of)
     }
 

@@ -1,9 +1,10 @@
 //! The state that a driver publishes after each turn, so that reading it needs no request to the driver.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, MutexGuard};
 
-use event_listener::Event;
+use event_listener::{Event, EventListener};
 
 use crate::NodeState;
 use crate::sync::lock;
@@ -13,15 +14,41 @@ use crate::sync::lock;
 pub struct Published {
     state: Mutex<NodeState>,
     changed: Event,
+    /// The leases for whose loss a caller has waited.
+    leases: Mutex<BTreeMap<u64, Event>>,
 }
 
 impl Published {
-    /// Changes the state, and wakes all waiters if `change` returns `true`.
+    /// Changes the state, and wakes the waiters that this concerns if `change` returns `true`.
     pub fn change(&self, change: impl FnOnce(&mut NodeState) -> bool) {
-        let is_new = change(&mut self.lock());
-        if is_new {
-            self.changed.notify(usize::MAX);
+        let mut state = self.lock();
+        if !change(&mut state) {
+            return;
         }
+        let (ended_lease, has_ended) = (state.ended_lease.take(), state.end.is_some());
+        drop(state);
+        match ended_lease {
+            Some(number) => self.wake_lease(number),
+            None => _ = self.changed.notify(usize::MAX),
+        }
+        if has_ended {
+            self.wake_all_leases();
+        }
+    }
+
+    /// Returns a future that completes when a lease may have been lost, other than by its time.
+    pub(super) fn listen_to_lease(&self, number: u64) -> EventListener {
+        lock(&self.leases).entry(number).or_default().listen()
+    }
+
+    pub(super) fn wake_lease(&self, number: u64) {
+        let event = lock(&self.leases).remove(&number);
+        event.iter().for_each(|event| _ = event.notify(usize::MAX));
+    }
+
+    pub(super) fn wake_all_leases(&self) {
+        let events = std::mem::take(&mut *lock(&self.leases));
+        events.values().for_each(|event| _ = event.notify(usize::MAX));
     }
 
     /// Reads the state.

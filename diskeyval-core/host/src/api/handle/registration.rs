@@ -85,11 +85,13 @@ impl Registration<'_> {
         };
         self.seen = Some(seen);
         if Arc::strong_count(&handle.link.watching_registrations) > MAX_WATCHES {
-            handle.sleep(self.ttl / 3).await;
+            handle.sleep(handle.coalesced(self.ttl / 3)).await;
             return Ok(());
         }
         let _counted = handle.link.watching_registrations.clone();
-        let watched = handle.with_timeout(WATCH_TIMEOUT).watched(KeyRange::one(self.key.clone()), seen);
+        let watched = handle
+            .with_timeout(handle.coalesced(WATCH_TIMEOUT))
+            .watched(KeyRange::one(self.key.clone()), seen);
         self.seen = Some(match watched.await? {
             Watched::Updates { position, .. } => position,
             Watched::Gap { view } => view.position(),

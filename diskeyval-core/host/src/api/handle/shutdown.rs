@@ -28,8 +28,7 @@ pub async fn shut_down(link: Arc<Link>) {
     drop(of_commands);
     let spared =
         handle.ask(Request::SpareLeases(held.locks().into_keys().collect()), answered!(LeasesSpared, Ok));
-    // Wakes `wait_lost`.
-    link.published.change(|_| true);
+    link.published.wake_all_leases();
     let released = async {
         if !held.locks().is_empty() && spared.await == Ok(true) {
             held.wait_released().await;

@@ -1,6 +1,7 @@
 //! Procedures of many handles against one engine, on simulated time, with their costs counted.
 
 mod locks;
+mod many;
 mod registrations;
 mod updates;
 

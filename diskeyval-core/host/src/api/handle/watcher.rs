@@ -34,7 +34,7 @@ enum Waiting {
 
 impl Watcher {
     pub(super) fn new(state: WatchState, handle: &Handle) -> Watcher {
-        Watcher { state, handle: handle.with_timeout(WATCH_TIMEOUT), waiting: Waiting::Nothing }
+        Watcher { state, handle: handle.clone(), waiting: Waiting::Nothing }
     }
 
     /// Returns the position after the last event that was returned.
@@ -74,6 +74,7 @@ impl Watcher {
             }
             self.waiting = match &mut self.waiting {
                 Waiting::Nothing => {
+                    self.handle.budget = self.handle.coalesced(WATCH_TIMEOUT);
                     Waiting::Answer(self.handle.ask(self.state.request(), answered!(Watched)))
                 }
                 Waiting::Answer(pending) => {

@@ -99,3 +99,27 @@ fn the_deletion_of_many_large_values_is_a_gap_for_a_watch() {
     cluster.batch(keys().map(Op::delete).collect::<Vec<_>>()).expect("they are deleted");
     assert!(matches!(cluster.answer_to(watch), Answer::Watched(Ok(Watched::Gap { .. }))));
 }
+
+#[test]
+fn watches_have_a_limit_of_their_own_and_hold_up_no_other_request() {
+    let mut cluster = cluster(Limits::default());
+    let Answer::Viewed(Ok(view)) = cluster.answer(Request::ViewWith { read: Read::Linearizable }) else {
+        panic!("no view")
+    };
+    let watch = |key| Request::Watch {
+        range: KeyRange::one(format!("{key}")),
+        after: view.position(),
+        with_keys: false,
+    };
+    let watches: Vec<Ticket> = (0..16_390).map(|key| cluster.ask(watch(key))).collect();
+    cluster.run(Duration::from_millis(200));
+    cluster.batch(Op::set("16389", "v")).expect("it is written");
+    assert!(matches!(
+        cluster.answer(Request::Get { key: "0".into(), read: Read::Local }),
+        Answer::Read(Ok(None))
+    ));
+    assert!(cluster.answers.is_empty(), "that watch is beyond the limit");
+    cluster.batch(Op::set("16383", "v")).expect("it is written");
+    let answer = cluster.answer_to(watches[16_383]);
+    assert!(matches!(answer, Answer::Watched(Ok(Watched::Updates { updates, .. })) if updates.len() == 1));
+}
