@@ -126,7 +126,7 @@ fn a_replica_with_a_directory_never_forgets_a_cluster() {
     let (dir, secret) = (Scratch::new(), secret());
     let [mut first, mut second] =
         replicas::<2>(&secret).map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
-    // The name lists only the first one, so the second is never admitted.
+    // The name lists only the first one, so the second meets the cluster some time before it is admitted.
     for config in [&mut first, &mut second] {
         let discovery = config.discovery.as_mut().expect("it has one");
         (discovery.voters, discovery.names) = (1, discovery.names[..1].to_vec());
@@ -134,13 +134,15 @@ fn a_replica_with_a_directory_never_forgets_a_cluster() {
     let founder = start(&first);
     founder.wait_serving(PATIENCE).expect("it is alone");
     let other = start(&second);
-    until("it has met the cluster", || has_obstacle(&other, "there is a cluster"));
+    let cluster = founder.status().expect("it runs").cluster_id;
+    let has_joined = |node: &Node| node.status().expect("it runs").cluster_id == cluster;
+    until("it has met the cluster", || has_obstacle(&other, "there is a cluster") || has_joined(&other));
     other.end();
     founder.end();
     second.discovery = Config::discover(&format!("127.0.0.1:{}", second.port)).expect("an address").discovery;
     second.discovery.iter_mut().for_each(|discovery| discovery.voters = 1);
     let other = start(&second);
-    until("it remembers", || has_obstacle(&other, "has known a cluster"));
+    until("it remembers", || has_obstacle(&other, "has known a cluster") || has_joined(&other));
 }
 
 #[test]

@@ -173,7 +173,8 @@ fn an_update_that_is_no_longer_polled_blocks_no_other() {
 
 #[test]
 fn a_mirror_ages_while_its_node_is_cut_off_and_then_catches_up() {
-    passes(N2_IS_CUT_OFF, 1, |store| async move {
+    // After the hostile phase, the simulator may move the nodes, which restarts the function.
+    passes(&N2_IS_CUT_OFF.replace("hostile 9s", "hostile 25s"), 1, |store| async move {
         store.sleep(SECOND).await;
         let mirror = store.mirror("flags/").await.expect("read");
         store.sleep(MS * 2500).await;

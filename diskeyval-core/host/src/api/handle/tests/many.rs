@@ -69,11 +69,15 @@ fn a_thousand_cost_what_a_hundred_cost() {
         let ([polls, requests, _], _) = work_beside("", 0, is_client);
         for (kind, count) in KINDS.into_iter().flat_map(|kind| [(kind, 100), (kind, 1000)]) {
             let work @ (calls, [turns, entries, reads]) = work_beside(kind, count, is_client);
+            // The search for the predecessor of a lock may take one more read.
             // Beyond 256, the keys of locks share one watch. The calls make three updates.
-            let is_apart = calls[0] <= polls
+            let is_apart = calls[0] <= polls + 1
                 && calls[1] <= requests + 2
                 && calls[2] <= 3 * 2 * u64::from(count.ilog2() + 2);
-            assert!(is_apart && turns <= 80 && entries <= 20 && reads <= 13, "{count} of {kind}: {work:?}, alone {polls}, {requests}");
+            assert!(
+                is_apart && turns <= 80 && entries <= 20 && reads <= 13,
+                "{count} of {kind}: {work:?}, alone {polls}, {requests}"
+            );
         }
     }
 }
