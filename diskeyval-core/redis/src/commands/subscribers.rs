@@ -32,11 +32,35 @@ impl Subscription {
     }
 }
 
+/// A map by the length of a text, and then by the text.
+type ByText<T> = BTreeMap<usize, BTreeMap<Bytes, T>>;
+
+/// Changes an inner map, which exists only while it is not empty.
+fn within<K: Ord, I, V>(
+    outer: &mut BTreeMap<K, BTreeMap<I, V>>,
+    key: K,
+    change: impl FnOnce(&mut BTreeMap<I, V>),
+) {
+    let (key, mut inner) = outer.remove_entry(&key).unwrap_or((key, BTreeMap::new()));
+    change(&mut inner);
+    if !inner.is_empty() {
+        outer.insert(key, inner);
+    }
+}
+
+fn within_text<I, V>(
+    outer: &mut ByText<BTreeMap<I, V>>,
+    text: Bytes,
+    change: impl FnOnce(&mut BTreeMap<I, V>),
+) {
+    within(outer, text.len(), |of_length| within(of_length, text, change));
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Subscribers {
     pub(super) channels: BTreeMap<Bytes, Clients>,
-    /// The patterns by the length of their literal prefix, and by that prefix. A message is compared only with those that can match.
-    patterns: BTreeMap<usize, BTreeMap<Bytes, BTreeMap<Bytes, Clients>>>,
+    /// The patterns by their literal prefix, and then by a later literal. A message is compared only with those that can match.
+    patterns: ByText<ByText<BTreeMap<Bytes, Clients>>>,
     /// The number of subscriptions that a keyspace event can match.
     of_events: usize,
 }
@@ -45,34 +69,26 @@ impl Subscribers {
     /// Adds a subscription that the client does not have yet.
     pub(crate) fn add(&mut self, subscription: &Subscription, id: ClientId, since: u64) {
         self.of_events += usize::from(subscription.can_match_events());
-        self.by_name(subscription).entry(subscription.name.clone()).or_default().insert(id, since);
+        self.change(subscription, |clients| _ = clients.insert(id, since));
     }
 
     /// Removes a subscription that the client has.
     pub(crate) fn remove(&mut self, subscription: &Subscription, id: ClientId) {
         self.of_events -= usize::from(subscription.can_match_events());
-        let by_name = self.by_name(subscription);
-        if by_name.get_mut(&subscription.name).is_some_and(|ids| ids.remove(&id).is_some() && ids.is_empty())
-        {
-            by_name.remove(&subscription.name);
-        }
-        if subscription.is_pattern && by_name.is_empty() {
-            let prefix = glob::prefix(&subscription.name);
-            let of_length = self.patterns.entry(prefix.len()).or_default();
-            of_length.remove(&prefix);
-            if of_length.is_empty() {
-                self.patterns.remove(&prefix.len());
-            }
-        }
+        self.change(subscription, |clients| _ = clients.remove(&id));
     }
 
-    /// Returns the map that has a subscription.
-    fn by_name(&mut self, subscription: &Subscription) -> &mut BTreeMap<Bytes, Clients> {
-        if !subscription.is_pattern {
-            return &mut self.channels;
+    fn change(
+        &mut self,
+        Subscription { is_pattern, name }: &Subscription,
+        change: impl FnOnce(&mut Clients),
+    ) {
+        if !is_pattern {
+            return within(&mut self.channels, name.clone(), change);
         }
-        let prefix = glob::prefix(&subscription.name);
-        self.patterns.entry(prefix.len()).or_default().entry(prefix).or_default()
+        within_text(&mut self.patterns, glob::prefix(name), |alike| {
+            within_text(alike, glob::later_literal(name), |patterns| within(patterns, name.clone(), change));
+        });
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -84,7 +100,12 @@ impl Subscribers {
     }
 
     pub(super) fn patterns(&self) -> impl Iterator<Item = (&Bytes, &Clients)> {
-        self.patterns.values().flat_map(BTreeMap::values).flatten()
+        self.patterns
+            .values()
+            .flat_map(BTreeMap::values)
+            .flat_map(BTreeMap::values)
+            .flat_map(BTreeMap::values)
+            .flatten()
     }
 
     /// Returns all subscriptions with their clients.
@@ -95,14 +116,23 @@ impl Subscribers {
         self.channels.iter().map(of(false)).chain(self.patterns().map(of(true)))
     }
 
+    fn candidates<'s>(&'s self, channel: &'s [u8]) -> impl Iterator<Item = (&'s Bytes, &'s Clients)> {
+        let lengths = self.patterns.range(..=channel.len());
+        let alike = lengths.filter_map(|(len, by_prefix)| by_prefix.get(&channel[..*len]));
+        alike.flat_map(|alike| alike.range(..=channel.len())).flat_map(|(len, by_literal)| {
+            let starts = 0..=if *len == 0 { 0 } else { channel.len() - len };
+            let mut found = BTreeMap::new();
+            found.extend(starts.filter_map(|start| by_literal.get_key_value(&channel[start..start + len])));
+            found.into_values().flatten()
+        })
+    }
+
     /// Returns the clients that get the messages of a channel, with the pattern by which they do.
     pub(crate) fn of<'s>(
         &'s self,
         channel: &'s [u8],
     ) -> impl Iterator<Item = (Option<&'s Bytes>, &'s Clients)> {
-        let lengths = self.patterns.range(..=channel.len());
-        let candidates = lengths.filter_map(|(len, by_prefix)| by_prefix.get(&channel[..*len])).flatten();
-        let patterns = candidates.filter(|(pattern, _)| glob::matches(pattern, channel));
+        let patterns = self.candidates(channel).filter(|(pattern, _)| glob::matches(pattern, channel));
         let direct = self.channels.get(channel).map(|clients| (None, clients));
         direct.into_iter().chain(patterns.map(|(pattern, clients)| (Some(pattern), clients)))
     }
@@ -111,6 +141,23 @@ impl Subscribers {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_message_is_compared_with_few_of_many_patterns_and_gets_to_each_once() {
+        let mut subscribers = Subscribers::default();
+        let forms =
+            ["__keyspace@0__:N/*", "__keyspace@*__:N/*", "__key*__:N/?*", "*:N/*", "*N/*N/", r"*:N/[0-9]*\/"];
+        for (number, form) in (1000..2000).flat_map(|number| forms.map(|form| (number, form))) {
+            let name = form.replace('N', &alloc::format!("{number}")).into();
+            subscribers.add(&Subscription { is_pattern: true, name }, ClientId(1), 0);
+        }
+        let channel = b"__keyspace@0__:1500/1500/";
+        assert_eq!(
+            [subscribers.candidates(channel).count(), subscribers.of(channel).count()],
+            [forms.len(); 2]
+        );
+        assert_eq!(subscribers.candidates(b"__keyspace@0__:other").count(), 0);
+    }
 
     #[test]
     fn events_are_wanted_only_while_a_subscription_can_match_them() {

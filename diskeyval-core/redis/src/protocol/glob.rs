@@ -79,6 +79,14 @@ pub(crate) fn prefix(pattern: &[u8]) -> Bytes {
     Bytes::copy_from_slice(&pattern[..len])
 }
 
+/// Returns a further text that they all contain: up to 32 bytes of the last literal before any class or escape.
+pub(crate) fn later_literal(pattern: &[u8]) -> Bytes {
+    let plain = pattern.split(|byte| b"[\\".contains(byte)).next().unwrap_or_default();
+    let literals = plain.split(|byte| b"*?".contains(byte)).skip(1);
+    let last = literals.filter(|literal| !literal.is_empty()).last().unwrap_or_default();
+    Bytes::copy_from_slice(&last[last.len().saturating_sub(32)..])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
