@@ -193,6 +193,7 @@ mod tests {
                 ("max-clock-drift-permille", "1"),
             ]);
             options.retain(|name, _| option.alternatives().all(|other| other != *name));
+            options.extend((option.name() == "look-every-ms").then_some(("certs", "a")));
             let without = in_all_ways(&options);
             let value = match option.value() {
                 None => {

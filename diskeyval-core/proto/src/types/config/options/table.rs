@@ -84,6 +84,8 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
             => join(config, text)?;
         "certs DIR": "The directory with ca.pem, ID.pem and ID-key.pem, from `diskeyval certs`"
             => use_certificates(config, text);
+        "look-every-ms TIME": "How often those files are checked for a renewal [default: 10s]"
+            => config.tls_files.as_mut().ok_or(Needs("certs"))?.look_every = time(text)?;
     }
     "Tuning" {
         "election-timeout-ms TIME": "How long a follower waits for its leader before an election [default: 300ms]"
@@ -102,8 +104,48 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
             => config.max_clock_drift = Some(number(text)?);
         "compact-every SIZE": "The least growth of the log between two snapshots [default: 64Mi]"
             => config.persistence.as_mut().ok_or(Needs("data"))?.compact_every = bytes(text)?;
+        "hold-level": "Keep the level of the log, so that a downgrade stays possible. Give it to all nodes"
+            => config.hold_level = true;
         "record DIR": "Write a full recording, with keys and values and without a size limit"
             => config.record = Some(text.into());
+    }
+    "Limits" {
+        "max-key SIZE": "The longest key [default: 4Ki]"
+            => set_largest_write(config, bytes(text)?, config.limits.max_value);
+        "max-value SIZE": "The longest value, up to 16Mi [default: 1Mi]"
+            => set_largest_write(config, config.limits.max_key, bytes(text)?);
+        "max-writes N": "Pending writes of this node [default: 4096]"
+            => config.limits.max_writes = number(text)?;
+        "max-write-bytes SIZE": "Their keys and values [default: up to 64Mi]"
+            => config.limits.max_write_bytes = bytes(text)?;
+        "max-operations N": "The operations in their batches [default: 131072]"
+            => config.limits.max_operations = number(text)?;
+        "max-reads N": "Pending reads, and as many watches [default: 65536]"
+            => config.limits.max_reads = number(text)?;
+        "max-uncommitted SIZE": "The uncommitted log of a leader [default: up to 64Mi]"
+            => config.limits.max_uncommitted = bytes(text)?;
+        "log-bytes SIZE": "The whole log [default: up to 1Gi]"
+            => config.limits.log_bytes = bytes(text)?;
+        "append-window SIZE": "Entries in flight to one follower [default: 4Mi, or the largest write]"
+            => set_append_window(config, bytes(text)?);
+        "send-buffer SIZE": "Unsent data of one connection [default: 16Mi, or four times that]"
+            => config.limits.send_buffer = bytes(text)?;
+        "buffer-bytes SIZE": "Requests and answers of Redis clients, and of remote clients [default: up to 256Mi]"
+            => config.limits.buffer_bytes = bytes(text)?;
+        "history-bytes SIZE": "Recent updates, for watches, `history` and `undo` [default: up to 16Mi]"
+            => config.limits.history_bytes = bytes(text)?;
+        "flight-bytes SIZE": "The flight recorder, or 0 for none [default: 8Mi]"
+            => config.limits.flight_bytes = bytes(text)?;
+        "max-connections N": "Inbound connections of nodes and remote clients [default: 512]"
+            => config.limits.max_connections = number(text)?;
+        "max-strangers N": "Those in the TLS handshake [default: 64]"
+            => config.limits.max_strangers = number(text)?;
+        "max-per-identity N": "Those from one node [default: 8]"
+            => config.limits.max_per_identity = number(text)?;
+        "max-clients N": "Connected remote clients [default: 256]"
+            => config.limits.max_clients = number(text)?;
+        "max-watchers N": "Event readers and callbacks [default: 1024]"
+            => config.limits.max_watchers = number(text)?;
     }
     "Redis clients" {
         "redis HOST:PORT": "The Redis port. Other machines can connect only with a password"
@@ -143,6 +185,20 @@ fn discover(config: &mut Config, names: &str) -> Result<(), Unusable> {
         (present, given) => *present = given,
     }
     Ok(())
+}
+
+/// Also raises the limits that such a write has to pass. Their own options are applied later.
+fn set_largest_write(config: &mut Config, key: usize, value: usize) {
+    (config.limits.max_key, config.limits.max_value) = (key, value);
+    // The check of the limits refuses more.
+    if key.max(value) <= 16 << 20 {
+        set_append_window(config, config.limits.append_window.max(config.limits.largest_write()));
+    }
+}
+
+fn set_append_window(config: &mut Config, bytes: usize) {
+    config.limits.append_window = bytes;
+    config.limits.send_buffer = config.limits.send_buffer.max(bytes.saturating_mul(4));
 }
 
 fn discovery(config: &mut Config) -> Result<&mut Discovery, Unusable> {
