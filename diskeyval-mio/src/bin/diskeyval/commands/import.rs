@@ -2,6 +2,7 @@
 
 mod documents;
 mod json_lines;
+mod long_strings;
 mod redis;
 mod writer;
 
@@ -9,7 +10,7 @@ use std::io::{self, BufReader, Cursor, Read, Seek};
 
 use diskeyval_mio::Bytes;
 
-use super::files::{Input, open, unreadable};
+use super::files::{Input, LARGEST_VALUE, open, unreadable};
 use super::{Source, Target};
 use crate::exit::Failure;
 use crate::lines;
@@ -100,7 +101,11 @@ fn read(input: Box<dyn Read>, name: &str, is_literal: bool, sink: Sink<'_>) -> R
     input.by_ref().take(256).read_to_end(&mut start).map_err(|error| unreadable(name, &error))?;
     let start = start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&start);
     let dense: Vec<u8> = start.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect();
-    let (begins, input) = (|mark: &[u8]| dense.starts_with(mark), BufReader::new(start.chain(input)));
+    let input = BufReader::new(long_strings::Shortened::new(
+        start.chain(input),
+        usize::try_from(LARGEST_VALUE).unwrap_or(usize::MAX),
+    ));
+    let begins = |mark: &[u8]| dense.starts_with(mark);
     let others: [(&[u8], &str); 3] = [
         (b"dkv-snap", "a backup: `diskeyval backup export` makes an export of it"),
         (b"\x1f\x8b", "compressed: pipe it through `gunzip` into `import -`"),

@@ -75,10 +75,32 @@ impl Server {
                 "this Redis is one shard of a cluster: import from each of its masters".into(),
             ))?;
         }
-        let used =
-            info.lines().filter_map(|line| line.strip_prefix("db")?.split_once(":keys=")?.0.parse().ok());
-        let databases: Vec<u64> = self.database.map_or_else(|| used.collect(), |only| vec![only]);
-        databases.into_iter().try_for_each(|database| redis.copy_database(database, sink))
+        let used: Vec<u64> = info
+            .lines()
+            .filter_map(|line| line.strip_prefix("db")?.split_once(":keys=")?.0.parse().ok())
+            .collect();
+        let mut is_empty = true;
+        for database in self.database.map_or_else(|| used.clone(), |only| vec![only]) {
+            redis.copy_database(database, &mut |item| {
+                is_empty = false;
+                sink(item)
+            })?;
+        }
+        let why = match self.database {
+            _ if !is_empty => return Ok(()),
+            _ if info.contains("_mode:sentinel") => "is a sentinel: name its master".into(),
+            _ if info.contains("master_link_status:down") => {
+                "is a replica that has not synchronized: name its master".into()
+            }
+            Some(only) if !used.is_empty() && !used.contains(&only) => {
+                format!("has no keys in database {only}, but in {used:?}")
+            }
+            None if used.is_empty() => {
+                "names no database with keys: if it has some, give one as in redis://HOST:PORT/0".into()
+            }
+            _ => "shows this user no keys".into(),
+        };
+        Err(Failure::input(format!("nothing was imported, since Redis at {} {why}", self.address)))
     }
 }
 

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::{Item, Pair, Sink};
 use crate::commands::Target;
+use crate::commands::files::LARGEST_VALUE;
 use crate::exit::Failure;
 use crate::log;
 use crate::progress::{Counter, Progress};
@@ -91,6 +92,9 @@ impl<'t, T: Target> Writer<'t, T> {
             Item::Pair(pair) if is_lock_key(&pair.key) => {
                 self.leave_out(&pair.key, "it would be a lock that nobody releases")
             }
+            Item::Pair(pair) if pair.key.len().max(pair.value.len()) as u64 > LARGEST_VALUE => {
+                return self.take(Item::TooLarge(pair.key));
+            }
             Item::Pair(pair) => {
                 self.bytes += pair.key.len() + pair.value.len();
                 self.batch.push(pair);
@@ -107,7 +111,7 @@ impl<'t, T: Target> Writer<'t, T> {
 
     fn leave_out(&mut self, key: &[u8], why: &str) {
         self.left_out += 1;
-        log::notice(&format!("left out {:.200}: {why}", text::escape(key)));
+        log::notice(&format!("left out {:.200}: {why}", text::escape(&key[..key.len().min(800)])));
     }
 
     fn flush(&mut self) -> Result<(), Failure> {
@@ -157,9 +161,10 @@ pub(in crate::commands) fn write(
 }
 
 fn operation(Pair { key, value, seconds }: &Pair) -> Value {
-    let mut operation = json!({"set": text::name(key), "value": text::name(value)});
+    let mut operation =
+        json!({"set": text::name(key), "value": (value.len() <= 1 << 20).then(|| text::name(value))});
     // A node takes lines of twice the largest value, and escapes can take more.
-    if operation["value"].to_string().len() > 2 * value.len() + 2 {
+    if operation["value"].is_null() || operation["value"].to_string().len() > 2 * value.len() + 2 {
         operation = json!({"set": text::name(key), "hex": to_hex(value)});
     }
     match *seconds {
