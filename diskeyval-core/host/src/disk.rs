@@ -2,6 +2,7 @@
 
 pub(crate) mod backup;
 pub(crate) mod deferred_close;
+pub(crate) mod deleted;
 pub(crate) mod directory;
 pub(crate) mod files;
 pub(crate) mod permissions;

@@ -276,6 +276,7 @@ impl TakeTurns for ClientEngine {
             Input::Memory(_)
             | Input::Volume(_)
             | Input::Date(_)
+            | Input::Secrets(_)
             | Input::Listen { .. }
             | Input::Disk { .. } => {}
             link_input => self.take_link_input(link_input),

@@ -28,6 +28,7 @@ mod recovery;
 #[cfg(test)]
 mod replica_tests;
 mod reported;
+mod rosters;
 mod scans;
 mod slow_disks;
 mod slow_leaders;
@@ -131,6 +132,7 @@ pub struct Engine {
     reported: Reported,
     announced: Announced,
     peer_facts: peer_facts::PeerFacts,
+    rosters: rosters::Rosters,
     slow_leaders: slow_leaders::SlowLeaders,
     revision_ages: crate::types::RevisionAges,
     disk: Disk,
@@ -339,6 +341,7 @@ impl Engine {
             Input::Memory(usage) => self.note_memory(usage),
             Input::Volume(bytes) => self.disk.volume = Some(bytes),
             Input::Date(date) => self.recovery.date = Some(date),
+            Input::Secrets(secrets) => self.own.description.secrets = secrets,
             Input::Disk { op, result } if is_damaged => self.salvage_done(op, result),
             Input::Disk { op, result } => self.disk_done(op, result),
             Input::Opened { conn, who, origin } => self.transport.opened(conn, who, origin),
@@ -667,6 +670,7 @@ impl Engine {
         if self.reported.listening && !is_silent && !(follows && is(Mutant::EventsMerged)) {
             self.effects.push_back(Effect::Event(Event::Change(Change::from(&update))));
         }
+        self.state.handovers.note(&update, &self.state.kv);
         self.state.watches.history.push(update);
     }
 

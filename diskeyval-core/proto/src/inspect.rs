@@ -197,6 +197,7 @@ impl Word {
                 | Service::Lags { .. }
                 | Service::Introduction(_)
                 | Service::HostName(_)
+                | Service::Roster(_)
                 | Service::Placement(_),
                 _,
             ) => true,
@@ -274,6 +275,7 @@ impl Word {
                 | Service::Lags { .. }
                 | Service::Introduction(_)
                 | Service::HostName(_)
+                | Service::Roster(_)
                 | Service::Placement(_)
                 | Service::Overdue
                 | Service::Progress

@@ -32,9 +32,9 @@ pub use crate::store::superblock::node_of_superblock;
 pub use crate::tls::provider;
 pub use crate::types::config::{MIN_MEMORY, options, without_cluster};
 pub use crate::types::{
-    Action, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Kept, Latencies, Lifetime, Lookup,
-    Lookups, Measured, Patch, TOUCHED, TTLS, Tally, compact, counter, key_in_queue, millis, revision_ceiling,
-    whole,
+    Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Hosts, Kept, Latencies,
+    Lifetime, Lookup, Lookups, Measured, Patch, TOUCHED, TTLS, Tally, compact, counter, key_in_queue, millis,
+    revision_ceiling, whole,
 };
 use crate::types::{
     Address, Batch, BatchResult, Cause, ClusterId, Config, ConfigError, Error, Instant, IntoBytes, KeyRange,
@@ -76,13 +76,16 @@ extend!(AddressExt for Address {
     fn check(&self) -> Result<(), ConfigError> { self.check() }
 });
 
+extend!(AnswerExt for Answer {
+    fn read_bytes(&self) -> u64 { self.read_bytes() }
+});
+
 extend!(BackupExt for Backup {
     fn view_at(&self, since_1970: Duration) -> View { self.view_at(since_1970) }
 });
 
 extend!(BatchExt for Batch {
     fn operations(&self) -> Vec<Op> { self.operations().collect() }
-    fn relayed(self) -> Batch { self.relayed() }
     fn linked(self, link: ChainLink) -> Batch { self.with_placeholder(Placeholder::Predecessor(link)) }
 });
 
@@ -151,7 +154,7 @@ extend!(RedisExt for Redis {
 
 extend!(RequestExt for Request {
     fn begin(&self, now: Instant) -> Option<Begun> { self.begin(now) }
-    fn own_write_bytes(&self) -> Option<usize> { self.own_write_bytes() }
+    fn write_bytes(&self) -> Option<usize> { self.write_bytes() }
     fn has_effect(&self) -> bool { self.has_effect() }
     fn refused(&self, why: Error) -> Answer { self.refused(why) }
 });
@@ -163,6 +166,10 @@ extend!(SettingsExt for Settings {
 
 extend!(StatusExt for Status {
     fn latencies(&self) -> &Latencies { &self.latencies }
+    fn activity(&self) -> &Activity { &self.activity }
+    fn activity_mut(&mut self) -> &mut Activity { &mut self.activity }
+    fn replicas(&self) -> impl Iterator<Item = &crate::MemberStatus> { self.replicas() }
+    fn held_for(&self, token: u64) -> Age { self.revision_ages.of(self.activity.held_since(token)) }
     fn history_after(&self) -> u64 { self.history_after }
     fn callers_mut(&mut self) -> &mut Vec<Caller> { &mut self.callers }
     fn age_of(&self, revision: u64) -> Age { self.revision_ages.of(revision) }

@@ -107,6 +107,9 @@ pub enum Input {
     /// The time since 1970, for the [`Request::Recover`] or [`Request::Restore`] that follows.
     #[doc(hidden)]
     Date(Duration),
+    /// The fingerprints of the secrets that this node trusts, for its status.
+    #[doc(hidden)]
+    Secrets(Vec<String>),
 }
 
 /// The side that opened a connection.

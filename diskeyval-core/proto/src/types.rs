@@ -1,5 +1,6 @@
 //! Plain data that all parts share: names, ids, errors, log entries, configuration and status.
 
+mod activity;
 mod batch;
 mod callers;
 mod command;
@@ -20,12 +21,14 @@ pub(crate) mod membership;
 mod memory;
 mod revision_ages;
 mod revisions;
+mod roster;
 pub(crate) mod state_bytes;
 pub(crate) mod status;
 mod stored_status;
 mod time;
 mod update;
 
+pub use activity::Activity;
 #[cfg(any(test, feature = "record"))]
 pub(crate) use batch::BatchParts;
 pub use batch::{
@@ -67,12 +70,14 @@ pub use revision_ages::Age;
 pub(crate) use revision_ages::RevisionAges;
 pub use revisions::revision_ceiling;
 pub(crate) use revisions::{Succession, is_successor};
+pub use roster::Hosts;
+pub(crate) use roster::{Description, Roster};
 pub use status::{
     CertificateStatus, Certificates, DiscoveryStatus, MemberStatus, Metrics, Part, RoleName, Standing, Status,
 };
 #[cfg(any(test, feature = "record"))]
 pub(crate) use stored_status::StoredRole;
-pub(crate) use stored_status::{StatusSupplement, StoredStatus};
+pub(crate) use stored_status::{ReplicaDetails, StatusSupplement, StoredStatus};
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
 pub(crate) use update::PreviousEnd;

@@ -12,6 +12,7 @@
 //! for the next one are gathered: the more clients there are, the less each request costs.
 
 mod blind_writes;
+mod callers;
 mod clients;
 mod commits;
 mod connection;
@@ -24,8 +25,8 @@ mod reservations;
 mod sentinel;
 mod session;
 mod subscriptions;
+mod timings;
 mod views;
-mod writers;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -147,8 +148,9 @@ pub struct Server {
     deliveries: Deliveries,
     majority: Majority,
     sentinel: Sentinel,
-    /// What closed connections have written.
-    former_writers: Callers,
+    /// What closed connections have done.
+    former_callers: Callers,
+    stopwatch: Option<timings::Stopwatch>,
 }
 
 impl Server {
@@ -174,12 +176,14 @@ impl Server {
             deliveries: Deliveries::default(),
             majority: Majority::default(),
             sentinel: Sentinel::default(),
-            former_writers: Callers::default(),
+            former_callers: Callers::default(),
+            stopwatch: None,
         }
     }
 
     /// Sets the monotonic time and the time of day. Both count in whole milliseconds.
     pub fn set_time(&mut self, now: Instant, since_1970: Duration) {
+        self.stopwatch.iter_mut().for_each(|stopwatch| stopwatch.begin_turn(now));
         let now = Instant::ZERO + Duration::from_millis(millis(now.since(Instant::ZERO)));
         self.has_changed |= now != self.now;
         (self.now, self.shared.unix_ms) = (now, millis(since_1970));
@@ -247,6 +251,9 @@ impl Server {
         }
         connection.parser.push(bytes);
         connection.received += bytes.len() as u64;
+        self.stopwatch
+            .iter()
+            .for_each(|stopwatch| connection.timings.note_arrival(connection.received, stopwatch.arrival));
         self.ready.push_back(id);
     }
 
@@ -269,6 +276,9 @@ impl Server {
     /// A client has taken so many bytes.
     pub fn sent(&mut self, id: ClientId, bytes: usize) {
         if let Some(connection) = self.connections.get_mut(&id) {
+            if connection.must_read_first() {
+                connection.timings.restart(self.now);
+            }
             connection.unread.advance(bytes);
             if connection.unread.is_empty() && connection.unread.capacity() > SHARE {
                 connection.unread = BytesMut::new();

@@ -12,6 +12,7 @@ mod quota;
 mod scripts;
 mod spaces;
 mod subscribers;
+mod timings;
 mod watch;
 
 use alloc::string::{String, ToString};

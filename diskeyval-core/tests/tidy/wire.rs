@@ -8,6 +8,7 @@ use super::code::is_word;
 /// All names in messages, and the purpose of each. A new one has to be added here.
 pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Address.host", "where a member is"),
+    ("Describe", "only shown in the status, beside the id from the certificate"),
     ("Goodbye.reason", "for people"),
     ("Hello.address", "where the sender is: a hint for dialling"),
     ("Hello.cluster_name", "which cluster is meant"),
@@ -85,8 +86,10 @@ pub(crate) fn names_on_the_wire<'s>(
     let (mut names, mut senders) = (BTreeSet::new(), Vec::new());
     let (mut open, mut known) = (vec!["Head".to_owned()], BTreeSet::new());
     while let Some(of) = open.pop() {
-        // A status is only shown to people, by a client.
-        if !known.insert(of.clone()) || of == "NodeId" || of == "NodeStatus" || of == "StatusSupplement" {
+        // These are only shown to people.
+        let is_shown =
+            ["NodeStatus", "StatusSupplement", "ReplicaDetails", "Description", "Roster"].contains(&&*of);
+        if !known.insert(of.clone()) || of == "NodeId" || is_shown {
             continue;
         }
         let Some(body) = definition(&of, sources.clone()) else { continue };

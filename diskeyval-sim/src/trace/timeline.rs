@@ -32,6 +32,8 @@ const AFTERMATH: i64 = 10;
 #[derive(Debug)]
 pub struct Timeline {
     joined: Joined,
+    /// Host names, by the ids of their nodes.
+    hosts: BTreeMap<String, String>,
     incidents: Vec<Incident>,
     elections: Vec<Election>,
     slowest: Vec<Slow>,
@@ -70,10 +72,12 @@ pub struct Slow {
 impl Timeline {
     /// Joins recordings, in any order. Several may be of the same process run.
     pub fn of(recordings: Vec<FlightRecording>) -> Timeline {
+        let hosts = recordings.iter().flat_map(FlightRecording::hosts).filter(|(id, host)| id != host);
+        let hosts = hosts.map(|(id, host)| (id.into(), host.into())).collect();
         let joined = Joined::of(recordings);
         let incidents = incidents::find(&joined);
         let (elections, slowest) = (elections(&joined, &incidents), slowest(&joined, &incidents));
-        Timeline { joined, incidents, elections, slowest }
+        Timeline { joined, hosts, incidents, elections, slowest }
     }
 
     /// Returns the faults, in the order of their beginning.
@@ -106,7 +110,21 @@ impl Timeline {
         let faults = self.incidents.iter().filter(|incident| (incident.from..incident.to).contains(&at));
         let faults: String = faults.map(|incident| format!("{incident}\n")).collect();
         let intro = if faults.is_empty() { "" } else { "what the other nodes knew: " };
-        format!("{faults}{intro}{}", self.explain(at))
+        self.with_hosts(&format!("{faults}{intro}{}", self.explain(at)))
+    }
+
+    /// Writes `ID on HOST` where a text first names a node.
+    fn with_hosts(&self, text: &str) -> String {
+        let is_in_name = |char: char| char.is_ascii_alphanumeric() || "_-".contains(char);
+        self.hosts.iter().fold(text.into(), |mut text: String, (id, host)| {
+            let is_word = |at: &usize| {
+                !text[..*at].ends_with(is_in_name) && !text[at + id.len()..].starts_with(is_in_name)
+            };
+            if let Some(at) = text.match_indices(id).map(|(at, _)| at).find(is_word) {
+                text.insert_str(at + id.len(), &format!(" on {host}"));
+            }
+            text
+        })
     }
 
     /// Returns what [`explain`] would have said at a moment, with the statuses of the nodes that could have answered. A status is a

@@ -114,8 +114,8 @@ pub struct Link {
     pub subscribers: Subscribers,
     /// How long a node with discovery may wait for a successor when it ends.
     pub(crate) handover: OnceLock<Duration>,
-    /// Lists the Redis clients that have written. It may wait for the thread of their port.
-    pub(crate) redis_writers: OnceLock<Box<dyn Fn() -> Vec<Caller> + Send + Sync>>,
+    /// Lists the Redis clients. It may wait for the thread of their port.
+    pub(crate) redis_callers: OnceLock<Box<dyn Fn() -> Vec<Caller> + Send + Sync>>,
     about: NodeInfo,
     clock: TimeSource,
     pub(crate) runtime: Box<dyn Runtime>,
@@ -183,7 +183,7 @@ impl Link {
             published,
             subscribers: Subscribers::new(limits),
             handover: OnceLock::new(),
-            redis_writers: OnceLock::new(),
+            redis_callers: OnceLock::new(),
             about,
             clock: runtime.clock(),
             runtime: Box::new(runtime),
@@ -269,6 +269,7 @@ pub struct Handle {
     budget: Duration,
     /// Whether the program has chosen the time limit for this handle. Otherwise `budget` is the default for reads and writes.
     is_explicit: bool,
+    is_measured: bool,
     /// What writes do to the expiry of their keys, if the program has chosen that.
     pub(super) expiry: Option<Expiry>,
 }
@@ -276,7 +277,7 @@ pub struct Handle {
 impl Handle {
     /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership changes may take longer.
     pub fn new(link: Arc<Link>, budget: Duration) -> Handle {
-        Handle { link, budget, is_explicit: false, expiry: None }
+        Handle { link, budget, is_explicit: false, is_measured: true, expiry: None }
     }
 
     /// Returns the flight recording, also after the node has ended; `None` if the node has no flight recorder.
@@ -294,6 +295,11 @@ impl Handle {
     #[must_use]
     pub fn with_expiry(&self, expiry: impl Into<Expiry>) -> Handle {
         Handle { expiry: Some(expiry.into()), ..self.clone() }
+    }
+
+    /// Returns a handle whose requests do not count as those of the program.
+    fn unmeasured(&self) -> Handle {
+        Handle { is_measured: false, ..self.clone() }
     }
 
     /// Returns a handle with a time limit of at least `needed`, unless the program has chosen a time limit.
@@ -348,7 +354,8 @@ impl Handle {
 
     #[inline]
     pub(crate) fn ask_driver<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
-        let (promise, pending) = Promise::new(read);
+        let (mut promise, pending) = Promise::new(read);
+        promise.is_measured = self.is_measured;
         self.link.inbox.ask(request, self.budget, promise);
         pending
     }

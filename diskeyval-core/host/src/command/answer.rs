@@ -178,9 +178,11 @@ pub(super) fn answer_while(
         Request::Status => node.status().map(|status| json(&Explained::from(status))),
         Request::Metrics => Ok(json(&node.metrics())),
         Request::Snapshot => node.snapshot().map(|revision| format!("ok {revision}")),
-        Request::Transfer { to } => {
-            node.transfer_leadership(to.as_ref(), TRANSFER_TIMEOUT).map(|()| "ok".to_owned())
-        }
+        Request::Transfer { mut to } => to
+            .iter_mut()
+            .try_for_each(|name| members::resolve(node, name))
+            .and_then(|()| node.transfer_leadership(to.as_ref(), TRANSFER_TIMEOUT))
+            .map(|()| "ok".to_owned()),
         Request::Change(change) => members::change(node, change),
         Request::Recover => {
             node.recover_accepting_data_loss(RECOVER_TIMEOUT).map(|revision| format!("ok {revision}"))

@@ -1,7 +1,7 @@
 //! The verdict on a cluster, as one node sees it: `healthy`, `degraded` or `unhealthy`, and why.
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Problem, problems, tolerated_failures};
+use diskeyval_proto::internal::{Hosts, Problem, problems, tolerated_failures};
 use diskeyval_proto::{Error, MemberStatus, Part, Read, Standing, Status, Versioned};
 
 use super::text;
@@ -50,7 +50,10 @@ impl Verdict {
             shared_place: shared_place(status),
             problems,
             tolerated_failures: tolerated_failures(status),
-            leader: leader.map(|leader| format!("{leader} leads in term {}", status.term)),
+            leader: leader.map(|leader| {
+                let host = Hosts::of(status).get(leader.as_str()).map(|host| format!(" on {host}"));
+                format!("{leader} leads in term {}{}", status.term, host.unwrap_or_default())
+            }),
         }
     }
 

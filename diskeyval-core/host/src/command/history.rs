@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{Age, PositionExt, StatusExt};
-use diskeyval_proto::{Cause, Error, KeyRange, Position, Read, Update, View, Watched};
+use diskeyval_proto::{Cause, Error, KeyRange, Position, Read, Status, Update, View, Watched};
 use serde::Serialize;
 
 use super::answer::json;
@@ -34,6 +34,25 @@ pub(super) fn replay(
     Ok(true)
 }
 
+/// Collects all updates of a range that the history has. Also returns the revision before them.
+pub(super) fn replay_all<T: Default>(
+    node: &dyn Operate,
+    range: &KeyRange,
+    status: &Status,
+    until: &View,
+    each: impl Fn(&mut T, Update),
+) -> Result<(u64, T), Error> {
+    let mut after = status.history_after();
+    loop {
+        let mut collected = T::default();
+        if replay(node, range, after, until, |update| each(&mut collected, update))? {
+            return Ok((after, collected));
+        }
+        // Writes have pushed the oldest updates out meanwhile.
+        after += (until.revision() - after).div_ceil(16);
+    }
+}
+
 pub(super) fn of_key(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
@@ -47,16 +66,17 @@ pub(super) fn of_key(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> R
 
     let (key, limit) = (given.bytes(0), given.number(1).unwrap_or(SHOWN));
     let (view, status) = (node.view_with(Read::Linearizable)?, node.status()?);
-    let (mut after, mut latest) = (status.history_after(), VecDeque::new());
+    let (after, latest) = replay_all(
+        node,
+        &KeyRange::one(key.clone()),
+        &status,
+        &view,
+        |latest: &mut VecDeque<Update>, update| {
+            latest.push_front(update);
+            latest.truncate(limit);
+        },
+    )?;
     let mut oldest = view.get(&key).cloned();
-    while !replay(node, &KeyRange::one(key.clone()), after, &view, |update| {
-        latest.push_front(update);
-        latest.truncate(limit);
-    })? {
-        // Writes have pushed the oldest updates out meanwhile.
-        after += (view.revision() - after).div_ceil(16);
-        latest.clear();
-    }
     latest.back().into_iter().for_each(|first| oldest = first.previous.clone());
     Ok(Response::lazy(move |f| {
         let updates =

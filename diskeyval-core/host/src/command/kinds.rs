@@ -7,7 +7,7 @@ use super::answer::{
 };
 use super::request::Request;
 use super::row::{Action, Group};
-use super::{Arguments, Call, Response, health, locks, ranges, reports};
+use super::{Arguments, Call, Response, deletion, health, locks, reports};
 
 /// A command of an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,6 +36,8 @@ pub enum Command {
     DeletePrefix {
         /// The prefix, which is not empty.
         prefix: Vec<u8>,
+        /// Whether the node first saves the keys in its directory, for `undo`.
+        saves_copy: bool,
     },
     /// Any other command.
     #[doc(hidden)]
@@ -81,7 +83,9 @@ impl Command {
             }
             Command::Locks => return locks::list(node).unwrap_or_else(failed),
             Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),
-            Command::DeletePrefix { prefix } => ranges::delete_prefix(node, &prefix, is_caller_waiting),
+            Command::DeletePrefix { prefix, saves_copy } => {
+                deletion::delete_prefix(node, &prefix, saves_copy, is_caller_waiting)
+            }
             Command::Further(Further(given)) => match given.row.action {
                 Action::Run(run) if given.row.is_for_clients() || !node.is_client() => {
                     return run(node, &given, is_caller_waiting).unwrap_or_else(failed);
@@ -99,7 +103,7 @@ pub(super) fn delete_prefix(given: &Arguments) -> Result<Command, String> {
             Err("the prefix is empty, which would delete every key: name a prefix".into())
         }
         _ if given.has("--dry-run") => Ok(Command::Request(Request::Count { range: given.prefix() })),
-        prefix => Ok(Command::DeletePrefix { prefix }),
+        prefix => Ok(Command::DeletePrefix { prefix, saves_copy: !given.has("--no-copy") }),
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Age, OpExt, StatusExt};
+use diskeyval_proto::internal::{Age, Hosts, OpExt, StatusExt};
 use diskeyval_proto::{Error, Expect, KeyRange, LeaseId, Op, Scan, Status, Versioned};
 use serde::Serialize;
 
@@ -46,15 +46,27 @@ struct Process {
     /// It asked before the node started, so its age is greater.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_older: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    host: Option<String>,
+    /// The time since its turn came. Only for a holder.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    held_seconds: Option<u64>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_held_longer: bool,
 }
 
 impl Process {
-    fn of(place: &Place, status: Option<&Status>) -> Process {
+    fn of(place: &Place, status: Option<&Status>, hosts: &Hosts, holds: bool) -> Process {
+        let held = status.filter(|_| holds).map(|status| status.held_for(place.found.revision));
+        let seconds = |(Age::About(age) | Age::Over(age))| age.as_secs();
         let age = status.map(|status| status.age_of(place.found.revision));
         Process {
             name: text::name(&place.found.value).into_owned(),
             token: place.found.revision,
-            age_seconds: age.map(|(Age::About(age) | Age::Over(age))| age.as_secs()),
+            age_seconds: age.map(seconds),
+            host: hosts.get(&text::name(&place.found.value)).map(String::from),
+            held_seconds: held.map(seconds),
+            is_held_longer: matches!(held, Some(Age::Over(_))),
             is_older: matches!(age, Some(Age::Over(_))),
         }
     }
@@ -64,13 +76,14 @@ pub(super) fn list(node: &impl Operate) -> Result<Response, Error> {
     let places = places(node, QUEUES.as_bytes())?;
     // An older node tells a client no status, and so no ages.
     let status = node.status().ok();
+    let hosts = status.as_ref().map(Hosts::of).unwrap_or_default();
     Ok(Response::lazy(move |f| {
-        let process = |place| json(&Process::of(place, status.as_ref()));
+        let process = |place, holds| json(&Process::of(place, status.as_ref(), &hosts, holds));
         let queues = places.chunk_by(|one, other| one.name == other.name).map(|queue| {
             fmt::from_fn(move |f| {
-                let (lock, holder) = (json(&text::name(&queue[0].name)), process(&queue[0]));
+                let (lock, holder) = (json(&text::name(&queue[0].name)), process(&queue[0], true));
                 write!(f, r#"{{"lock":{lock},"holder":{holder},"waiters":"#)?;
-                write_list(f, ["[", "]}"], queue[1..].iter().map(process))
+                write_list(f, ["[", "]}"], queue[1..].iter().map(|place| process(place, false)))
             })
         });
         write_list(f, ["[", "]"], queues)
@@ -87,7 +100,15 @@ pub(super) fn force_unlock(node: &impl Operate, name: &[u8], token: Option<u64>)
     // A client cannot end the lease of another process. The holder watches its key, too.
     let ops = [Op::check(key.clone(), Expect::Revision(held)), Op::revoke(lease), Op::delete(key)];
     Ok(match node.batch(ops.into())?.applied {
-        true => format!("ok {held} {}", text::escape(&found.value)),
+        true => {
+            let holder = text::escape(&found.value);
+            // The node of a client logs the release.
+            if !node.is_client() {
+                let holder = node.status().as_ref().map(Hosts::of).unwrap_or_default().add_to(&holder);
+                tracing::warn!(target: crate::log::HANDLE, node = %node.id(), token = held, "`unlock --force` has taken the lock \"{shown}\" from {holder}");
+            }
+            format!("ok {held} {holder}")
+        }
         false => format!("refused: the token {held} does not hold the lock \"{shown}\": see `locks`"),
     })
 }

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::{Error, Member, MemberChange, NodeId, Part, Read};
+use diskeyval_proto::internal::StatusExt;
+use diskeyval_proto::{Error, Member, MemberChange, NodeId, Part, Read, Refusal};
 
 use super::answer::Operate;
 use crate::log;
@@ -11,7 +12,36 @@ use crate::log;
 /// The time limit: a new member may have to receive a large snapshot.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) fn change(node: &impl Operate, change: MemberChange) -> Result<String, Error> {
+/// Replaces the name of a host by the id of its only replica. An id has precedence.
+pub(super) fn resolve(node: &impl Operate, name: &mut NodeId) -> Result<(), Error> {
+    let status = if node.is_client() { return Ok(()) } else { node.status()? };
+    let there = status.replicas().filter(|one| one.host_name.as_deref() == Some(name.as_str()));
+    match &there.map(|one| &one.node_id).collect::<Vec<_>>()[..] {
+        _ if status.replicas().any(|one| one.node_id == *name) => {}
+        [] => {}
+        [id] => name.clone_from(id),
+        several => {
+            let ids: Vec<&str> = several.iter().map(|id| id.as_str()).collect();
+            let why = format!("the host {name} has several replicas: name one of {}", ids.join(", "));
+            return Err(Refusal::ByNode { why, is_temporary: false }.into());
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn change(node: &impl Operate, mut change: MemberChange) -> Result<String, Error> {
+    match &mut change {
+        MemberChange::Promote { node: name }
+        | MemberChange::Remove { node: name }
+        | MemberChange::UpdateAddress { node: name, .. } => resolve(node, name)?,
+        MemberChange::Reconfigure { members } => {
+            members
+                .iter_mut()
+                .filter(|one| one.address.is_none())
+                .try_for_each(|one| resolve(node, &mut one.node))?;
+        }
+        _ => {}
+    }
     let mistake = match &change {
         _ if node.is_client() => None,
         MemberChange::AddLearner { member: Member { node: id, address: None } } => check_addition(node, id),

@@ -2,16 +2,13 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::internal::KeyRangeExt;
-use diskeyval_proto::{Error, KeyRange, Op, OpResult, Position, Scan, Update, Watched};
+use diskeyval_proto::{Error, KeyRange, Position, Scan, Update, Watched};
 use serde::Serialize;
-use tracing::info;
 
 use super::answer::{Awaited, Operate, json};
 use super::response::{Response, write_list};
-use super::retries::Steps;
 use super::text;
-use crate::{log, save_backup};
+use crate::save_backup;
 
 #[derive(Serialize)]
 struct Pair {
@@ -41,49 +38,6 @@ pub(super) fn scan(node: &impl Operate, range: KeyRange, limit: Option<usize>) -
 
 pub(super) fn count(node: &impl Operate, range: &KeyRange) -> Result<String, Error> {
     Ok(format!("count {}", node.scan(Scan::from(range.clone()).count_only())?.count))
-}
-
-/// Deletes the keys with a prefix, page by page. A key that is written meanwhile may stay.
-pub(super) fn delete_prefix(
-    node: &impl Operate,
-    prefix: &[u8],
-    is_caller_waiting: Awaited<'_>,
-) -> Result<String, Error> {
-    let (mut range, mut steps) = (KeyRange::prefix(prefix), Steps::new(node, is_caller_waiting));
-    let (mut deleted, mut before) = (0, None);
-    let mut delete_all = || loop {
-        let scan = Scan::from(range.clone()).keys_only().limit(steps.limit);
-        let page = steps.repeat(|| node.scan(scan.clone()))?;
-        before.get_or_insert(page.revision);
-        let ops: Vec<Op> = page.pairs.iter().map(|(key, _)| Op::delete(key.clone())).collect();
-        if ops.is_empty() {
-            return Ok(page.revision);
-        }
-        let done = steps.write(&ops)?;
-        deleted += done.results.iter().filter(|result| **result == OpResult::Deleted { found: true }).count();
-        if page.next.is_none() && done.results.len() == ops.len() {
-            return Ok(done.revision);
-        }
-        page.pairs
-            .iter()
-            .take(done.results.len())
-            .next_back()
-            .into_iter()
-            .for_each(|(last, _)| range = range.rest(last, false));
-    };
-    let done = delete_all();
-    if let Some(before) = before.filter(|_| steps.may_have_written) {
-        let (prefix, until) =
-            (text::quoted(prefix), done.as_ref().map(|last| format!(" {last}")).unwrap_or_default());
-        info!(target: log::HANDLE, node = %node.id(), "`delete --prefix` has deleted {deleted} keys: `undo {prefix} {before}{until}` brings them back");
-    }
-    match done {
-        Ok(revision) => Ok(format!("ok {revision} {deleted}")),
-        Err(error) if !steps.may_have_written => Err(error),
-        Err(error) => Ok(text::one_line(&format!(
-            "unknown: {deleted} keys are deleted, and others may be left: repeat the command ({error})"
-        ))),
-    }
 }
 
 /// The interval at which `changes` checks whether its caller is still connected.

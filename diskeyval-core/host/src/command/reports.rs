@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use diskeyval_proto::internal::{Caller, Latencies, StatusExt};
+use diskeyval_proto::internal::{Caller, Hosts, Latencies, StatusExt};
 use diskeyval_proto::{Error, View};
 use serde_json::{Value, json};
 
@@ -13,9 +13,10 @@ use super::{Arguments, Awaited, Operate, Response, answer, text};
 const LARGEST: usize = 16;
 
 pub(super) fn slow(latencies: &Latencies) -> Vec<Value> {
-    let rows = latencies.slowest.iter().map(|(took, begun)| {
+    let rows = latencies.slowest.iter().map(|(took, begun, caller)| {
         let (key, ago) = (text::name(begun.key()), latencies.now.since(begun.at).as_secs());
-        json!({"kind": begun.what.name(), "key": key, "micros": took, "secondsAgo": ago})
+        let caller = if caller.is_empty() && !begun.command.is_empty() { "local" } else { caller };
+        json!({"kind": begun.what.name(), "key": key, "micros": took, "secondsAgo": ago, "command": begun.command, "caller": caller})
     });
     rows.collect()
 }
@@ -35,14 +36,19 @@ pub(super) fn largest(view: &View) -> Vec<Value> {
         .collect()
 }
 
-/// Lists who has written through this node, the caller with the most bytes first.
+/// Lists who has used this node, the caller that has written the most bytes first.
 pub(super) fn clients(node: &dyn Operate, _: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
-    let mut callers = std::mem::take(node.status()?.callers_mut());
-    callers.retain(|caller| caller.tally.writes > 0);
-    callers.sort_by_key(|caller| Reverse(caller.tally.bytes));
+    let mut status = node.status()?;
+    let (hosts, mut callers) = (Hosts::of(&status), std::mem::take(status.callers_mut()));
+    callers.retain(|caller| !caller.tally.is_empty());
+    callers.sort_by_key(|caller| Reverse((caller.tally.bytes, caller.tally.weight())));
     let rows = callers.iter().map(|Caller { kind, name, tally }| {
         let key = text::name(tally.last_key());
-        json!({"kind": kind, "name": name, "writes": tally.writes, "bytes": tally.bytes, "refusals": tally.refusals, "lastKey": key})
+        json!({
+            "kind": kind, "name": name, "writes": tally.writes, "bytes": tally.bytes, "refusals": tally.refusals, "lastKey": key,
+            "reads": tally.reads, "readBytes": tally.read_bytes, "longestMicros": tally.longest_micros,
+            "blockingMicros": tally.blocking_micros, "command": tally.last_command, "host": hosts.get(name),
+        })
     });
     Ok(answer::json(&rows.collect::<Value>()).into())
 }

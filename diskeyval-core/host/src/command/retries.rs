@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::Duration;
 
-use diskeyval_proto::{Batch, BatchResult, Error, Instant, Op};
+use diskeyval_proto::{Batch, BatchResult, Error, Instant, Op, OpResult};
 
 use super::{Awaited, Operate};
 use crate::Clock;
@@ -80,8 +80,23 @@ impl<'c> Steps<'c> {
         }
     }
 
+    /// Carries out operations, each by itself. Passes on the place and the result of each, and returns the last revision.
+    pub(super) fn write_all(
+        &mut self,
+        ops: &[Op],
+        mut each: impl FnMut(usize, &OpResult),
+    ) -> Result<Option<u64>, Error> {
+        let (mut count, mut revision) = (0, None);
+        while count < ops.len() {
+            let done = self.write(&ops[count..])?;
+            (count..).zip(&done.results).for_each(|(place, result)| each(place, result));
+            (count, revision) = (count + done.results.len(), Some(done.revision));
+        }
+        Ok(revision)
+    }
+
     /// Carries out as many of the first operations as fit into one write, each by itself. There is a result for each of those.
-    pub(super) fn write(&mut self, ops: &[Op]) -> Result<BatchResult, Error> {
+    fn write(&mut self, ops: &[Op]) -> Result<BatchResult, Error> {
         loop {
             let (node, first) = (self.node, &ops[..ops.len().min(self.limit)]);
             match self.repeat(|| node.batch(Batch::from(first.to_vec()).independent())) {

@@ -1,6 +1,7 @@
 //! Answers that come in chunks: backups, flight recordings, lists of keys, and exports.
 
 use std::fmt::Write;
+use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{KeyRangeExt, ViewExt};
@@ -118,8 +119,7 @@ impl<'n> Stream<'n> {
                 last = Some(key);
                 // A lease cannot be carried to another cluster.
                 if form == Form::Keys || !view.has_lease(key) {
-                    let seconds = view.expires_in(key).map(|left| left.as_millis().max(10) as f64 / 1000.0);
-                    count += usize::from(form.write(&mut lines, key, &found.value, seconds));
+                    count += usize::from(form.write(&mut lines, key, &found.value, view.expires_in(key)));
                 }
                 if lines.len() >= CHUNK_BYTES {
                     break;
@@ -141,19 +141,22 @@ enum Form {
 
 impl Form {
     /// Appends the line of a key. Returns `false` if this form leaves the key out.
-    fn write(self, lines: &mut String, key: &[u8], value: &[u8], seconds: Option<f64>) -> bool {
+    fn write(self, lines: &mut String, key: &[u8], value: &[u8], ttl: Option<Duration>) -> bool {
         let line = match self {
             Form::Keys => text::escape(key),
             // Without its lease, the lock would be held for ever.
             Form::Export if parse_queue_key(key).is_some() => return false,
-            Form::Export => {
-                let seconds =
-                    seconds.map(|seconds| format!(r#","seconds":{}"#, json(&seconds))).unwrap_or_default();
-                format!("{{{},{}{seconds}}}", field("key", key), field("value", value))
-            }
+            Form::Export => export_line(key, value, ttl),
         };
         writeln!(lines, "{line}").is_ok()
     }
+}
+
+/// Returns the line of a key in an export.
+pub(super) fn export_line(key: &[u8], value: &[u8], ttl: Option<Duration>) -> String {
+    let seconds =
+        ttl.map(|left| format!(r#","seconds":{}"#, json(&(left.as_millis().max(10) as f64 / 1000.0))));
+    format!("{{{},{}{}}}", field("key", key), field("value", value), seconds.unwrap_or_default())
 }
 
 /// Returns a field of an export. A text has one meaning only if it lacks `\x`, by which the first format has marked escapes.

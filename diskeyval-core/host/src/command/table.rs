@@ -74,9 +74,9 @@ pub(super) static TABLE: &[Row] = &[
         .notes("`now` is the present position"),
     row("watch PREFIX", Prefixes, AnyReads, "shows each update; at a prompt, until Enter", "",
         Action::Request(|given| Ok(Request::Watch { range: given.prefix() }))),
-    row("delete --prefix PREFIX [--dry-run]", Prefixes, AnyWrites, "removes all keys with this prefix", "ok REVISION COUNT",
+    row("delete --prefix PREFIX [--dry-run] [--no-copy]", Prefixes, AnyWrites, "removes all keys with this prefix", "ok REVISION COUNT",
         Action::Command(kinds::delete_prefix))
-        .notes("--dry-run only counts the keys"),
+        .notes("--dry-run only counts the keys; the node keeps a copy for `undo` for up to a day, unless --no-copy is given"),
     row("undo PREFIX REVISION [UNTIL] [--dry-run] [--overwrite]", Prefixes, OperatorWrites, "brings back the keys that were deleted after REVISION", "JSON",
         Action::Run(undo::undo))
         .notes("keys that were written since stay as they are, unless --overwrite resets them, too; with UNTIL, \
@@ -104,7 +104,7 @@ pub(super) static TABLE: &[Row] = &[
         Action::Request(|_| Ok(Request::Status))),
     row("usage [PREFIX]", Node, OperatorReads, "keys and bytes for each next segment after the prefix", "JSON",
         Action::Run(usage::usage)),
-    row("clients", Node, OperatorReads, "writes, bytes and refusals of each caller of this node", "JSON",
+    row("clients", Node, OperatorReads, "reads, writes and cost of each caller of this node", "JSON",
         Action::Run(reports::clients)),
     row("largest", Node, OperatorReads, "the keys that take the most bytes", "JSON",
         Action::Command(|_| Ok(Command::Largest))),
@@ -117,7 +117,8 @@ pub(super) static TABLE: &[Row] = &[
     row("snapshot", Node, OperatorWrites, "writes a snapshot of the state now", "ok REVISION",
         Action::Request(|_| Ok(Request::Snapshot))),
     row("transfer [ID]", Node, OperatorWrites, "transfers leadership to ID, or to the most up-to-date voter", "ok",
-        Action::Request(request::transfer)),
+        Action::Request(request::transfer))
+        .notes("here and in changes of the members, a host with one replica can stand for its ID"),
     row("add ID[=HOST:PORT]", Members, OperatorWrites, "ID is brought up to date, and does not vote", "ok REVISION",
         Action::Request(request::change)),
     row("promote ID", Members, OperatorWrites, "ID votes, once it has caught up", "ok REVISION",

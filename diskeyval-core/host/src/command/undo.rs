@@ -1,24 +1,26 @@
-//! `undo`: writes earlier values again.
+//! `undo`: writes earlier values again, from the history, or else from safety copies. It finishes even if its caller leaves.
 //!
-//! The whole plan is made before the first write, so a history that is too short changes nothing. Each write expects its key as the
-//! plan has seen it, so a key that a program writes meanwhile stays.
+//! Each write expects its key as the plan has seen it, so a key that a program writes meanwhile stays.
+
+mod from_copies;
+mod from_history;
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Lifetime, OpExt, StatusExt, ViewExt, is_lock_key};
-use diskeyval_proto::{Error, Expect, Op, Read, Update, View};
+use diskeyval_proto::internal::{Lifetime, OpExt};
+use diskeyval_proto::{Error, Expect, Op, Read, Status};
 use serde::Serialize;
 use tracing::info;
 
 use super::answer::json;
-use super::history::replay;
+use super::response::write_list;
 use super::retries::Steps;
 use super::{Arguments, Awaited, Operate, Response, text};
 use crate::log;
 
 /// What becomes of a key.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 enum Fate {
     Restored,
@@ -28,127 +30,150 @@ enum Fate {
     WrittenSince,
     Expired,
     Leased,
+    /// The key has come and gone since the revision, as a finished job does.
+    CreatedSince,
+    /// An earlier batch of the same deletion has taken the key.
+    DeletedBefore,
 }
 
-const FATES: [Fate; 6] =
-    [Fate::Restored, Fate::RestoredWithTtl, Fate::Deleted, Fate::WrittenSince, Fate::Expired, Fate::Leased];
+const FATES: [Fate; 8] = [
+    Fate::Restored,
+    Fate::RestoredWithTtl,
+    Fate::Deleted,
+    Fate::WrittenSince,
+    Fate::Expired,
+    Fate::Leased,
+    Fate::CreatedSince,
+    Fate::DeletedBefore,
+];
 
-/// What the operator has asked for.
-struct Scope {
+/// The write of one key.
+struct Step {
+    key: Bytes,
+    value: Option<Bytes>,
+    lifetime: Lifetime,
+    unchanged: Expect,
+    /// The revision that is undone.
+    revision: u64,
+}
+
+impl Step {
+    fn plan(&self) -> (Fate, Option<Op>) {
+        let key = self.key.clone();
+        let (fate, op) = match (self.value.clone(), self.lifetime) {
+            (_, Lifetime::Leased) => return (Fate::Leased, None),
+            (None, _) => (Fate::Deleted, Op::delete(key)),
+            (Some(_), Lifetime::Over) => return (Fate::Expired, None),
+            (Some(value), Lifetime::Unlimited) => (Fate::Restored, Op::set(key, value)),
+            (Some(value), Lifetime::Left(ttl)) => {
+                (Fate::RestoredWithTtl, Op::set_with_any_ttl(key, value, ttl))
+            }
+        };
+        (fate, Some(op.only_if(self.unchanged.clone())))
+    }
+}
+
+/// What the operator has asked for, and what has been done.
+struct Undo<'u> {
+    node: &'u dyn Operate,
+    status: Status,
+    steps: Steps<'u>,
+    prefix: Vec<u8>,
+    after: u64,
     /// Later updates are no part of the mistake.
     until: Option<u64>,
     overwrites: bool,
+    fates: BTreeMap<Bytes, Fate>,
+    summary: Summary,
 }
 
-/// The plan for one key.
-struct Step {
-    key: Bytes,
-    fate: Fate,
-    value: Option<Bytes>,
-    op: Option<Op>,
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Summary {
+    dry_run: bool,
+    revision: u64,
+    /// Only the keys in safety copies are known.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    from_copy: bool,
+    /// The revision that would undo `deletedBefore`, too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    earlier_revision: Option<u64>,
 }
 
-/// Decides about a key, given its first and its last update after the revision. Returns `None` if it is as it should be.
-fn plan(scope: &Scope, view: &View, [first, last]: &[Update; 2]) -> Option<Step> {
-    let key = last.key.clone();
-    let is_in_time = scope.until.is_none_or(|until| last.revision <= until);
-    // A deletion of many pages takes a while, and a key that was written until its turn gets that value back.
-    let is_deletion = last.value.is_none() && (scope.until.is_some() || first.revision == last.revision);
-    let is_undone = is_in_time && (scope.overwrites || is_deletion);
-    let undone = if is_undone && !scope.overwrites { last } else { first };
-    let value = undone.previous.as_ref().map(|found| found.value.clone());
-    // With `--overwrite`, the same value may need its former TTL.
-    if value == last.value && (value.is_none() || !is_undone) {
-        return None;
-    }
-    let (fate, op) = match (value.clone(), view.lifetime_before(undone)) {
-        (_, Lifetime::Leased) => (Fate::Leased, None),
-        _ if is_lock_key(&key) || view.has_lease(&key) => (Fate::Leased, None),
-        _ if !is_undone => (Fate::WrittenSince, None),
-        (None, _) => (Fate::Deleted, Some(Op::delete(key.clone()))),
-        (Some(_), Lifetime::Over) => (Fate::Expired, None),
-        (Some(value), Lifetime::Unlimited) => (Fate::Restored, Some(Op::set(key.clone(), value))),
-        (Some(value), Lifetime::Left(ttl)) => {
-            (Fate::RestoredWithTtl, Some(Op::set_with_any_ttl(key.clone(), value, ttl)))
-        }
-    };
-    let unchanged = if last.value.is_some() { Expect::Revision(last.revision) } else { Expect::Absent };
-    Some(Step { key, fate, value, op: op.map(|op| op.only_if(unchanged)) })
-}
-
-/// Carries out the operations of a plan. Returns the revision of the last write.
-fn write(node: &dyn Operate, steps: &mut Steps<'_>, plan: &mut [Step]) -> Result<Option<u64>, Error> {
-    let (ops, mut written): (Vec<Op>, Vec<&mut Step>) =
-        plan.iter_mut().filter_map(|step| Some((step.op.take()?, step))).unzip();
-    let (mut count, mut revision) = (0, None);
-    while count < ops.len() {
-        let done = steps.write(&ops[count..])?;
-        for (step, _) in
-            written[count..].iter_mut().zip(&done.results).filter(|(_, result)| !result.is_applied())
-        {
-            // A repeated write finds what its first attempt has written.
-            if node.get_with(step.key.clone(), Read::Local)?.map(|found| found.value) != step.value {
-                step.fate = Fate::WrittenSince;
+impl Undo<'_> {
+    fn write(&mut self, plan: &[Step]) -> Result<(), Error> {
+        let (mut ops, mut written, mut failed) = (Vec::new(), Vec::new(), Vec::new());
+        for step in plan {
+            let (fate, op) = step.plan();
+            self.fates.insert(step.key.clone(), fate);
+            if let Some(op) = op.filter(|_| !self.summary.dry_run) {
+                ops.push(op);
+                written.push(step);
             }
         }
-        (count, revision) = (count + done.results.len(), Some(done.revision));
+        let last = self.steps.write_all(&ops, |place, result| {
+            failed.extend((!result.is_applied()).then_some(written[place]))
+        })?;
+        self.summary.revision = last.unwrap_or(self.summary.revision);
+        for step in failed {
+            // A repeated write finds what its first attempt has written.
+            if self.node.get_with(step.key.clone(), Read::Local)?.map(|found| found.value) != step.value {
+                self.fates.insert(step.key.clone(), Fate::WrittenSince);
+            }
+        }
+        Ok(())
     }
-    Ok(revision)
 }
 
-pub(super) fn undo(
-    node: &dyn Operate,
-    given: &Arguments,
-    is_caller_waiting: Awaited<'_>,
-) -> Result<Response, Error> {
-    #[derive(Serialize)]
-    #[serde(rename_all = "camelCase")]
-    struct Answer<K> {
-        dry_run: bool,
-        revision: u64,
-        #[serde(flatten)]
-        keys: BTreeMap<Fate, Vec<K>>,
-    }
-
-    let (after, dry_run) = (given.number(1).unwrap_or_default(), given.has("--dry-run"));
-    let scope = Scope { until: given.number(2), overwrites: given.has("--overwrite") };
-    let mut steps = Steps::new(node, is_caller_waiting);
+pub(super) fn undo(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
+    let (prefix, after, until) = (given.bytes(0), given.number(1).unwrap_or_default(), given.number(2));
+    let mut steps = Steps::new(node, &|| true);
     let view = steps.repeat(|| node.view_with(Read::Linearizable))?;
-    let mut revision = view.revision();
-    if !(after..=revision).contains(&scope.until.unwrap_or(revision)) {
+    let revision = view.revision();
+    if !(after..=revision).contains(&until.unwrap_or(revision)) {
         return Ok(format!("refused: REVISION comes before UNTIL, and this cluster is at revision {revision}: check the numbers").into());
     }
-    let mut updates: BTreeMap<Bytes, [Update; 2]> = BTreeMap::new();
-    let note = |update: Update| {
-        updates.entry(update.key.clone()).or_insert_with(|| [update.clone(), update.clone()])[1] =
-            update.clone()
+    let summary =
+        Summary { dry_run: given.has("--dry-run"), revision, from_copy: false, earlier_revision: None };
+    let mut undo = Undo {
+        node,
+        status: node.status()?,
+        steps,
+        prefix,
+        after,
+        until,
+        overwrites: given.has("--overwrite"),
+        fates: BTreeMap::new(),
+        summary,
     };
-    if !replay(node, &given.prefix(), after, &view, note)? {
-        return Ok(format!(
-            "refused: the history of this node reaches back only to revision {}, so nothing was changed: try a node that has run for \
-             longer, or take the keys from a backup (`diskeyval backup export`)",
-            node.status()?.history_after()
-        ).into());
-    }
-    let mut plan: Vec<Step> =
-        updates.into_values().filter_map(|updates| plan(&scope, &view, &updates)).collect();
-    // A view keeps old values in memory.
-    drop(view);
-    if !dry_run {
-        match write(node, &mut steps, &mut plan) {
-            Ok(last) => revision = last.unwrap_or(revision),
-            Err(error) if !steps.may_have_written => return Err(error),
-            Err(error) => {
-                return Ok(text::one_line(&format!(
-                    "unknown: only some keys are back: repeat the command ({error})"
-                ))
-                .into());
-            }
+    let done = match undo.plan_from_history(view)? {
+        Some(plan) => undo.write(&plan),
+        None => undo.restore_copies(),
+    };
+    match done {
+        Ok(()) if undo.summary.dry_run => {}
+        Ok(()) => {
+            info!(target: log::HANDLE, node = %node.id(), "`undo` has brought {} back to revision {after}", text::quoted(&undo.prefix))
         }
-        info!(target: log::HANDLE, node = %node.id(), "`undo` has brought {} back to revision {after}", text::quoted(&given.bytes(0)));
+        Err(error) if !undo.steps.may_have_written => return Err(error),
+        Err(error) => {
+            return Ok(text::one_line(&format!(
+                "unknown: only some keys are back: repeat the command ({error})"
+            ))
+            .into());
+        }
     }
-    let keys = FATES.map(|fate| {
-        (fate, plan.iter().filter(|step| step.fate == fate).map(|step| text::name(&step.key)).collect())
-    });
-    Ok(json(&Answer { dry_run, revision, keys: keys.into() }).into())
+    let Undo { fates, summary, .. } = undo;
+    Ok(Response::lazy(move |f| {
+        f.write_str(json(&summary).trim_end_matches('}'))?;
+        for fate in FATES {
+            write!(f, ",{}:", json(&fate))?;
+            write_list(
+                f,
+                ["[", "]"],
+                fates.iter().filter(|(_, its)| **its == fate).map(|(key, _)| json(&text::name(key))),
+            )?;
+        }
+        f.write_str("}")
+    }))
 }

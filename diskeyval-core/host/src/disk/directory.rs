@@ -24,6 +24,18 @@ const QUARANTINED: &str = "aside-";
 /// The name of the file that marks a directory while a backup is restored into it.
 const RESTORING: &str = "restoring";
 
+#[cfg(unix)]
+pub(super) fn free_bytes(directory: &File) -> Option<u64> {
+    // Some file systems in user space report only zeros.
+    let found = rustix::fs::fstatvfs(directory).ok().filter(|found| found.f_blocks > 0)?;
+    Some(found.f_bavail.saturating_mul(found.f_frsize))
+}
+
+#[cfg(not(unix))]
+pub(super) fn free_bytes(_: &File) -> Option<u64> {
+    None
+}
+
 /// A directory that this process has locked. Dropping this value releases it.
 #[derive(Debug)]
 pub struct Directory {
@@ -115,13 +127,13 @@ impl Directory {
     /// Returns the bytes that this user can still write, if the system tells.
     pub(crate) fn free_bytes(&self) -> Option<u64> {
         #[cfg(unix)]
-        {
-            // Some file systems in user space report only zeros.
-            let found = rustix::fs::fstatvfs(&self.handle).ok().filter(|found| found.f_blocks > 0)?;
-            Some(found.f_bavail.saturating_mul(found.f_frsize))
-        }
+        return free_bytes(&self.handle);
         #[cfg(not(unix))]
         None
+    }
+
+    pub(crate) fn deleted(&self) -> super::deleted::Deleted {
+        super::deleted::Deleted::within(&self.path)
     }
 
     /// Makes the creation and removal of files durable.
@@ -147,7 +159,7 @@ pub(crate) fn is_half_restored(path: &Path) -> io::Result<bool> {
 }
 
 /// Creates a directory with its parents, and makes each durable.
-fn create_durably(path: &Path, create: fn(&Path) -> io::Result<()>) -> io::Result<()> {
+pub(crate) fn create_durably(path: &Path, create: fn(&Path) -> io::Result<()>) -> io::Result<()> {
     match fs::metadata(path) {
         Ok(found) if found.is_dir() => return Ok(()),
         Ok(_) => return Err(ErrorKind::NotADirectory.into()),

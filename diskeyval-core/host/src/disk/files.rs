@@ -66,12 +66,9 @@ impl DiskBackend for Files {
         let done = match what {
             DiskOp::List => self.list().map(DiskDone::Listed),
             DiskOp::Create { file, size } => self.create(file, size).map(|()| DiskDone::Done),
-            DiskOp::Write { file, at, parts } => match self.write(file, at, &parts) {
-                // Removed files may still occupy the space.
-                Err(error) if is_full(&error) && self.removed.wait() => self.write(file, at, &parts),
-                written => written,
+            DiskOp::Write { file, at, parts } => {
+                self.with_room(|files| files.write(file, at, &parts)).map(|()| DiskDone::Done)
             }
-            .map(|()| DiskDone::Done),
             DiskOp::Sync { file } => self.sync(file).map(|()| DiskDone::Done),
             DiskOp::Read { file, at, len } => self.read(file, at, len).map(DiskDone::Read),
             DiskOp::Remove { file } => self.remove(file).map(|()| DiskDone::Done),
@@ -111,12 +108,25 @@ impl Files {
         // A removed file that is still open is neither listed nor free.
         if now >= self.measure_at && self.removed.is_idle() {
             self.measure_at = now + MEASURE_INTERVAL;
+            let copies = self.directory.deleted().prune(u64::MAX);
             if let (Some(free), Ok(files)) = (self.directory.free_bytes(), self.list()) {
                 self.directory
                     .volume
-                    .set(files.iter().map(|(_, size)| *size).fold(free, u64::saturating_add));
+                    .set(files.iter().map(|(_, size)| *size).chain([copies]).fold(free, u64::saturating_add));
             }
         }
+    }
+
+    /// Repeats an operation that lacks room: once removed files are closed, and then without the copies of deleted keys.
+    fn with_room<T>(&mut self, mut operation: impl FnMut(&mut Files) -> io::Result<T>) -> io::Result<T> {
+        let mut done = operation(self);
+        if done.as_ref().is_err_and(lacks_space_or_descriptors) && self.removed.wait() {
+            done = operation(self);
+        }
+        if done.as_ref().is_err_and(is_full) && self.directory.deleted().make_room() {
+            done = operation(self);
+        }
+        done
     }
 
     fn list(&self) -> io::Result<Vec<(FileName, u64)>> {
@@ -141,13 +151,7 @@ impl Files {
             return Err(ErrorKind::AlreadyExists.into());
         }
         let unfinished = self.directory.unfinished_path(file);
-        let filled = match create_zeroed(&unfinished, size) {
-            // Removed files may still occupy the space or the file descriptor that this one needs.
-            Err(error) if lacks_space_or_descriptors(&error) && self.removed.wait() => {
-                create_zeroed(&unfinished, size)
-            }
-            filled => filled,
-        };
+        let filled = self.with_room(|_| create_zeroed(&unfinished, size));
         let created = filled.and_then(|created| {
             fs::rename(&unfinished, &path)?;
             Ok(created)

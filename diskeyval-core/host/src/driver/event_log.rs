@@ -4,12 +4,16 @@
 //! `problem_log.rs`.
 
 use diskeyval_proto::identity::Identity;
+use diskeyval_proto::internal::{Hosts, StatusExt};
 use diskeyval_proto::{CloseReason, DialError, Event, Instant, NodeId, Status};
 use tracing::{debug, error, info, warn};
 
 use super::problem_log::ProblemLog;
 use crate::log;
 use crate::net::inbound::is_interrupted_handshake;
+
+/// So many hosts are remembered.
+const MAX_HOSTS: usize = 1024;
 
 /// Writes events to the log of the program, without repetitions.
 #[derive(Debug)]
@@ -22,6 +26,10 @@ pub struct EventLog {
     /// With discovery, a new replica can get the address of a member.
     reuses_addresses: bool,
     problems: ProblemLog,
+    /// Also those of replicas that have left.
+    hosts: Hosts,
+    /// The revision of the last forced release that was logged.
+    released_at: u64,
 }
 
 impl EventLog {
@@ -33,19 +41,38 @@ impl EventLog {
             linked: Vec::new(),
             reuses_addresses: false,
             problems: ProblemLog::default(),
+            hosts: Hosts::default(),
+            released_at: 0,
         }
     }
 
-    /// Logs the problems that have begun or ended.
+    /// Logs what a status shows: new hosts, forced releases, and problems that have begun or ended.
     pub(super) fn check(&mut self, status: &Status, now: Instant) {
         self.reuses_addresses = status.discovery.is_some();
+        let (node, present) = (&self.node, Hosts::of(status).0);
+        if self.hosts.0.len() > MAX_HOSTS {
+            self.hosts.0.retain(|id, _| present.contains_key(id));
+        }
+        for (id, host) in present {
+            if self.hosts.get(&id) != Some(&host) {
+                info!(target: log::EVENTS, %node, "{id} runs on {host}");
+                self.hosts.0.insert(id, host);
+            }
+        }
+        for (revision, client, key) in status.activity().forced_releases.iter().rev() {
+            if *revision > self.released_at {
+                self.released_at = *revision;
+                warn!(target: log::EVENTS, %node, revision, "the remote client {client} has taken a lock from its holder: {key}");
+            }
+        }
         self.problems.check(&self.node, status, now);
     }
 
     /// Logs an event, if it is of interest.
     #[deny(clippy::wildcard_enum_match_arm, reason = "each variant needs a decision")]
     pub fn note(&mut self, event: &Event) {
-        let node = &self.node;
+        let (node, hosts) = (&self.node, &self.hosts);
+        let host = |id: &dyn ToString| hosts.get(&id.to_string());
         if let Event::LinkDown { peer: Identity::Node(peer), .. } | Event::Unreachable { peer, .. } = event {
             self.linked.retain(|other| other != peer);
         }
@@ -55,30 +82,34 @@ impl EventLog {
         match event {
             Event::Change(_) => {}
             Event::Leader { leader, term } => match leader {
-                Some(leader) => info!(target: log::EVENTS, %node, %leader, %term, "there is a leader"),
+                Some(leader) => {
+                    info!(target: log::EVENTS, %node, %leader, %term, host = host(leader), "there is a leader")
+                }
                 None => info!(target: log::EVENTS, %node, %term, "there is no leader"),
             },
             Event::LinkUp { peer } => {
                 self.unreachable.retain(|(other, _)| other != peer);
                 if !self.linked.contains(peer) {
                     self.linked.push(peer.clone());
-                    info!(target: log::EVENTS, %node, %peer, "a link is up");
+                    info!(target: log::EVENTS, %node, %peer, host = host(peer), "a link is up");
                 }
             }
             Event::LinkDown { peer, why } if is_mistake(why, self.reuses_addresses) => {
-                warn!(target: log::EVENTS, %node, %peer, %why, "a link is down")
+                warn!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a link is down")
             }
-            Event::LinkDown { peer, why } => info!(target: log::EVENTS, %node, %peer, %why, "a link is down"),
+            Event::LinkDown { peer, why } => {
+                info!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a link is down")
+            }
             Event::Unreachable { peer, why } => {
                 if self.unreachable.iter().any(|(other, last)| other == peer && last == why) {
-                    return debug!(target: log::EVENTS, %node, %peer, %why, "a peer is still out of reach");
+                    return debug!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a peer is still out of reach");
                 }
                 self.unreachable.retain(|(other, _)| other != peer);
                 self.unreachable.push((peer.clone(), why.clone()));
                 if matches!(why, DialError::Tls(why) if !is_interrupted_handshake(why)) {
-                    warn!(target: log::EVENTS, %node, %peer, %why, "a peer is out of reach");
+                    warn!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a peer is out of reach");
                 } else {
-                    info!(target: log::EVENTS, %node, %peer, %why, "a peer is out of reach");
+                    info!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a peer is out of reach");
                 }
             }
             Event::Resync { revision } => {
@@ -92,11 +123,15 @@ impl EventLog {
             }
             Event::PeerDamaged { peer } => {
                 self.unreachable.retain(|(other, _)| other != peer);
-                warn!(target: log::EVENTS, %node, %peer, "a file of a peer is corrupted, and the peer does not take part");
+                warn!(target: log::EVENTS, %node, %peer, host = host(peer), "a file of a peer is corrupted, and the peer does not take part");
             }
             Event::DiskFull { node: member, is_full } => match is_full {
-                true => info!(target: log::EVENTS, %node, %member, "the disk of a member is full"),
-                false => info!(target: log::EVENTS, %node, %member, "the disk of a member has room again"),
+                true => {
+                    info!(target: log::EVENTS, %node, %member, host = host(member), "the disk of a member is full")
+                }
+                false => {
+                    info!(target: log::EVENTS, %node, %member, host = host(member), "the disk of a member has room again")
+                }
             },
             Event::BegunAnew { set_aside, under } => {
                 let under = format_args!("aside-{under:016x}-");
@@ -121,8 +156,10 @@ impl EventLog {
             Event::Decision { what, .. } if what == diskeyval_proto::internal::FORGETS_CLUSTER => {
                 warn!(target: log::EVENTS, %node, "this node {what}")
             }
-            Event::Decision { what, .. } => info!(target: log::EVENTS, %node, "this node {what}"),
-            Event::Obstacle { why, .. } => info!(target: log::EVENTS, %node, "{why}"),
+            Event::Decision { what, .. } => {
+                info!(target: log::EVENTS, %node, "this node {}", hosts.add_to(what))
+            }
+            Event::Obstacle { why, .. } => info!(target: log::EVENTS, %node, "{}", hosts.add_to(why)),
             Event::Admitted => info!(target: log::EVENTS, %node, "this node is admitted, and serves"),
             Event::Removed => {
                 warn!(target: log::EVENTS, %node, "this node was removed from its cluster, and serves no more")

@@ -49,6 +49,12 @@ pub trait Requester {
     /// Refuses the request, on the thread that made it.
     fn refuse(self, why: Refusal);
 
+    /// Returns `false` if a port measures the request itself, or if its wait is deliberate.
+    #[doc(hidden)]
+    fn is_measured(&self) -> bool {
+        true
+    }
+
     /// Asks a write to report its ticket if the program drops it. Returns `true` instead if that has happened already.
     #[doc(hidden)]
     fn report_drop(&mut self, ticket: Ticket, to: &DroppedWrites) -> bool {
@@ -63,6 +69,8 @@ pub struct Inbox<R> {
     wake: Box<dyn Fn() + Send + Sync>,
     /// The files of the port for Redis clients. The handle reloads them, and the driver reports their dates.
     pub(crate) redis_files: OnceLock<Arc<RedisFiles>>,
+    /// The latencies of Redis clients, and the number of their connections.
+    pub(crate) redis_load: Arc<Mutex<(diskeyval_proto::internal::Latencies, usize)>>,
     /// The reads that need no message.
     pub(crate) local_reads: LocalReads,
 }
@@ -104,6 +112,7 @@ impl<R: Requester> Inbox<R> {
         };
         Inbox {
             redis_files: OnceLock::new(),
+            redis_load: Arc::default(),
             local_reads: LocalReads::default(),
             state: Mutex::new(state),
             wake: Box::new(wake),

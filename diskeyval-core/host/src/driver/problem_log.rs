@@ -111,6 +111,8 @@ fn due_at(kind: ProblemKind, began: Instant, changed_at: Instant) -> Instant {
     match kind {
         // Writes are refused, or soon will be.
         ProblemKind::QuotaFull | ProblemKind::FullDisk => began,
+        // It has lasted for a minute already.
+        ProblemKind::UnfinishedRotation => began,
         ProblemKind::TwoClusters | ProblemKind::SlowDisk | ProblemKind::Machine | ProblemKind::QuotaNear => {
             began + PATIENCE
         }

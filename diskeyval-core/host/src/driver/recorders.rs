@@ -170,6 +170,10 @@ impl Recorders {
         &self.flight.clock
     }
 
+    pub(crate) fn directory(&self) -> Option<String> {
+        self.directory.as_ref()?.to_str().map(String::from)
+    }
+
     /// Returns when the next turn is due at the latest.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.deadline

@@ -13,7 +13,7 @@ use std::mem;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{
-    Begun, BuildIdHasher, Caller, EngineExt, Latencies, Measured, RequestExt, StatusExt, Tally,
+    AnswerExt, Begun, BuildIdHasher, Caller, EngineExt, Latencies, Measured, RequestExt, StatusExt, Tally,
 };
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
@@ -167,8 +167,11 @@ pub struct Turns<R> {
     time: TimeSource,
     messages: Vec<InboxMessage<R>>,
     tickets: Tickets<Outstanding<R>>,
-    /// The writes of this process, without those of its Redis clients.
-    own_writes: Tally,
+    /// The requests of this process, without those of its Redis clients.
+    own: Tally,
+    directory: Option<String>,
+    /// The fingerprints of secrets that the engine has.
+    secrets: Vec<String>,
     dropped_writes: DroppedWrites,
     /// The fsyncs in progress.
     syncs: Vec<(OpId, Begun)>,
@@ -200,7 +203,6 @@ struct Outstanding<R> {
     reply: R,
     /// Whether the request can change anything.
     has_effect: bool,
-    is_own_write: bool,
     begun: Option<Begun>,
 }
 
@@ -238,7 +240,9 @@ impl<R: Requester> Turns<R> {
             opening: if has_disk { Opening::MayBeDone } else { Opening::Done },
             messages: Vec::new(),
             tickets: Tickets::default(),
-            own_writes: Tally::default(),
+            own: Tally::default(),
+            directory: None,
+            secrets: Vec::new(),
             dropped_writes: DroppedWrites::default(),
             syncs: Vec::new(),
             latencies: Latencies::default(),
@@ -260,7 +264,12 @@ impl<R: Requester> Turns<R> {
     /// Shows every turn to the recorders of a node. Call this before the first turn.
     #[must_use]
     pub fn recorded_by(self, recorders: Recorders) -> Turns<R> {
-        Turns { time: TimeSource::System(recorders.clock().clone()), recorders, ..self }
+        Turns {
+            time: TimeSource::System(recorders.clock().clone()),
+            directory: recorders.directory(),
+            recorders,
+            ..self
+        }
     }
 
     /// Passes the measurements of a volume on to the engine.
@@ -324,9 +333,9 @@ impl<R: Requester> Turns<R> {
         for input in adapter.inputs().drain(..) {
             if let Input::Disk { op, .. } = &input {
                 disk_answered = true;
-                self.syncs
-                    .extract_if(.., |(other, _)| other == op)
-                    .for_each(|(_, begun)| self.latencies.end(&begun, now));
+                self.syncs.extract_if(.., |(other, _)| other == op).for_each(|(_, begun)| {
+                    self.latencies.end(&begun, 1, now, &mut Tally::default(), String::new)
+                });
             }
             feed(input);
         }
@@ -364,16 +373,15 @@ impl<R: Requester> Turns<R> {
                     }
                     let is_dropped = matches!(request, Request::Write(_) | Request::Batch(_))
                         && reply.report_drop(self.tickets.next(), &self.dropped_writes);
-                    let (begun, bytes) = (request.begin(now), request.own_write_bytes());
-                    if let (Some(begun), Some(bytes)) = (&begun, bytes) {
-                        self.own_writes.note_write(begun.key(), bytes);
+                    let begun = if reply.is_measured() {
+                        request.begin(first_request_at.unwrap_or(now))
+                    } else {
+                        None
+                    };
+                    if let (Some(begun), Some(bytes)) = (&begun, request.write_bytes()) {
+                        self.own.note_write(begun.key(), bytes);
                     }
-                    let ticket = self.tickets.issue(Outstanding {
-                        reply,
-                        has_effect,
-                        is_own_write: bytes.is_some(),
-                        begun,
-                    });
+                    let ticket = self.tickets.issue(Outstanding { reply, has_effect, begun });
                     feed(Input::Ask { ticket, request, budget });
                     if !is_dropped {
                         continue;
@@ -382,6 +390,12 @@ impl<R: Requester> Turns<R> {
                 }
             };
             feed(input);
+        }
+        if self.check_expiry_at <= now {
+            let secrets = crate::net::secret::fingerprints(&adapter.certificates());
+            if mem::replace(&mut self.secrets, secrets.clone()) != secrets {
+                feed(Input::Secrets(secrets));
+            }
         }
         if self.opening != Opening::Done {
             self.opening = if disk_answered { Opening::MayBeDone } else { Opening::Reading };
@@ -401,7 +415,7 @@ impl<R: Requester> Turns<R> {
                 Effect::Close { conn, why } => adapter.close(conn, &why),
                 Effect::Disk { op, what } => {
                     if matches!(what, DiskOp::Sync { .. }) {
-                        self.syncs.push((op, Measured::Fsync.begin(b"", now)));
+                        self.syncs.push((op, Measured::Fsync.begin("", b"", now)));
                     }
                     adapter.disk(op, what);
                 }
@@ -421,7 +435,11 @@ impl<R: Requester> Turns<R> {
                         status.redis_certificates =
                             redis.map(|files| files.certificates()).unwrap_or_default();
                         status.latencies_mut().add(&mut self.latencies, now);
-                        let (name, tally) = (self.node.to_string(), self.own_writes);
+                        let (name, tally) = (self.node.to_string(), self.own);
+                        let (of_redis, connections) = &mut *crate::sync::lock(&adapter.inbox().redis_load);
+                        status.latencies_mut().add(of_redis, now);
+                        status.activity_mut().connections[2] = *connections;
+                        status.activity_mut().directory.clone_from(&self.directory);
                         status.callers_mut().push(Caller { kind: "local", name, tally });
                     }
                     if let Answer::Backup(Ok(backup)) = &mut answer {
@@ -436,13 +454,13 @@ impl<R: Requester> Turns<R> {
                     if matches!(answer, Answer::Stopped) {
                         end.get_or_insert(StopReason::Stopped);
                     }
-                    if let Some(Outstanding { reply, is_own_write, begun, .. }) = self.tickets.redeem(ticket)
-                    {
+                    if let Some(Outstanding { reply, begun, .. }) = self.tickets.redeem(ticket) {
                         if let Answer::Written(Err(Error::Refused(_)))
                         | Answer::Batched(Err(Error::Refused(_))) = answer
                         {
-                            self.own_writes.refusals += u64::from(is_own_write);
+                            self.own.refusals += u64::from(begun.is_some());
                         }
+                        self.own.read_bytes += answer.read_bytes();
                         self.ended.extend(begun);
                         has_watches |= matches!(answer, Answer::Watched(_));
                         self.answers.push((reply, Ok(answer)));
@@ -485,7 +503,12 @@ impl<R: Requester> Turns<R> {
             self.check_problems(now);
         }
         self.report(adapter);
-        self.ended.drain(..).for_each(|begun| self.latencies.end(&begun, now));
+        if !self.ended.is_empty() {
+            let now = self.time.now();
+            self.ended
+                .drain(..)
+                .for_each(|begun| self.latencies.end(&begun, 1, now, &mut self.own, String::new));
+        }
         if self.resume_at.take_if(|at| *at <= now).is_some() {
             adapter.inbox().resume();
         } else if self.resume_at.is_none() && adapter.inbox().has_postponed() {

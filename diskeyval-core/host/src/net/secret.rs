@@ -42,6 +42,21 @@ pub fn readable_secret_warning(file: &std::fs::Metadata, name: &str) -> Option<S
     })
 }
 
+/// The name of the CA of a secret, before its fingerprint.
+const CA_NAME: &str = "diskeyval secret ";
+
+/// Returns the fingerprints of the trusted secrets. Each is the beginning of a public key.
+pub(crate) fn fingerprints(certificates: &diskeyval_proto::Certificates) -> Vec<String> {
+    let mut all: Vec<String> = certificates
+        .ca
+        .iter()
+        .filter_map(|ca| Some(ca.name.split_once(CA_NAME)?.1.get(..8)?.into()))
+        .collect();
+    all.dedup();
+    all.truncate(MAX_SECRETS);
+    all
+}
+
 pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -183,7 +198,7 @@ mod derived {
             &PKCS_ED25519,
         )?;
         // With equal names, a certificate of another secret would be reported as a forgery.
-        let mut params = params(&format!("diskeyval secret {}", super::hex(&key.public_key_raw()[..4])));
+        let mut params = params(&format!("{}{}", super::CA_NAME, super::hex(&key.public_key_raw()[..4])));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         CertifiedIssuer::self_signed(params, key)

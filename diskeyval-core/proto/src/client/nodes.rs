@@ -4,9 +4,9 @@
 //! that says welcome. An address that is given several times can have as many attempts at once: it is a name of several nodes.
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::Write as _;
 use core::mem;
 use core::time::Duration;
 
@@ -14,7 +14,7 @@ use super::connection::Open;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
 use crate::prng::Prng;
-use crate::types::{Address, CloseReason, ConnId, DialId, Instant, Member, NodeId};
+use crate::types::{Address, CloseReason, ConnId, DialId, Instant, Member, NodeId, Refusal};
 
 /// The time to connect to a node, with the TLS handshake. It has as long again to say welcome.
 const DIAL_WITHIN: Duration = Duration::from_secs(2);
@@ -259,17 +259,23 @@ impl Nodes {
 
     /// Says why there is no progress. `present` is the node that serves the client, and what it cannot do.
     pub(super) fn obstacles(&self, now: Instant, present: Option<(&Address, &str)>) -> String {
-        let mut text = String::from("no node has answered in time");
-        for Known { address, trouble, .. } in &self.known {
+        let reasons = self.known.iter().filter_map(|Known { address, trouble, .. }| {
             let recent = trouble.as_ref().filter(|(at, _)| now.since(*at) < RECENT).map(|(_, why)| &why[..]);
             let is_tried = self.attempts.iter().any(|attempt| attempt.address == *address);
             let present = present.filter(|(present, _)| *present == address).map(|(_, why)| why);
-            if let Some(why) = present.or(recent).or(is_tried.then_some("no answer yet")) {
-                // Writing to a string does not fail.
-                let _ = write!(text, "; {address}: {why}");
-            }
-        }
-        text
+            Some(format!("{address}: {}", present.or(recent).or(is_tried.then_some("no answer yet"))?))
+        });
+        // Reasons of TLS and of the other end arrive as text.
+        let says = |why: &str, reason: CloseReason| why.contains(&format!("{reason}"));
+        let (refusals, others): (Vec<String>, Vec<String>) =
+            reasons.partition(|why| why.contains(" end refuses ") || says(why, CloseReason::NotANode));
+        let is_let_in = present.is_some() || others.iter().any(|why| says(why, CloseReason::NotServing));
+        let first = if refusals.is_empty() || is_let_in {
+            "no node has answered in time"
+        } else {
+            Refusal::NO_ACCESS
+        };
+        [first.into()].into_iter().chain(refusals).chain(others).collect::<Vec<String>>().join("; ")
     }
 
     /// Returns the bytes to send now.
@@ -281,8 +287,6 @@ impl Nodes {
 
 #[cfg(test)]
 mod tests {
-    use alloc::format;
-
     use super::*;
 
     fn address(host: &str) -> Address {

@@ -52,7 +52,13 @@ impl Engine {
                 self.state.watch(ticket, watch, self.settings.limits.max_reads, &mut self.requests);
             }
             Request::Journal(scope) => self.state.read_journal(ticket, scope, deadline, &mut self.requests),
-            Request::Status => self.requests.answer(ticket, Answer::Status(Box::new(self.status()))),
+            Request::Status => {
+                let mut status = Box::new(self.status());
+                if let Asker::Program(_) = ticket {
+                    crate::kv::count_locks(&self.state.kv, &mut status.activity);
+                }
+                self.requests.answer(ticket, Answer::Status(status));
+            }
             Request::Snapshot => {
                 if !self.snapshots.ask(ticket, budget, &self.raft, &self.state.kv) {
                     self.requests.refuse(ticket, &request, refusal(self));
@@ -76,6 +82,9 @@ impl Engine {
             }
             Request::OwnAddress(address) => {
                 if let Some(replicas) = self.transport.replicas_mut() {
+                    address
+                        .iter()
+                        .for_each(|address| self.own.description.address = alloc::format!("{address}"));
                     replicas.names.own_address = address;
                 }
                 self.requests.answer(ticket, Answer::Discovered);

@@ -4,8 +4,10 @@
 //! the connection. A write also has the number that the client has given it, and so it is applied once, even if the client
 //! has sent it by other nodes before (`kv/clients.rs`).
 
+mod permissions;
+
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -17,15 +19,15 @@ use super::scans::{KeptScans, NoRoom, Worth};
 use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::{Mutant, is};
-use crate::requests::{PendingRequests, Watches, check_part};
+use crate::requests::{PendingRequests, Watches};
 use crate::transport::client_wire::Rejection;
 use crate::transport::{
     ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport, WriteRejection,
 };
 use crate::types::{
-    Action, Asker, Batch, Begun, Caller, Callers, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId,
-    Content, Entry, Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Level, Limits, Lookups,
-    MAX_FRAME, MAX_OPERATIONS, Measured, Op, OpResult, Operations, Payload, Refusal, Tally, Update, Write,
+    Asker, Batch, Begun, Caller, Callers, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content,
+    Entry, Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, Lookups, MAX_FRAME,
+    MAX_OPERATIONS, Measured, Op, OpResult, Operations, Payload, Refusal, Tally, Update, Write,
 };
 
 /// The longest time that a request may take.
@@ -47,6 +49,9 @@ const MOST_PAGES: [usize; 2] = [256, 16];
 /// A session can always keep so many bytes of results.
 const FEW_RESULTS: usize = 64 << 10;
 
+/// So many forced releases wait for the log, which looks once a second.
+const FORCED_RELEASES: usize = 64;
+
 /// The requests of clients that are not answered yet.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Clients {
@@ -60,8 +65,9 @@ pub(super) struct Clients {
     /// When this node last knew a leader.
     knew_leader: Instant,
     pub(super) latencies: Latencies,
-    /// The writes of remote clients, and those of observers.
-    writers: [Callers; 2],
+    /// The requests of remote clients, and those of observers.
+    callers: [Callers; 2],
+    pub(super) forced_releases: VecDeque<(u64, String, String)>,
 }
 
 #[derive(Clone, Copy, Debug, Default, Hash)]
@@ -119,12 +125,32 @@ impl Asked {
 
 impl Clients {
     pub(super) fn callers(&self) -> Vec<Caller> {
-        self.writers[0].list("client").chain(self.writers[1].list("observer")).collect()
+        self.callers[0].list("client").chain(self.callers[1].list("observer")).collect()
     }
 
     fn tally(&mut self, conn: ConnId, server: &Server<'_>, change: impl FnOnce(&mut Tally)) {
         if let Some((name, _)) = server.transport.clients.client(conn) {
-            self.writers[usize::from(server.transport.clients.is_observer(conn))].update(name, change);
+            self.callers[usize::from(server.transport.clients.is_observer(conn))].update(name, change);
+        }
+    }
+
+    /// Counts a request that has its answer now.
+    fn measure(&mut self, conn: ConnId, begun: &Begun, answer: &Answer, server: &Server<'_>) {
+        let Some((name, _)) = server.transport.clients.client(conn) else { return };
+        let is_observer = server.transport.clients.is_observer(conn);
+        self.callers[usize::from(is_observer)].update(name, |tally| {
+            tally.read_bytes += answer.read_bytes();
+            self.latencies.end(begun, 1, server.now, tally, || name.into());
+        });
+        // This is the batch of `unlock --force`. An observer logs that command itself.
+        if let Answer::Batched(Ok(done)) = answer
+            && let [OpResult::Matched, _, OpResult::Deleted { .. }] = done.results[..]
+            && done.applied
+            && !is_observer
+            && begun.key().starts_with(crate::types::lock_key::PREFIX)
+        {
+            self.forced_releases.truncate(FORCED_RELEASES - 1);
+            self.forced_releases.push_front((done.revision, name.into(), crate::text::escape(begun.key())));
         }
     }
 
@@ -242,7 +268,7 @@ impl Clients {
                 let client = Box::new(ClientWrite { client, number: Some(number) });
                 let operations = without_lease(operations, number.session);
                 let operations = Operations { client: Some(client), ..operations };
-                let begun = Measured::Write.begin(operations.first_key(), server.now);
+                let begun = Measured::Write.begin("write", operations.first_key(), server.now);
                 let ticket = self.ticket(conn, Asked::Write { seq, attempt, begun });
                 let deadline = server.now + Duration::from_millis(within).min(MOST_TIME);
                 server.requests.batch_of_client(ticket, operations, deadline);
@@ -268,6 +294,7 @@ impl Clients {
             | ClientMessage::State { .. }
             | ClientMessage::LedBy { .. }
             | ClientMessage::Rejected { .. }
+            | ClientMessage::Describe(_)
             | ClientMessage::Answer { .. } => server.transport.close_client(conn, CloseReason::OutOfPlace),
         }
         None
@@ -387,7 +414,7 @@ impl Clients {
     pub(super) fn answer(&mut self, number: u64, answer: Answer, server: &mut Server<'_>) {
         let Some((conn, asked)) = self.answered(number) else { return };
         if let Asked::Write { begun, .. } | Asked::Answer { begun: Some(begun), .. } = &asked {
-            self.latencies.end(begun, server.now);
+            self.measure(conn, begun, &answer, server);
         }
         match (asked, answer) {
             (Asked::Session(session), Answer::Batched(result)) => {
@@ -489,12 +516,12 @@ impl Clients {
                     keys: Packed::of(&keys.into_iter().map(Into::into).collect::<Vec<_>>()),
                 }
             }
-            Answer::Status(mut status) if server.transport.clients.takes_full_status(conn) => {
-                status.trouble = status.trouble.take().or(status.sick_members.pop().map(|(_, text)| text));
-                let supplement = crate::types::StatusSupplement::of(&status);
-                ClientReply::FullStatus(Packed::of(&[(supplement, (*status).into())]))
+            Answer::Status(mut status) => {
+                if server.transport.clients.is_observer(conn) {
+                    status.activity.handovers.clear();
+                }
+                ClientReply::of_status(*status, server.transport.clients.version_of(conn))
             }
-            Answer::Status(status) => ClientReply::Status(Packed::of(&[(*status).into()])),
             _ => return Err(Failure::Unknown),
         })
     }
@@ -544,60 +571,6 @@ impl Server<'_> {
         match self.kv.results_of_clients() > self.limits.buffer_bytes {
             true => Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into())),
             false => Ok(()),
-        }
-    }
-
-    // What clients may do.
-
-    /// Returns the name of a client. An observer has none here: it may do what a member may.
-    fn restricted(&self, conn: ConnId) -> Option<&str> {
-        let (name, _) = self.transport.clients.client(conn)?;
-        (!self.transport.clients.is_observer(conn)).then_some(name)
-    }
-
-    fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
-        // A watch and a scan of several pages keep their range. The longest one that is useful ends right after the longest key.
-        let longest = self.limits.max_key + 1;
-        let mut bounds = [Some(range.start()), range.end()].into_iter().flatten();
-        let check = |bound: &Bytes| check_part("bound of a range", bound.len(), longest);
-        bounds.try_for_each(check).map_err(|refusal| refusal.to_string())?;
-        let Some(name) = self.restricted(conn) else { return Ok(()) };
-        let may =
-            |prefix: &str| range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())));
-        match self.transport.clients.access_of(name).any(|access| may(&access.prefix)) {
-            true => Ok(()),
-            false => Err(format!("the client {name} may not read these keys here")),
-        }
-    }
-
-    /// Returns the prefixes of the keys that a client may change.
-    fn prefixes_to_write(&self, conn: ConnId) -> Result<Vec<&str>, String> {
-        let Some(name) = self.restricted(conn) else { return Ok(Vec::new()) };
-        let may_write = self.transport.clients.access_of(name).filter(|access| !access.read_only);
-        let prefixes: Vec<&str> = may_write.map(|access| &access.prefix[..]).collect();
-        match prefixes.is_empty() {
-            true => Err(format!("the client {name} may not write here")),
-            false => Ok(prefixes),
-        }
-    }
-
-    fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
-        let Some(name) = self.restricted(conn) else { return Ok(()) };
-        if operations.level > Level::Two {
-            return Err("only nodes write operations of level 3".into());
-        }
-        if self.transport.clients.access_of(name).any(|access| !access.read_only && access.prefix.is_empty())
-        {
-            return Ok(());
-        }
-        let access = self.prefixes_to_write(conn)?;
-        let may = |op: &Op| {
-            matches!(op.action, Action::Lease(_))
-                || access.iter().any(|prefix| op.key.starts_with(prefix.as_bytes()))
-        };
-        match operations.iter().find(|op| !may(op)) {
-            None => Ok(()),
-            Some(_) => Err(format!("the client {name} may only write keys that begin with {access:?} here")),
         }
     }
 }

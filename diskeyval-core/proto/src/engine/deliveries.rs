@@ -27,6 +27,7 @@ impl Engine {
                     self.introduce_to(&peer);
                 }
                 self.announced.tell(&peer, &self.raft, &mut self.transport);
+                self.rosters.link_up(&peer, &mut self.transport);
                 self.peer_facts.tell(&peer, &self.raft, &mut self.transport);
                 self.state.quota.link_up(
                     &peer,
@@ -52,6 +53,7 @@ impl Engine {
                 if is_broken {
                     self.raft.link_broke(&peer);
                 }
+                self.rosters.link_down(&peer);
                 self.peer_facts.link_down(&peer);
                 self.admin.link_down(&peer);
                 self.slow_leaders.link_down(&peer);

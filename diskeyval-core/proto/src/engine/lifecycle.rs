@@ -101,6 +101,7 @@ impl Engine {
             peer_facts: Default::default(),
             slow_leaders: Default::default(),
             revision_ages: Default::default(),
+            rosters: Default::default(),
             applying: super::Applying::new(settings),
         }
     }
@@ -514,7 +515,7 @@ impl Engine {
         self.snapshots = Snapshots::new(settings);
         self.snapshots.wake(self.now);
         self.reported.restart();
-        (self.seat, self.announced, self.revision_ages, self.peer_facts, self.slow_leaders) =
+        (self.seat, self.announced, self.revision_ages, self.peer_facts, self.rosters, self.slow_leaders) =
             Default::default();
         #[cfg(any(test, feature = "inspect"))]
         {

@@ -151,6 +151,7 @@ impl Engine {
             Service::Placement(said) => self.autopilot.note_placement(from, said),
             Service::Overdue => self.autopilot.peer_is_overdue(from),
             Service::Progress => self.autopilot.note_progress(parts!(self), from),
+            Service::Roster(roster) => self.rosters.note(from, roster),
             Service::NoSuccessor => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
             Service::Echo => self.slow_leaders.note_echo(from, self.now),
@@ -399,6 +400,7 @@ impl Engine {
         let has_watches =
             self.reported.listening || self.state.is_watched() || self.transport.clients.has_observers();
         self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
+        self.rosters.report(self.now, &self.own, &mut self.transport);
         self.peer_facts.report_lags(self.now, &self.raft, &mut self.transport);
         let applied = self.state.kv.applied();
         // What a node applies before the first entry of the present leader was written earlier.

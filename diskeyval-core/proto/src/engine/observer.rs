@@ -80,6 +80,7 @@ impl Observer {
     fn subscription<'n>(&mut self, node: &'n mut Parts<'_>) -> Option<(&mut Subscription, Subscriber<'n>)> {
         let subscriber = Subscriber {
             now: node.now,
+            description: &node.own.description,
             raft: node.raft,
             requests: node.requests,
             applied: node.state.kv.applied(),

@@ -1,9 +1,9 @@
 //! What a node knows about itself: its identity, its options, and whether it is a member.
 
-use alloc::string::{String, ToString};
+use alloc::string::ToString;
 use core::time::Duration;
 
-use crate::types::{Incarnation, Index, Limits, NodeId, Settings, StorageKind};
+use crate::types::{Description, Incarnation, Index, Limits, NodeId, Settings, StorageKind};
 
 /// The identity of this node.
 #[derive(Clone, Debug, Hash)]
@@ -11,13 +11,20 @@ pub(super) struct Own {
     pub(super) id: NodeId,
     pub(super) incarnation: Incarnation,
     pub(super) boot: u128,
-    pub(super) address: String,
+    pub(super) description: Description,
 }
 
 impl Own {
     pub(super) fn new(settings: &Settings, incarnation: Incarnation, boot: u128) -> Own {
-        let (id, address) = (settings.node_id.clone(), settings.own_address.to_string());
-        Own { id, incarnation, boot, address }
+        let discovery = settings.discovery.as_ref();
+        let description = Description {
+            host_name: discovery.and_then(|discovery| discovery.host_name.clone()),
+            zone: discovery.and_then(|discovery| discovery.zone.clone()),
+            version: Some(env!("CARGO_PKG_VERSION").into()),
+            address: settings.own_address.to_string(),
+            secrets: Default::default(),
+        };
+        Own { id: settings.node_id.clone(), incarnation, boot, description }
     }
 }
 

@@ -10,7 +10,8 @@ use crate::client::Uplink;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
 use crate::types::{
-    Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, SlowDisks, Standing, Status, StorageKind,
+    Activity, Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, SlowDisks, Standing, Status,
+    StorageKind,
 };
 
 /// Returns the role of a node in the configuration in force.
@@ -32,7 +33,27 @@ fn part(configuration: Configuration<'_>, id: &NodeId) -> Part {
 /// Returns what this node knows about itself and its peers.
 pub(super) fn status(engine: &Engine) -> Status {
     let last = engine.raft.log().last();
-    let members = status_of_members(engine);
+    let reported = engine.observer.status_of_member();
+    let members = status_of_members(engine, reported.as_ref());
+    let (clients, observers) = engine.transport.clients.counts();
+    let activity = Activity {
+        handovers: engine.state.handovers.0.clone(),
+        forced_releases: engine.clients.forced_releases.clone(),
+        watches: engine.state.watches.len(),
+        connections: [clients, observers, 0],
+        volume_bytes: engine.disk.volume,
+        are_secrets_settled: reported
+            .as_ref()
+            .map_or(engine.rosters.are_secrets_settled(engine.now), |status| {
+                status.activity.are_secrets_settled
+            }),
+        ..Activity::default()
+    };
+    let mut observers =
+        reported.as_ref().map_or_else(|| engine.rosters.observers(), |status| status.observers.clone());
+    observers.retain(|one| {
+        !members.iter().any(|member| member.node_id == one.node_id && member.part != Part::Stranger)
+    });
     let slow = slow_disks(engine);
     let (leader, term) = engine.leader_and_term();
     Status {
@@ -54,7 +75,9 @@ pub(super) fn status(engine: &Engine) -> Status {
         last_applied: engine.state.kv.applied(),
         keys: engine.state.kv.keys(),
         keys_incomplete: engine.is_loading(),
-        sick_members: sick_members(engine),
+        sick_members: sick_members(engine, reported),
+        observers,
+        activity: activity.into(),
         state_bytes: engine.state.kv.bytes(),
         model_bytes: engine.model_bytes(),
         memory: engine.state.memory.usage,
@@ -81,9 +104,9 @@ pub(super) fn status(engine: &Engine) -> Status {
     }
 }
 
-fn sick_members(engine: &Engine) -> Vec<(NodeId, String)> {
+fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, String)> {
     // A client, and so an observer, gets this list as the trouble of its node.
-    let reported = engine.observer.status_of_member().and_then(|status| {
+    let reported = reported.and_then(|status| {
         let trouble = status.trouble.filter(|trouble| !SlowDisks::is_trouble(trouble))?;
         Some((status.node_id.clone(), alloc::format!("{}: {trouble}", status.node_id)))
     });
@@ -98,13 +121,14 @@ fn as_observed(
     engine: &Engine,
     mut members: Vec<MemberStatus>,
     member: Option<&NodeId>,
+    reported: &[MemberStatus],
 ) -> Vec<MemberStatus> {
-    let reported = engine.observer.status_of_member().map(|status| status.members).unwrap_or_default();
     members.retain(|one| one.part != Part::Stranger || one.node_id == engine.own.id);
     for one in members.iter_mut().filter(|one| one.node_id != engine.own.id) {
         (one.linked, one.trouble) = (member == Some(&one.node_id), None);
         if let Some(known) = reported.iter().find(|known| known.node_id == one.node_id).cloned() {
             (one.version, one.zone) = (known.version, known.zone.or(one.zone.take()));
+            (one.host_name, one.secrets) = (known.host_name.or(one.host_name.take()), known.secrets);
             (one.lag, one.disk_full) =
                 if member.is_some() { (known.lag, known.disk_full) } else { (None, false) };
         }
@@ -121,7 +145,7 @@ fn slow_disks(engine: &Engine) -> SlowDisks {
     engine.disk.times.too_slow(engine.now, engine.settings.election_timeout, leads)
 }
 
-fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
+fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberStatus> {
     let last = engine.raft.log().last();
     let configuration = engine.raft.configuration();
     let place = |id: &NodeId| match configuration {
@@ -142,7 +166,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         part: own_part,
         address: place(&engine.own.id)
             .and_then(|seat| seat.address.as_ref())
-            .map_or_else(|| engine.own.address.clone(), ToString::to_string),
+            .map_or_else(|| engine.own.description.address.clone(), ToString::to_string),
         seat: seat(&engine.own.id),
         linked: true,
         // A later leader may have accepted the node with its present log.
@@ -158,6 +182,7 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
         zone: engine.autopilot.zone_of(engine.facts(), &engine.own.id),
         machine: engine.autopilot.machine_of(engine.facts(), &engine.own.id),
         host_name: engine.autopilot.host_name_of(engine.facts(), &engine.own.id),
+        secrets: engine.own.description.secrets.clone(),
     };
     let peers = engine.transport.peers().map(|peer| {
         let progress = engine.raft.progress(peer.id);
@@ -192,12 +217,15 @@ fn status_of_members(engine: &Engine) -> Vec<MemberStatus> {
             zone: engine.autopilot.zone_of(engine.facts(), peer.id),
             machine: engine.autopilot.machine_of(engine.facts(), peer.id),
             host_name: engine.autopilot.host_name_of(engine.facts(), peer.id),
+            secrets: engine.rosters.secrets_of(peer.id),
         }
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();
     members.sort_by(|left, right| left.node_id.cmp(&right.node_id));
     match engine.observer.uplink().filter(|_| !engine.facts().is_named()) {
-        Some(uplink) => as_observed(engine, members, uplink.node()),
+        Some(uplink) => {
+            as_observed(engine, members, uplink.node(), reported.map_or(&[], |status| &status.members))
+        }
         None => members,
     }
 }
@@ -313,7 +341,7 @@ pub(super) fn is_refused_admission(engine: &Engine) -> bool {
 
 /// Returns the problems of the members that cannot vote or acknowledge, and the number of voters.
 fn troubles(engine: &Engine) -> (Vec<String>, usize) {
-    let mut members = status_of_members(engine);
+    let mut members = status_of_members(engine, None);
     members.retain(|member| member.part.votes());
     let count = members.len();
     let troubles = members

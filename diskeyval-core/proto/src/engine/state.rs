@@ -24,6 +24,7 @@ pub(super) struct State {
     /// What this node takes for the present time.
     pub(super) clock: ExpiryClock,
     pub(super) watches: Watches,
+    pub(super) handovers: crate::kv::Handovers,
     /// Kept while there is a reader.
     journal: Option<Box<(Journal, Option<Reader>)>>,
     journal_bytes: usize,
@@ -42,6 +43,7 @@ impl State {
             kv,
             clock,
             watches,
+            handovers: Default::default(),
             journal: None,
             journal_bytes,
             quota,

@@ -10,7 +10,7 @@ use core::slice;
 use super::scene::{self, Scene, has_links, serves};
 use super::words::and;
 use super::{Explanation, Finding, explain, quota};
-use crate::types::{MemberStatus, NodeId, Part, RoleName, SlowDisks, Standing, Status};
+use crate::types::{Hosts, MemberStatus, NodeId, Part, RoleName, SlowDisks, Standing, Status};
 
 /// Something that an operator should look into.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,6 +70,8 @@ kinds! {
     MajorityInZone = "majority_in_zone",
     /// Another obstacle of discovery.
     Discovery = "discovery",
+    /// Replicas trust several secrets, and none has changed its secrets for a minute.
+    UnfinishedRotation = "unfinished_rotation",
     /// The keys take 80 % of the quota.
     QuotaNear = "quota_near",
 }
@@ -109,8 +111,33 @@ pub fn problems(status: &Status) -> Vec<Problem> {
     problems.extend(
         status.sick_members.iter().map(|(id, text)| Problem::new(ProblemKind::Machine, id, text.clone())),
     );
+    problems.extend(unfinished_rotation(status));
     problems.sort_by_key(|problem| problem.kind);
+    if !problems.is_empty() {
+        let hosts = Hosts::of(status);
+        problems.iter_mut().for_each(|problem| problem.text = hosts.add_to(&problem.text));
+    }
     problems
+}
+
+fn unfinished_rotation(status: &Status) -> Option<Problem> {
+    let replicas =
+        status.replicas().filter(|one| one.secrets.len() > 1 && status.activity.are_secrets_settled);
+    let mut names: Vec<String> = replicas.map(|one| one.node_id.to_string()).collect();
+    let trust = match names.len() {
+        0 => return None,
+        1 => "trusts",
+        2..=20 => "trust",
+        all => {
+            names.splice(19.., [format!("{} more", all - 19)]);
+            "trust"
+        }
+    };
+    let text = format!(
+        "a rotation of the secret is unfinished, since {} still {trust} more than one: `status` shows the secrets of each replica",
+        and(&names)
+    );
+    Some(Problem::new(ProblemKind::UnfinishedRotation, "", text))
 }
 
 /// Returns the kind and the subject of a finding that is a problem.

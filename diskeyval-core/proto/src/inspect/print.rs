@@ -127,6 +127,7 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
         Service::Ending { leaves: false } => f.write_str("I am ending"),
         Service::Program { uses_lease_reads: true, .. } => f.write_str("I use lease reads"),
         Service::Program { uses_lease_reads: false, .. } => f.write_str("I use no lease reads"),
+        Service::Roster(roster) => write!(f, "I serve {} observers", roster.observers.len()),
         Service::HostName(name) => write!(f, "my host is {name}"),
         Service::Introduction(said) => write!(f, "my zone is {}", said.zone.as_deref().unwrap_or("unknown")),
         Service::Lags { lags } => write!(f, "{} members lag", lags.len()),

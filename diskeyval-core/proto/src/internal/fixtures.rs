@@ -147,6 +147,7 @@ pub fn node(number: usize) -> Status {
         snapshot_bytes: None,
         zone: None,
         host_name: None,
+        secrets: Vec::new(),
         machine: None,
         matched: leads.then_some(Index(100)),
         heard: None,
@@ -183,5 +184,7 @@ pub fn node(number: usize) -> Status {
         sick_members: Vec::new(),
         callers: Vec::new(),
         revision_ages: Default::default(),
+        observers: Vec::new(),
+        activity: Default::default(),
     }
 }

@@ -28,23 +28,23 @@ impl Request {
     /// Begins to measure this request, if it is a write or a read.
     pub(crate) fn begin(&self, now: Instant) -> Option<Begun> {
         Some(match self {
-            Request::Write(command) => Measured::Write.begin(command.key(), now),
-            Request::Batch(batch) => Measured::Write.begin(batch.first_key(), now),
-            Request::Get { key, .. } => Measured::Read.begin(key, now),
-            Request::Scan { scan, .. } => Measured::Read.begin(scan.range().start(), now),
-            Request::ViewOf { range, .. } => Measured::Read.begin(range.start(), now),
-            Request::LookUp(keys, _) => Measured::Read.begin(keys.first()?, now),
-            Request::ViewWith { .. } => Measured::Read.begin(b"", now),
+            Request::Write(command) => Measured::Write.begin("write", command.key(), now),
+            Request::Batch(batch) => Measured::Write.begin("batch", batch.first_key(), now),
+            Request::Get { key, .. } => Measured::Read.begin("get", key, now),
+            Request::Scan { scan, .. } => Measured::Read.begin("scan", scan.range().start(), now),
+            Request::ViewOf { range, .. } => Measured::Read.begin("view", range.start(), now),
+            Request::LookUp(keys, _) => Measured::Read.begin("get", keys.first()?, now),
+            Request::ViewWith { .. } => Measured::Read.begin("view", b"", now),
             _ => return None,
         })
     }
 
-    /// Returns the size of a write of the program itself.
+    /// Returns the size of a write.
     #[inline]
-    pub(crate) fn own_write_bytes(&self) -> Option<usize> {
+    pub(crate) fn write_bytes(&self) -> Option<usize> {
         match self {
             Request::Write(command) => Some(command.payload()),
-            Request::Batch(batch) if !batch.is_relayed => Some(batch.size()),
+            Request::Batch(batch) => Some(batch.size()),
             _ => None,
         }
     }
@@ -147,6 +147,20 @@ impl Request {
             Request::RenewLinks => Answer::LinksRenewed,
             Request::Stop | Request::Leave => Answer::Stopped,
             Request::Discovered { .. } | Request::OwnAddress(_) => Answer::Discovered,
+        }
+    }
+}
+
+impl Answer {
+    /// Returns the size of the keys and values that a read has copied. A view copies none.
+    #[inline]
+    pub(crate) fn read_bytes(&self) -> u64 {
+        match self {
+            Answer::Read(Ok(Some(found))) => found.value.len() as u64,
+            Answer::Scanned(Ok(page)) => {
+                page.pairs.iter().map(|(key, found)| (key.len() + found.value.len()) as u64).sum()
+            }
+            _ => 0,
         }
     }
 }

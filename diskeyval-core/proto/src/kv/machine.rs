@@ -402,7 +402,6 @@ impl Machine {
         if self.expiries.is_empty() { None } else { self.expiries_mut().set(key, None) }
     }
 
-    #[cfg(test)]
     pub(super) fn map(&self) -> &Map {
         &self.map
     }

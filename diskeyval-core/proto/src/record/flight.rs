@@ -17,7 +17,7 @@ use core::time::Duration;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::frames::{Direction, FrameHead, Streams};
-use super::recording::{FlightRecording, Run};
+use super::recording::{FlightRecording, RUNS_ON, Run};
 use super::ring::Ring;
 use super::timing::{DiskTimer, PendingRequests, RequestStart, verdict};
 use super::{Message, Micros, Note, Recorder, RequestKind, StatusNote, Verdict, micros};
@@ -71,6 +71,8 @@ impl fmt::Display for Alarm {
 pub struct FlightRecorder {
     run: Run,
     peers: Vec<NodeId>,
+    /// The hosts of this node and of `peers`.
+    hosts: alloc::collections::BTreeMap<NodeId, String>,
     streams: Streams<Remote>,
     rings: Rings,
     pending: PendingRequests,
@@ -137,6 +139,7 @@ impl FlightRecorder {
         Some(FlightRecorder {
             run,
             peers: Vec::new(),
+            hosts: Default::default(),
             streams: Streams::new(),
             rings: Rings {
                 now,
@@ -200,6 +203,7 @@ impl FlightRecorder {
             (&self.rings, self.rings.now.max(now.as_nanos() / 1000));
         let requests = self.pending.waiting(disk, at).map(Note::Requests);
         let waiting = requests.into_iter().chain(disk.waiting(at).map(Note::Disk));
+        let hosts = self.hosts.iter().map(|(id, host)| Note::Event(format!("{id}{RUNS_ON}{host}")));
         FlightRecording {
             run: self.run.clone(),
             why: why.into(),
@@ -208,7 +212,7 @@ impl FlightRecorder {
             peers: self.peers.clone(),
             detail: detail.chunks().collect(),
             history: history.chunks().collect(),
-            waiting: waiting.filter(|_| !self.has_ended).collect(),
+            waiting: waiting.filter(|_| !self.has_ended).chain(hosts).collect(),
         }
     }
 
@@ -285,6 +289,15 @@ impl FlightRecorder {
         let (period, busy) = (now - self.status_at, core::mem::take(&mut self.busy));
         // The difference of two hashes of the state is the hash of what has changed.
         let mut status = Status { state_hash: 0, ..engine.status() };
+        for one in status.members.iter().chain(&status.observers) {
+            if let Some(host) = one
+                .host_name
+                .as_ref()
+                .filter(|_| one.node_id == self.run.node || self.peers.contains(&one.node_id))
+            {
+                self.hosts.entry(one.node_id.clone()).or_default().clone_from(host);
+            }
+        }
         if status.standing == crate::types::Standing::Observer {
             // The format has no such standing.
             status.standing = crate::types::Standing::Learner;

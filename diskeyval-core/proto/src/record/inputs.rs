@@ -50,6 +50,7 @@ pub(super) enum Record<'i> {
     /// Since version 4.
     Volume(u64),
     Date(Duration),
+    Secrets(Vec<String>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -117,6 +118,7 @@ impl<'i> Record<'i> {
             Input::Memory(usage) => Record::Memory(*usage),
             Input::Volume(bytes) => Record::Volume(*bytes),
             Input::Date(date) => Record::Date(*date),
+            Input::Secrets(secrets) => Record::Secrets(secrets.clone()),
         }
     }
 
@@ -137,6 +139,7 @@ impl<'i> Record<'i> {
             Record::Memory(usage) => Input::Memory(usage),
             Record::Volume(bytes) => Input::Volume(bytes),
             Record::Date(date) => Input::Date(date),
+            Record::Secrets(secrets) => Input::Secrets(secrets),
             Record::Start(_) | Record::Turn(_) | Record::Effects(_) | Record::End => return None,
         })
     }

@@ -17,6 +17,9 @@ use crate::types::NodeId;
 /// The largest valid time: 4,000 years, in microseconds. Below it, readers can add times without an overflow.
 const MAX_TIME: u64 = 1 << 57;
 
+/// Stands between an id and its host. The format has no field for hosts, and earlier releases show such a note as it is.
+pub(super) const RUNS_ON: &str = " runs on ";
+
 /// One process run of a node. Times are in microseconds, by the clock of its machine, which begins anywhere.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -47,7 +50,7 @@ pub struct FlightRecording {
     /// The chunks of both rings, by their numbers.
     pub(super) detail: BTreeMap<u64, Bytes>,
     pub(super) history: BTreeMap<u64, Bytes>,
-    /// The requests and disk operations that were in progress.
+    /// The requests and disk operations that were in progress, and an event for each known host.
     pub(super) waiting: Vec<Note>,
 }
 
@@ -119,6 +122,13 @@ impl FlightRecording {
         &self.peers
     }
 
+    /// Returns the ids of the nodes whose host names are known, each with that name.
+    pub fn hosts(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.waiting
+            .iter()
+            .filter_map(|note| if let Note::Event(text) = note { text.split_once(RUNS_ON) } else { None })
+    }
+
     /// Adds another recording of the same process run.
     ///
     /// # Errors
@@ -149,7 +159,12 @@ impl FlightRecording {
     pub fn notes(&self) -> Vec<(u64, Note)> {
         let chunks = self.history.values().chain(self.detail.values());
         let mut notes: Vec<(u64, Note)> = chunks.filter_map(|chunk| ring::read(chunk)).flatten().collect();
-        notes.extend(self.waiting.iter().map(|note| (self.at, note.clone())));
+        notes.extend(
+            self.waiting
+                .iter()
+                .filter(|note| !matches!(note, Note::Event(_)))
+                .map(|note| (self.at, note.clone())),
+        );
         let rank = |note: &Note| match note {
             Note::Stalled(_) => 0,
             Note::Received(_) => 1,

@@ -25,6 +25,7 @@ pub(crate) enum ClientTag {
     State,
     LedBy,
     Rejected,
+    Describe,
 }
 
 impl ClientTag {

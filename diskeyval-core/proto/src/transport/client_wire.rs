@@ -1,5 +1,6 @@
 //! Messages between a client and its node.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
@@ -13,13 +14,14 @@ use super::WriteRejection;
 use crate::bounded::bounded;
 use crate::io::Read;
 use crate::types::{
-    BatchResult, Cause, ClientKey, ClusterId, Index, KeyRange, LeaseId, Lookup, MAX_KNOWN, Member,
-    MemberStatus, NodeId, Position, RevisionAges, Status, StatusSupplement, StoredStatus, Term, Update,
-    Versioned,
+    BatchResult, Cause, ClientKey, ClusterId, Description, Index, KeyRange, LeaseId, Lookup, MAX_KNOWN,
+    Member, MemberStatus, NodeId, Position, ReplicaDetails, RevisionAges, Status, StatusSupplement,
+    StoredStatus, Term, Update, Versioned,
 };
 
-/// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, and 0.1.3 version 4.
-pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 5);
+/// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, 0.1.3 version 4, and
+/// 0.1.4 version 5.
+pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 6);
 
 /// From this version on, a new session ends that of the former process with the same instance.
 pub(crate) const INSTANCES: u16 = 2;
@@ -38,6 +40,9 @@ pub(crate) const STATUS: u16 = 4;
 
 /// From this version on, that answer is a `FullStatus`.
 pub(crate) const FULL_STATUS: u16 = 5;
+
+/// From this version on, that answer is a `StatusWithReplicas`, and an observer describes itself.
+pub(crate) const REPLICAS: u16 = 6;
 
 /// From this version on, a node serves observers, and an observer names the members to a client.
 pub(crate) const OBSERVERS: u16 = 5;
@@ -94,6 +99,8 @@ pub(crate) enum ClientMessage {
     LedBy { id: Option<NodeId>, term: Term },
     /// For an observer: as `Written`, for a write that was refused as that of a member can be.
     Rejected { seq: u64, attempt: u32, why: Rejection },
+    /// From an observer: what people shall see of it, after the welcome and after each change.
+    Describe(Box<Description>),
 }
 
 /// Why the write of an observer was refused.
@@ -113,6 +120,7 @@ impl ClientMessage {
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
                 ClientReply::Status(status) => status.bytes.len(),
                 ClientReply::FullStatus(status) => status.bytes.len(),
+                ClientReply::StatusWithReplicas(status) => status.bytes.len(),
                 ClientReply::Keys { keys, .. } => keys.bytes.len(),
                 ClientReply::Gap(_) => 0,
             },
@@ -183,9 +191,28 @@ pub(crate) enum ClientReply {
     },
     /// A list of one.
     FullStatus(Packed<(StatusSupplement, NodeStatus)>),
+    /// A list of one.
+    StatusWithReplicas(Packed<(ReplicaDetails, StatusSupplement, NodeStatus)>),
 }
 
 impl ClientReply {
+    /// Returns as much of a status as a client of this version understands.
+    pub(crate) fn of_status(mut status: Status, version: u16) -> ClientReply {
+        if version < FULL_STATUS {
+            return ClientReply::Status(Packed::of(&[status.into()]));
+        }
+        status.trouble = status.trouble.take().or(status.sick_members.pop().map(|(_, text)| text));
+        let supplement = StatusSupplement::of(&status);
+        match version {
+            ..REPLICAS => ClientReply::FullStatus(Packed::of(&[(supplement, status.into())])),
+            _ => ClientReply::StatusWithReplicas(Packed::of(&[(
+                ReplicaDetails::of(&status),
+                supplement,
+                status.into(),
+            )])),
+        }
+    }
+
     /// Returns the status in this reply, if it has one.
     pub(crate) fn status(&self) -> Option<Status> {
         match self {
@@ -193,6 +220,10 @@ impl ClientReply {
             ClientReply::FullStatus(status) => {
                 let (supplement, status) = status.unpack()?.pop()?;
                 Some(supplement.add_to(status.into()))
+            }
+            ClientReply::StatusWithReplicas(status) => {
+                let (replicas, supplement, status) = status.unpack()?.pop()?;
+                Some(replicas.add_to(supplement.add_to(status.into())))
             }
             _ => None,
         }

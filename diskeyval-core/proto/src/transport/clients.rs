@@ -22,7 +22,9 @@ use super::{Delivery, Transport};
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
-use crate::types::{ClientAccess, ClientKey, CloseReason, ConnId, Index, Instant, Member, Membership};
+use crate::types::{
+    ClientAccess, ClientKey, CloseReason, ConnId, Description, Index, Instant, Member, Membership,
+};
 pub(crate) use observers::Queued;
 use observers::{Feed, Observers};
 
@@ -168,9 +170,9 @@ impl ClientLinks {
         self.links.get(&conn).is_some_and(|link| link.version >= QUOTAS)
     }
 
-    /// Returns `true` if the client understands a status with zones and discovery.
-    pub(crate) fn takes_full_status(&self, conn: ConnId) -> bool {
-        self.links.get(&conn).is_some_and(|link| link.version >= super::client_wire::FULL_STATUS)
+    /// Returns the version of the messages that a client understands.
+    pub(crate) fn version_of(&self, conn: ConnId) -> u16 {
+        self.links.get(&conn).map_or(0, |link| link.version)
     }
 
     /// Returns the bytes of the answers that clients have not read. The time grows with the number of clients.
@@ -311,6 +313,9 @@ impl Transport {
                     return Err(why);
                 }
                 self.welcome(conn, versions, key)?;
+            }
+            Frame::Client(ClientMessage::Describe(description)) if let Some(feed) = &mut link.feed => {
+                feed.description = Some(*description).filter(Description::is_valid).unwrap_or_default();
             }
             Frame::Client(message) if link.key.is_some() => {
                 self.delivered.push_back(Delivery::Client(conn, message));

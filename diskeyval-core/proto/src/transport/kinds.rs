@@ -107,7 +107,7 @@ impl Frame {
                 Service::Replicated { .. } => 42,
                 Service::Lags { .. } | Service::Complaint(_) => 43,
                 Service::EchoRequest | Service::Echo => 4,
-                Service::Introduction(_) | Service::HostName(_) => 45,
+                Service::Introduction(_) | Service::HostName(_) | Service::Roster(_) => 45,
                 Service::Placement(_) => 44,
             },
         }

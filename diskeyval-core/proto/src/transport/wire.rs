@@ -16,15 +16,15 @@ use crate::transport::client_wire::ClientMessage;
 use crate::transport::frame;
 use crate::types::entry::{read_batch, write_batch, write_head};
 use crate::types::{
-    Address, ClusterId, EntryId, Incarnation, Index, MAX_KNOWN, Member, MemberChange, NodeId, StorageKind,
-    Term,
+    Address, ClusterId, EntryId, Incarnation, Index, MAX_KNOWN, Member, MemberChange, NodeId, Roster,
+    StorageKind, Term,
 };
 
 /// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
 /// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`],
 /// [`Service::Ending`], [`Service::NoSuccessor`], [`Service::Program`], [`Service::Replicated`], [`Service::Lags`],
 /// probes, and the log entries of level 3. Version 5 added [`Service::Introduction`], the details of probes, and observers.
-/// Version 6 added [`Service::Placement`], also in probes, [`Service::Overdue`], [`Service::Progress`], echoes and complaints.
+/// Version 6 added [`Service::Placement`], also in probes, [`Service::Overdue`], [`Service::Progress`], echoes, complaints and rosters.
 pub(crate) const VERSIONS: (u16, u16) = (1, 6);
 
 /// The longest reason in a goodbye, in bytes.
@@ -165,6 +165,8 @@ pub(crate) enum Service {
     Echo,
     /// My leader is much slower than a majority without it. Requires version 6.
     Complaint(Complaint),
+    /// My secrets and my observers, after each change. Requires version 6.
+    Roster(Roster),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -194,6 +196,7 @@ impl Service {
             | Service::Progress
             | Service::EchoRequest
             | Service::Echo
+            | Service::Roster(_)
             | Service::Complaint(_) => 6,
             Service::Limits { .. }
             | Service::OutOfMemory { .. }
@@ -240,6 +243,7 @@ impl Service {
             | Service::EchoRequest
             | Service::Echo
             | Service::Complaint(_)
+            | Service::Roster(_)
             | Service::TooNew { .. } => false,
         }
     }
@@ -578,6 +582,16 @@ mod tests {
             [Service::EchoRequest, Service::Echo, complaint].map(service),
             [&[7, 27][..], &[7, 28], &[7, 29, 3, 50, 1]]
         );
+        let description = crate::types::Description {
+            host_name: Some("h".into()),
+            address: "a".into(),
+            ..Default::default()
+        };
+        let observers = [(NodeId::new("o").expect("an id"), description.clone())].into();
+        let roster = service(Service::Roster(Roster { secrets: ["s".into()].into(), observers }));
+        assert_eq!(roster[..], *b"\x07\x1e\x01\x01s\x01\x01o\x01\x01h\0\0\x01a\0");
+        let described = body(|b| write_client(b, ClientMessage::Describe(description.into())));
+        assert_eq!(described[..], *b"\x09\x11\x01\x01h\0\0\x01a\0");
     }
 
     #[test]

@@ -50,8 +50,6 @@ pub const MAX_OPERATIONS: usize = 1024;
 #[doc(alias = "txn")]
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Batch {
-    /// A port has made the batch of the requests of its clients, and counts those itself.
-    pub(crate) is_relayed: bool,
     operations: Operations,
     /// What is wrong with the batch, whatever the store contains.
     mistake: Option<String>,
@@ -286,7 +284,6 @@ impl Batch {
     fn of(ops: &[Op]) -> Batch {
         let count = u32::try_from(ops.len()).unwrap_or(u32::MAX);
         Batch {
-            is_relayed: false,
             operations: Operations {
                 independent: false,
                 count,
@@ -316,11 +313,7 @@ impl From<Op> for Batch {
 #[cfg(any(test, feature = "inspect"))]
 impl From<Operations> for Batch {
     fn from(operations: Operations) -> Batch {
-        Batch {
-            operations: Operations { time: 0, client: None, ..operations },
-            mistake: None,
-            is_relayed: false,
-        }
+        Batch { operations: Operations { time: 0, client: None, ..operations }, mistake: None }
     }
 }
 
@@ -375,10 +368,6 @@ impl Batch {
         self.len() == 0
     }
 
-    pub(crate) fn relayed(self) -> Batch {
-        Batch { is_relayed: true, ..self }
-    }
-
     pub(crate) fn first_key(&self) -> &[u8] {
         self.operations.first_key()
     }
@@ -413,7 +402,7 @@ impl Batch {
         let mut operations =
             Operations { independent, count, level: Level::Two, time: 0, client: None, bytes };
         operations.level = operations.iter().map(|op| op.level()).fold(Level::Two, Level::max);
-        Batch { operations, mistake, is_relayed: false }
+        Batch { operations, mistake }
     }
 }
 

@@ -1,10 +1,10 @@
-//! Counts the writes of each caller of a node, so that an operator can find the one that fills the store.
+//! Counts the requests of each caller of a node, so that an operator can find the one that fills the store or slows it down.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use core::hash::{Hash, Hasher};
 
-use super::latency::KeyStart;
+use super::latency::{Begun, KeyStart};
 
 /// The most names with a tally of their own, and the most bytes of a name.
 const MAX_NAMES: usize = 256;
@@ -13,7 +13,7 @@ const MAX_NAME: usize = 256;
 /// The name under which callers count that have made room for others.
 const OTHERS: &str = "(others)";
 
-/// What a caller has written.
+/// What a caller has done.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Tally {
     /// The writes that the caller has sent.
@@ -22,6 +22,16 @@ pub struct Tally {
     pub bytes: u64,
     /// How many of the writes were refused.
     pub refusals: u64,
+    /// The reads that were answered.
+    pub reads: u64,
+    /// The keys and values in their answers.
+    pub read_bytes: u64,
+    /// The latency of the slowest request.
+    pub longest_micros: u64,
+    /// For how long expensive requests have kept the thread of the port from serving others.
+    pub blocking_micros: u64,
+    /// The command of the last such request, or else of the last read.
+    pub last_command: &'static str,
     last_key: KeyStart,
 }
 
@@ -36,6 +46,23 @@ impl Tally {
         }
     }
 
+    pub(super) fn note_reads(&mut self, begun: &Begun, count: u64) {
+        self.reads += count;
+        if self.blocking_micros == 0 {
+            self.last_command = begun.command;
+        }
+    }
+
+    /// Returns `true` if the caller has neither read nor written.
+    pub fn is_empty(&self) -> bool {
+        self.writes == 0 && self.reads == 0
+    }
+
+    /// Returns a number by which the heaviest callers are chosen. A millisecond counts as a megabyte.
+    pub fn weight(&self) -> u64 {
+        self.blocking_micros.saturating_mul(1000).saturating_add(self.bytes + self.read_bytes)
+    }
+
     /// Returns the beginning of the key that was written last.
     pub fn last_key(&self) -> &[u8] {
         self.last_key.bytes()
@@ -43,8 +70,18 @@ impl Tally {
 
     /// Adds a later tally.
     pub fn add(&mut self, later: &Tally) {
-        let (writes, bytes) = (self.writes + later.writes, self.bytes + later.bytes);
-        *self = Tally { writes, bytes, refusals: self.refusals + later.refusals, ..*later };
+        let is_less_telling = later.blocking_micros == 0 && (self.blocking_micros > 0 || later.reads == 0);
+        *self = Tally {
+            writes: self.writes + later.writes,
+            bytes: self.bytes + later.bytes,
+            refusals: self.refusals + later.refusals,
+            reads: self.reads + later.reads,
+            read_bytes: self.read_bytes + later.read_bytes,
+            longest_micros: self.longest_micros.max(later.longest_micros),
+            blocking_micros: self.blocking_micros + later.blocking_micros,
+            last_command: if is_less_telling { self.last_command } else { later.last_command },
+            last_key: if later.writes == 0 { self.last_key } else { later.last_key },
+        };
     }
 }
 
@@ -55,7 +92,7 @@ pub struct Caller {
     pub kind: &'static str,
     /// What the port knows the caller by.
     pub name: String,
-    /// What the caller has written.
+    /// What the caller has done.
     pub tally: Tally,
 }
 
@@ -72,14 +109,14 @@ impl Hash for Callers {
 }
 
 impl Callers {
-    /// Changes the tally of a caller. If there are too many, a new one takes the place of the one with the fewest bytes.
+    /// Changes the tally of a caller. If there are too many, a new one takes the place of the lightest.
     pub fn update(&mut self, name: &str, change: impl FnOnce(&mut Tally)) {
         let name = &name[..name.floor_char_boundary(MAX_NAME)];
         if let Some(tally) = self.named.get_mut(name) {
             return change(tally);
         }
         if self.named.len() >= MAX_NAMES
-            && let Some((least, tally)) = self.named.iter().min_by_key(|(_, tally)| tally.bytes)
+            && let Some((least, tally)) = self.named.iter().min_by_key(|(_, tally)| tally.weight())
         {
             self.others.add(tally);
             self.named.remove(&least.clone());
@@ -87,11 +124,11 @@ impl Callers {
         change(self.named.entry(name.into()).or_default());
     }
 
-    /// Returns all callers that have written.
+    /// Returns all callers that have read or written.
     pub fn list(&self, kind: &'static str) -> impl Iterator<Item = Caller> {
         let all =
             self.named.iter().map(|(name, tally)| (name.as_str(), tally)).chain([(OTHERS, &self.others)]);
-        all.filter(|(_, tally)| tally.writes > 0).map(move |(name, tally)| Caller {
+        all.filter(|(_, tally)| !tally.is_empty()).map(move |(name, tally)| Caller {
             kind,
             name: name.into(),
             tally: *tally,

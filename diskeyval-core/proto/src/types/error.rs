@@ -241,6 +241,11 @@ impl Refusal {
     }
 }
 
+impl Refusal {
+    /// How the reason of `NoQuorum` begins if the nodes do not let a client in. Programs rely on that variant, but people would be misled.
+    pub(crate) const NO_ACCESS: &str = "access denied";
+}
+
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -250,6 +255,7 @@ impl fmt::Display for Refusal {
             Refusal::TooLarge { what, size, limit } => {
                 write!(f, "the {what} has {size} bytes, and the limit is {limit}")
             }
+            Refusal::NoQuorum { why } if why.starts_with(Refusal::NO_ACCESS) => f.write_str(why),
             Refusal::NoQuorum { why } => write!(f, "no quorum: {why}"),
             Refusal::LogFull { limit } => {
                 write!(f, "the log holds all the {limit} bytes that `logBytes` allows; reads go on")

@@ -1,4 +1,5 @@
-//! How long requests and fsyncs take. The driver measures its own, and the engine those of remote clients.
+//! How long requests and fsyncs take. A request is measured where it arrives: by the driver, by the Redis port, or, for remote
+//! clients, by the engine. Its one record feeds the histograms, the list of the slowest, and the tally of its caller.
 
 use alloc::format;
 use alloc::string::String;
@@ -7,7 +8,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Instant, NodeId, millis};
+use super::{Instant, NodeId, Tally, millis};
 
 /// The upper bounds of a histogram, in microseconds.
 pub const BUCKETS: [u64; 15] = [
@@ -43,8 +44,8 @@ impl Measured {
     }
 
     /// Begins to measure an operation on a key.
-    pub fn begin(self, key: &[u8], at: Instant) -> Begun {
-        Begun { what: self, at, key: KeyStart::of(key) }
+    pub fn begin(self, command: &'static str, key: &[u8], at: Instant) -> Begun {
+        Begun { what: self, command, at, key: KeyStart::of(key) }
     }
 }
 
@@ -76,6 +77,8 @@ impl Default for KeyStart {
 pub struct Begun {
     /// The kind of the operation.
     pub what: Measured,
+    /// Its name at the port.
+    pub command: &'static str,
     /// When the operation began.
     pub at: Instant,
     key: KeyStart,
@@ -93,8 +96,8 @@ impl Begun {
 pub struct Latencies {
     /// For each kind: the count in each bucket and beyond the last, and the sum in microseconds.
     pub histograms: [([u64; BUCKETS.len() + 1], u64); 3],
-    /// With the microseconds that each took, the slowest first.
-    pub slowest: Vec<(u64, Begun)>,
+    /// With the microseconds that each took and the caller, the slowest first. The program of the node has no name here.
+    pub slowest: Vec<(u64, Begun, String)>,
     /// When old ones were last dropped.
     pub now: Instant,
     /// Only in a status.
@@ -143,27 +146,40 @@ pub(crate) fn slow_disk_remedy(fsync: Duration, timeout: Duration) -> String {
 }
 
 impl Latencies {
-    /// Counts an operation that ends now.
-    pub fn end(&mut self, begun: &Begun, now: Instant) {
+    /// Counts operations of a caller that have begun together, and end now.
+    #[inline]
+    pub fn end(
+        &mut self,
+        begun: &Begun,
+        count: u64,
+        now: Instant,
+        tally: &mut Tally,
+        caller: impl FnOnce() -> String,
+    ) {
         let took = u64::try_from(now.since(begun.at).as_micros()).unwrap_or(u64::MAX);
         let (counts, sum) = &mut self.histograms[begun.what as usize];
-        counts[BUCKETS.partition_point(|bound| *bound < took)] += 1;
-        *sum = sum.saturating_add(took);
+        counts[BUCKETS.partition_point(|bound| *bound < took)] += count;
+        *sum = sum.saturating_add(took.saturating_mul(count));
+        tally.longest_micros = tally.longest_micros.max(took);
+        if begun.what == Measured::Read {
+            tally.note_reads(begun, count);
+        }
         if now.since(self.now).as_secs() > 0 {
             self.drop_old(now);
         }
-        self.rank(took, begun);
+        self.rank(took, begun, caller);
     }
 
     fn drop_old(&mut self, now: Instant) {
         self.now = now;
-        self.slowest.retain(|(_, begun)| now.since(begun.at) < KEPT);
+        self.slowest.retain(|(_, begun, _)| now.since(begun.at) < KEPT);
     }
 
-    fn rank(&mut self, took: u64, begun: &Begun) {
-        if self.slowest.get(SLOWEST - 1).is_none_or(|(least, _)| *least < took) {
+    fn rank(&mut self, took: u64, begun: &Begun, caller: impl FnOnce() -> String) {
+        if self.slowest.get(SLOWEST - 1).is_none_or(|(least, ..)| *least < took) {
             self.slowest.truncate(SLOWEST - 1);
-            self.slowest.insert(self.slowest.partition_point(|(other, _)| *other >= took), (took, *begun));
+            self.slowest
+                .insert(self.slowest.partition_point(|(other, ..)| *other >= took), (took, *begun, caller()));
         }
     }
 
@@ -175,7 +191,7 @@ impl Latencies {
         }
         self.drop_old(now);
         other.drop_old(now);
-        other.slowest.iter().for_each(|(took, begun)| self.rank(*took, begun));
+        other.slowest.iter().for_each(|(took, begun, caller)| self.rank(*took, begun, || caller.clone()));
     }
 }
 
@@ -188,11 +204,14 @@ mod tests {
         let (mut some, mut all) = (Latencies::default(), Latencies::default());
         for micros in 1..=101 {
             some.end(
-                &Measured::Write.begin(&[b'k'; 100], Instant::ZERO),
+                &Measured::Write.begin("set", &[b'k'; 100], Instant::ZERO),
+                1,
                 Instant::ZERO + Duration::from_micros(micros),
+                &mut Tally::default(),
+                String::new,
             );
         }
-        assert!(some.slowest.iter().map(|(took, _)| *took).eq((86..=101).rev()));
+        assert!(some.slowest.iter().map(|(took, ..)| *took).eq((86..=101).rev()));
         all.add(&mut some, Instant::ZERO + KEPT);
         let (counts, sum) = all.histograms[Measured::Write as usize];
         assert_eq!((counts[0], counts[1], sum, all.slowest.len()), (100, 1, 5151, 0));

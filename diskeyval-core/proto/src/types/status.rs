@@ -72,6 +72,9 @@ pub struct Status {
     pub state_hash: u128,
     /// Members as this node knows them, with itself.
     pub members: Vec<MemberStatus>,
+    /// The replicas that serve through a member. Each has only its id, address, version, zone, host name and secrets.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub observers: Vec<MemberStatus>,
     /// A problem of this machine, and what to do about it: the disk has no room for the node to start, is too small for the data or
     /// too slow for the election timeout, memory is short, or other members cannot connect to its listen address.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -94,6 +97,8 @@ pub struct Status {
     pub(crate) history_after: u64,
     #[serde(skip)]
     pub(crate) callers: Vec<super::Caller>,
+    #[serde(skip)]
+    pub(crate) activity: alloc::boxed::Box<super::Activity>,
     /// Members whose machines harm the cluster, each with a description.
     #[serde(skip)]
     pub(crate) sick_members: Vec<(NodeId, String)>,
@@ -121,6 +126,11 @@ fn is_zero(bytes: &usize) -> bool {
 }
 
 impl Status {
+    /// Returns the members, and then the observers.
+    pub(crate) fn replicas(&self) -> impl Iterator<Item = &MemberStatus> {
+        self.members.iter().filter(|member| member.part != Part::Stranger).chain(&self.observers)
+    }
+
     /// Returns the quota of the cluster in bytes, and the member that has it: the least quota that this node knows.
     pub fn quota(&self) -> Option<(usize, &NodeId)> {
         let members = self.members.iter().filter(|member| member.part != Part::Stranger);
@@ -307,6 +317,9 @@ pub struct MemberStatus {
     /// Its [machine](crate::Discovery::machine), if it has told this node one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,
+    /// The fingerprints of the [secrets](crate::Secret) that it trusts, if it has told them. The first one issues its certificate.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub secrets: Vec<String>,
 }
 
 fn as_text<S: serde::Serializer>(value: &impl fmt::Display, serializer: S) -> Result<S::Ok, S::Error> {

@@ -9,8 +9,8 @@ use core::time::Duration;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::types::{
-    Certificates, ClusterId, DiscoveryStatus, Incarnation, Index, Latencies, MemberStatus, NodeId, Part,
-    RevisionAges, RoleName, SlowDisks, Standing, Status, Term,
+    Certificates, ClusterId, Description, DiscoveryStatus, Incarnation, Index, Latencies, MemberStatus,
+    NodeId, Part, RevisionAges, RoleName, SlowDisks, Standing, Status, Term,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -46,6 +46,10 @@ pub(crate) struct StoredStatus {
     state_hash: u128,
     #[serde(serialize_with = "write_members", deserialize_with = "read_members")]
     members: Vec<MemberStatus>,
+    #[serde(skip)]
+    observers: Vec<MemberStatus>,
+    #[serde(skip)]
+    activity: Box<super::Activity>,
     trouble: Option<String>,
     #[serde(skip)]
     certificates: Option<Certificates>,
@@ -127,6 +131,8 @@ struct StoredMember {
     host_name: Option<String>,
     #[serde(skip)]
     machine: Option<String>,
+    #[serde(skip)]
+    secrets: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -175,6 +181,43 @@ impl StatusSupplement {
         status.members.iter_mut().zip(self.zones).for_each(|(member, zone)| member.zone = zone);
         status.discovery = self.discovery.map(|discovered| discovered.0);
         status.latencies.slow = self.slow;
+        status
+    }
+}
+
+/// What a client needs beyond [`StatusSupplement`] to show hosts, secrets and holders as its node does.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ReplicaDetails {
+    /// The host name and the secrets, in the order of the members.
+    members: Vec<(Option<String>, Vec<String>)>,
+    observers: Vec<(NodeId, Description)>,
+    are_secrets_settled: bool,
+    handovers: alloc::collections::BTreeMap<u64, u64>,
+}
+
+impl ReplicaDetails {
+    pub(crate) fn of(status: &Status) -> ReplicaDetails {
+        ReplicaDetails {
+            members: status.members.iter().map(|one| (one.host_name.clone(), one.secrets.clone())).collect(),
+            observers: status
+                .observers
+                .iter()
+                .map(|one| (one.node_id.clone(), Description::of(one)))
+                .collect(),
+            are_secrets_settled: status.activity.are_secrets_settled,
+            handovers: status.activity.handovers.clone(),
+        }
+    }
+
+    pub(crate) fn add_to(self, mut status: Status) -> Status {
+        status
+            .members
+            .iter_mut()
+            .zip(self.members)
+            .for_each(|(member, told)| (member.host_name, member.secrets) = told);
+        status.observers = self.observers.into_iter().map(|(id, told)| told.into_observer(id)).collect();
+        (status.activity.are_secrets_settled, status.activity.handovers) =
+            (self.are_secrets_settled, self.handovers);
         status
     }
 }

@@ -27,6 +27,7 @@ pub(crate) struct Call<'t> {
     /// When the first script of this request began.
     pub(super) script_start: Option<Instant>,
     pub(super) interrupt: Option<Interrupt>,
+    pub(crate) has_flushed: bool,
 }
 
 /// Why a script has ended its whole request.
@@ -62,7 +63,7 @@ impl<'t> Call<'t> {
         caller: Caller,
         room: usize,
     ) -> Call<'t> {
-        Call { keys, shared, caller, room, script_start: None, interrupt: None }
+        Call { keys, shared, caller, room, script_start: None, interrupt: None, has_flushed: false }
     }
 
     /// Returns when the first script of the last request began, if it had one and there is a clock.

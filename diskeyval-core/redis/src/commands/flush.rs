@@ -3,6 +3,7 @@
 //! Keys with a lease stay. The locks of programs have such keys, and two processes would hold one lock.
 
 use alloc::collections::VecDeque;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -18,6 +19,8 @@ pub(crate) struct Flush {
     view: View,
     /// What is left to delete.
     ranges: VecDeque<KeyRange>,
+    /// Who has asked. The flush goes on if that client leaves.
+    pub(crate) caller: String,
 }
 
 /// Returns the ranges of the store that a request empties.
@@ -36,8 +39,18 @@ fn ranges(keyspace: &Keyspace, words: &[Bytes]) -> Result<VecDeque<KeyRange>, Fa
 }
 
 impl Flush {
-    pub(crate) fn new(keyspace: &Keyspace, words: &[Bytes], view: &View) -> Result<Flush, Failure> {
-        Ok(Flush { view: view.clone(), ranges: ranges(keyspace, words)? })
+    pub(crate) fn new(
+        keyspace: &Keyspace,
+        words: &[Bytes],
+        view: &View,
+        caller: String,
+    ) -> Result<Flush, Failure> {
+        Ok(Flush { view: view.clone(), ranges: ranges(keyspace, words)?, caller })
+    }
+
+    /// Returns the revision before the first deletion.
+    pub(crate) fn revision(&self) -> u64 {
+        self.view.revision()
     }
 
     /// Returns the next deletions, in a batch of so many bytes. There are none at the end.
@@ -67,6 +80,7 @@ pub(super) fn in_transaction(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let deleted = all.map(|(key, _)| key.clone()).filter(|key| !keys.view.has_lease(key));
     for key in deleted.take(MAX_OPERATIONS + 1).collect::<Vec<_>>() {
         keys.delete(&key, Event::Del);
+        call.has_flushed = true;
     }
     Ok(Reply::OK)
 }

@@ -20,7 +20,6 @@ use crate::users::Users;
 pub struct Clock(pub Arc<dyn Fn() -> Instant + Send + Sync>);
 
 impl Clock {
-    #[cfg_attr(not(feature = "scripts"), expect(dead_code, reason = "only scripts read the clock"))]
     pub(crate) fn now(&self) -> Instant {
         self.0()
     }

@@ -167,7 +167,20 @@ impl Server {
                     .expiry_dates
                     .into_iter()
                     .for_each(|(key, date)| self.shared.remember_expiry_date(key, *revision, date));
-                attempts.into_iter().for_each(|attempt| self.reply_to_attempt(attempt));
+                for attempt in attempts {
+                    if let Some(connection) = self.connections.get_mut(&attempt.client) {
+                        connection.note_script_write();
+                        if attempt.has_flushed {
+                            super::callers::log_flush(
+                                &self.shared.settings.node,
+                                &connection.session.describe(),
+                                revision - 1,
+                                Some(*revision),
+                            );
+                        }
+                    }
+                    self.reply_to_attempt(attempt);
+                }
             }
             Ok(_) => attempts.into_iter().for_each(|attempt| self.on_conflict(attempt, &keys)),
             Err(Error::Refused(Refusal::NotYet { .. })) if commit.may_be_level_three => {
@@ -271,7 +284,7 @@ impl Server {
     }
 
     /// Replies to requests whose changes are committed, or that have none.
-    pub(super) fn reply_to_attempt(&mut self, Attempt { client, requests, database }: Attempt) {
+    pub(super) fn reply_to_attempt(&mut self, Attempt { client, requests, database, .. }: Attempt) {
         let Some(connection) = self.connections.get_mut(&client) else { return };
         connection.session.caller.keyspace.database = database;
         connection.max_pipelined = (2 * connection.max_pipelined).min(MAX_OPERATIONS);

@@ -8,6 +8,7 @@ use diskeyval_proto::internal::Tally;
 use diskeyval_proto::{Instant, MAX_OPERATIONS};
 
 use super::session::Session;
+use super::timings::Timings;
 use crate::commands::{Multi, SMALL_REPLY};
 use crate::protocol::{Bounds, Failure, Parser, ProtocolError, Reply, Words};
 
@@ -46,6 +47,7 @@ pub(super) struct Connection {
     /// The memory that the connection took when it was last measured.
     pub(super) memory: usize,
     pub(super) tally: Tally,
+    pub(super) timings: Timings,
 }
 
 #[derive(Debug)]
@@ -101,15 +103,20 @@ impl Connection {
             last_delivery: 0,
             memory: 0,
             tally: Tally::default(),
+            timings: Timings::default(),
         }
     }
 
     /// Removes and returns the next request, if it has arrived.
     pub(super) fn take(&mut self, max_batch: usize) -> Option<Request> {
         let bounds = if self.session.is_authenticated { Bounds::of(max_batch) } else { Bounds::BEFORE_LOGIN };
-        self.waiting.pop_front().or_else(|| match self.parser.next(bounds) {
-            Ok(request) => request.map(|request| request.map_or_else(Request::Refused, Request::Command)),
-            Err(error) => Some(Request::Invalid(error)),
+        self.waiting.pop_front().or_else(|| {
+            let request = match self.parser.next(bounds) {
+                Ok(request) => request?.map_or_else(Request::Refused, Request::Command),
+                Err(error) => Request::Invalid(error),
+            };
+            self.timings.begin(&request, self.received - self.parser.len() as u64, &self.session);
+            Some(request)
         })
     }
 
@@ -145,7 +152,15 @@ impl Connection {
             .is_ok_and(|command| command.names_keys() && command.keys(words.len()).all(is_there))
     }
 
+    /// Answers the oldest request.
     pub(super) fn reply(&mut self, reply: &Reply) {
+        let before = self.unread.len();
+        self.push(reply);
+        self.timings.note_reply(self.unread.len() - before);
+    }
+
+    /// Sends what no request has asked for.
+    pub(super) fn push(&mut self, reply: &Reply) {
         if !self.was_aborted {
             reply.write(self.session.version, &mut self.unread);
         }
@@ -161,6 +176,7 @@ impl Connection {
         };
         self.parser.memory()
             + waiting
+            + self.timings.bytes()
             + self.session.queued_bytes()
             + self.session.subscription_bytes
             + self.unread.len()

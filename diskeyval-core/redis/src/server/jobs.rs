@@ -48,6 +48,7 @@ impl Job {
             client: call.caller.id,
             requests: vec![(request, reply)],
             database: call.caller.keyspace.database,
+            has_flushed: call.has_flushed,
         };
         let set = call.keys.finish();
         let cache_updates = shared.updates_of_job.unwrap_or_default();

@@ -29,6 +29,7 @@ pub(super) struct Attempt {
     pub(super) requests: Vec<(Request, Reply)>,
     /// The database of the client afterwards. A `MULTI` block can select another one.
     pub(super) database: u8,
+    pub(super) has_flushed: bool,
 }
 
 /// What a transaction has done.
@@ -104,6 +105,11 @@ pub(super) fn execute(
             });
         }
     }
-    let attempt = Attempt { client: call.caller.id, requests, database: call.caller.keyspace.database };
+    let attempt = Attempt {
+        client: call.caller.id,
+        requests,
+        database: call.caller.keyspace.database,
+        has_flushed: call.has_flushed,
+    };
     Executed { answered, attempt, set: call.keys.finish(), postponed }
 }

@@ -166,7 +166,7 @@ impl Server {
                     replies.push(message.reply(subscription.is_pattern.then_some(&subscription.name)));
                 }
             }
-            connection.reply(&Reply::Several(replies));
+            connection.push(&Reply::Several(replies));
             self.answered.push(*id);
         }
     }

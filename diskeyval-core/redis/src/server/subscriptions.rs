@@ -300,7 +300,7 @@ impl Server {
             }
             self.answered.push(id);
         }
-        connection.reply(reply);
+        connection.push(reply);
         self.measure(id);
     }
 }

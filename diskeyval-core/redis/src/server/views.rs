@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use diskeyval_proto::internal::{TOUCHED, ViewExt};
 use diskeyval_proto::{BatchResult, Error, Instant, Read, View};
 
+use super::callers::log_flush;
 use super::connection::Request;
 use super::errors::reply_text;
 use super::pipeline::{self, Attempt};
@@ -204,12 +205,14 @@ impl Server {
         };
         let (keys, caller) =
             (Transaction::new(view, &groups.uncommitted, limits), connection.session.caller.clone());
+        let began = self.stopwatch.as_ref().map(|stopwatch| (&stopwatch.clock, stopwatch.clock.now()));
         let executed = pipeline::execute(
             connection,
             first,
             Call::new(keys, &mut self.shared, caller, room),
             queue != Queue::Local,
         );
+        began.into_iter().for_each(|(clock, began)| connection.note_execution(clock.now().since(began)));
         self.shared.requests += executed.answered;
         if executed.answered > 0 {
             self.end_retries(id);
@@ -243,8 +246,8 @@ impl Server {
                 return self.subscribe_confirmed(id, words, view.revision());
             }
             Run::Server(command) => self.server_command(id, command, words),
-            _ => match Flush::new(&session.caller.keyspace, words, view) {
-                Ok(flush) => return self.continue_flush(id, flush),
+            _ => match Flush::new(&session.caller.keyspace, words, view, session.describe()) {
+                Ok(flush) => return self.continue_flush(id, flush, None),
                 Err(why) => Reply::Error(why),
             },
         };
@@ -277,19 +280,29 @@ impl Server {
         self.set_idle(id);
     }
 
-    /// Deletes the next keys, or replies after the last.
-    fn continue_flush(&mut self, id: ClientId, mut flush: Flush) {
+    /// Deletes the next keys, or replies after the last. `last` is the revision of the batch before.
+    fn continue_flush(&mut self, id: ClientId, mut flush: Flush, last: Option<u64>) {
         match flush.next(self.shared.settings.limits().max_batch()) {
-            ops if ops.is_empty() => self.finish(id, &Reply::OK),
+            ops if ops.is_empty() => {
+                if last.is_some() {
+                    log_flush(&self.shared.settings.node, &flush.caller, flush.revision(), last);
+                }
+                self.finish(id, &Reply::OK);
+            }
             ops => _ = self.ask(Ask::Batch(ops.into()), InFlight::Flush(id, flush)),
         }
     }
 
     pub(super) fn on_flush(&mut self, id: ClientId, flush: Flush, result: Result<BatchResult, Error>) {
         match result {
-            Ok(_) => self.continue_flush(id, flush),
-            Err(error) => self
-                .finish(id, &Reply::Error(format!("UNKNOWN only some keys may be deleted: {error}").into())),
+            Ok(done) => self.continue_flush(id, flush, Some(done.revision)),
+            Err(error) => {
+                log_flush(&self.shared.settings.node, &flush.caller, flush.revision(), None);
+                self.finish(
+                    id,
+                    &Reply::Error(format!("UNKNOWN only some keys may be deleted: {error}").into()),
+                );
+            }
         }
     }
 }

@@ -13,8 +13,8 @@ use std::io::{self, BufReader, ErrorKind, IsTerminal, Write};
 
 use diskeyval_host::command::line::{Line, read_line};
 use diskeyval_host::command::{
-    Call, CallerCommand, Command, Mistake, Piece, describe_command, error_reply, list_commands,
-    list_in_one_line, not_for_clients,
+    Call, CallerCommand, Mistake, Piece, describe_command, error_reply, list_commands, list_in_one_line,
+    not_for_clients,
 };
 
 use crate::exit::{Answered, Failure};
@@ -44,6 +44,9 @@ pub(crate) trait Target {
 
     /// Returns the piece after a chunk.
     fn next_piece(&mut self) -> Result<Piece, Failure>;
+
+    /// Asks where a deletion would save the keys with a prefix.
+    fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure>;
 
     /// Lets the node count a backup that is saved.
     fn note_backup(&mut self);
@@ -107,15 +110,19 @@ pub(crate) fn run(target: &mut impl Target, call: &Call, source: Source) -> Resu
     if let Some(command) = &call.for_caller {
         return files::run(target, command, source);
     }
-    let deletion = match &call.for_node {
-        Some(Command::DeletePrefix { prefix, .. }) => deletion::begin(target, prefix)?,
-        _ => None,
+    let deletion = deletion::begin(target, call)?;
+    let progress = deletion.as_ref().and_then(deletion::Deletion::show);
+    // A person wants the summary of an `undo`, however many keys it lists.
+    let mut answer = if terminal::is_pretty() && call.given.row.name() == "undo" {
+        Answer::whole()
+    } else {
+        Answer::printed_if_long()
     };
-    let mut answer = Answer::printed_if_long();
     match target.is_client() && !call.given.row.is_for_clients() {
         true => answer.kept = format!("{}\n", not_for_clients()).into(),
         false => target.request_into(call, &mut answer)?,
     }
+    drop(progress);
     let printed = answer.printed.take().unwrap_or_else(|| {
         let text = terminal::is_pretty().then(|| pretty::render(call, &answer.kept)).flatten();
         print_data(text.as_ref().map_or(&answer.kept, |text| text.as_bytes()))

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Call, CallerCommand, Piece};
+use diskeyval_host::command::{Call, CallerCommand, Piece, to_hex};
 use diskeyval_host::options::variables;
 use diskeyval_host::{CONTROL_SOCKET, ControlStream};
 use diskeyval_mio::{Member, MemberChange};
@@ -158,6 +158,13 @@ impl Target for Connection<'_> {
     fn next_piece(&mut self) -> Result<Piece, Failure> {
         let line = self.read_line();
         self.piece(line)
+    }
+
+    fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure> {
+        let answer = self
+            .exchange(format!("attached copy {}", to_hex(prefix)).as_bytes())
+            .map_err(|error| Failure::failed(self.lose(&error)))?;
+        Ok(String::from_utf8_lossy(answer.trim_ascii_end()).into_owned())
     }
 
     fn note_backup(&mut self) {

@@ -76,7 +76,7 @@ impl Timeline {
         if self.joined.by_time_of_day > 0 {
             summary += " Some runs share no recorded message, and are placed by the time of day.";
         }
-        summary
+        self.with_hosts(&summary).replace(char::is_control, " ")
     }
 
     pub(super) fn tables(&self) -> [Table; 3] {
@@ -104,7 +104,7 @@ impl Timeline {
             .incidents
             .iter()
             .map(|fault| (fault.from, vec![Short(fault.lasted()).to_string(), fault.to_string()]));
-        [
+        let mut tables = [
             Table { title: "Faults", head: &["second", "lasted", "what"], rows: faults.collect() },
             Table {
                 title: "Elections",
@@ -116,7 +116,10 @@ impl Timeline {
                 head: &["second", "node", "took", "for a turn", "for the disk", "for a majority", "what"],
                 rows: self.slowest.iter().map(slow).collect(),
             },
-        ]
+        ];
+        let cells = tables.iter_mut().flat_map(|table| &mut table.rows).flat_map(|(_, cells)| cells);
+        cells.for_each(|cell| *cell = self.with_hosts(cell));
+        tables
     }
 }
 

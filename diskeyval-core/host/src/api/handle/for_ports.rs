@@ -21,14 +21,14 @@ const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl<N: AsRef<Handle>> ServeRedis for N {
     fn submit_view(&self, read: Read) -> impl Future<Output = Result<View, Error>> + Send + 'static {
-        self.as_ref().view_with(read)
+        self.as_ref().unmeasured().view_with(read)
     }
 
     fn submit_batch(
         &self,
         batch: Batch,
     ) -> impl Future<Output = Result<BatchResult, Error>> + Send + 'static {
-        self.as_ref().batch(batch)
+        self.as_ref().unmeasured().batch(batch)
     }
 
     fn submit_watch(&self, after: Position) -> impl Future<Output = Result<Watched, Error>> + Send + 'static {
@@ -194,7 +194,7 @@ impl<N: AsRef<Handle>> Operate for N {
         let mut status = wait(self.as_ref().status())?;
         status
             .callers_mut()
-            .extend(self.as_ref().link.redis_writers.get().into_iter().flat_map(|list| list()));
+            .extend(self.as_ref().link.redis_callers.get().into_iter().flat_map(|list| list()));
         Ok(status)
     }
 

@@ -73,7 +73,7 @@ impl Handle {
 
     /// Waits until a linearizable read is answered. With discovery, the node must also have been a voter, or linked to all voters.
     pub async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
-        let handle = self.with_timeout(timeout);
+        let handle = self.unmeasured().with_timeout(timeout);
         let end = handle.deadline();
         // Any key serves; the value is not needed.
         handle.get_with(Bytes::new(), Read::Lease).await?;

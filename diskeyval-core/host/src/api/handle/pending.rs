@@ -103,6 +103,7 @@ pub struct Promise {
     slot: Option<Arc<Slot>>,
     /// Whether the request may have had an effect by now.
     may_have_effect: bool,
+    pub(super) is_measured: bool,
     /// The number by which the simulator knows the request.
     #[cfg(feature = "inspect")]
     ticket: Option<Ticket>,
@@ -126,6 +127,7 @@ impl Promise {
         Promise {
             slot,
             may_have_effect: false,
+            is_measured: true,
             #[cfg(feature = "inspect")]
             ticket: None,
         }
@@ -142,6 +144,10 @@ impl Promise {
 impl Requester for Promise {
     fn doubtful(&mut self) {
         self.may_have_effect = true;
+    }
+
+    fn is_measured(&self) -> bool {
+        self.is_measured
     }
 
     fn refuse(self, why: Refusal) {

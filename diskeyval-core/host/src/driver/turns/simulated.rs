@@ -44,6 +44,8 @@ impl Turns<Promise> {
             recorders: Recorders::none(self.node.clone()),
             memory: None,
             volume: None,
+            directory: self.directory.clone(),
+            secrets: self.secrets.clone(),
             ..*self
         }
     }

@@ -9,6 +9,7 @@
 //!   with `ok` if it only knows that the lock is not ending.
 //! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
 //!   followed by that many bytes, then the answer to `backup`. `attached saved` lets the node count the backup.
+//! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix: `ok DIRECTORY`, or a refusal.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
 //! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
 
@@ -48,6 +49,7 @@ impl<'s> Caller<'s> {
     /// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns `None`.
     pub(super) fn serve<N: Operate>(mut self, node: &impl Fn() -> Option<N>) -> io::Result<()> {
         let mut stream = self.stream;
+        let _caller = span_of(stream).entered();
         let is_connected = || !has_left(stream);
         loop {
             let line = read_line(&mut self.input, self.longest)?;
@@ -76,6 +78,9 @@ impl<'s> Caller<'s> {
         if command == b"saved" {
             node.note_backup();
             return self.send_line("ok");
+        }
+        if let Some(prefix) = command.strip_prefix(b"copy ").and_then(crate::command::from_hex) {
+            return self.send_line(&crate::command::locate_copy(&node, &prefix));
         }
         let timed = command.strip_prefix(b"timed ");
         if let Ok(Some(request @ Request::Lock { .. })) = Request::parse(timed.unwrap_or(command))
@@ -181,6 +186,15 @@ impl<'s> Caller<'s> {
     fn send_line(&mut self, line: &str) -> io::Result<()> {
         writeln!(self.stream, "{line}")
     }
+}
+
+/// Returns the span that names the caller in each line of the log that its commands cause.
+fn span_of(stream: &ControlStream) -> tracing::Span {
+    #[cfg(target_os = "linux")]
+    let uid = rustix::net::sockopt::socket_peercred(stream).ok().map(|peer| peer.uid.as_raw());
+    #[cfg(not(target_os = "linux"))]
+    let (uid, _) = (None::<u32>, stream);
+    tracing::warn_span!(target: crate::log::HANDLE, "ctl", uid)
 }
 
 /// Returns `true` for a command that waits for updates.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
-use diskeyval_proto::internal::{BUCKETS, Measured, ProblemKind, StatusExt};
+use diskeyval_proto::internal::{Age, BUCKETS, Measured, ProblemKind, StatusExt};
 use diskeyval_proto::{Metrics, Part, RoleName, Standing, Status};
 
 use crate::command::Verdict;
@@ -49,6 +49,7 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
         status.cluster_id.map(|id| (label("cluster_id", &id), 1)),
     );
     verdict(status, &mut text);
+    activity(status, &mut text);
     members(status, &mut text);
     certificates(status, &mut text);
     latencies(status, &mut text);
@@ -119,6 +120,36 @@ fn node(status: &Status, text: &mut Text) {
     ] {
         text.gauge(name, help, bytes.map(|bytes| ("", bytes)));
     }
+}
+
+/// Writes the figures of locks, watches, connections and the volume.
+fn activity(status: &Status, text: &mut Text) {
+    let activity = status.activity();
+    text.gauge("locks_held", "Number of locks that are held in the cluster.", [("", activity.locks)]);
+    text.gauge(
+        "lock_waiters",
+        "Number of processes that wait for a lock in the cluster.",
+        [("", activity.lock_waiters)],
+    );
+    let seconds = activity.longest_held.map(|since| {
+        since.map(|since| status.age_of(since)).map_or(0, |(Age::About(age) | Age::Over(age))| age.as_secs())
+    });
+    text.gauge("lock_longest_held_seconds", "The longest time for which a present holder has had its lock: of all locks, and of those with waiters.",
+        ["all", "contended"].map(|locks| label("locks", &locks)).into_iter().zip(seconds));
+    text.gauge("watches", "Number of watches that wait at this node.", [("", activity.watches)]);
+    text.gauge(
+        "connections",
+        "Number of connected remote clients, observers and Redis clients.",
+        ["client", "observer", "redis"]
+            .map(|kind| label("kind", &kind))
+            .into_iter()
+            .zip(activity.connections),
+    );
+    text.gauge(
+        "volume_bytes",
+        "Size of the files of this node, and the free space beside them.",
+        activity.volume_bytes.map(|bytes| ("", bytes)),
+    );
 }
 
 /// Writes the problems that `health` lists. Each kind has a value, so that its series does not come and go.
@@ -213,7 +244,7 @@ fn latencies(status: &Status, text: &mut Text) {
         Measured::ALL.map(Measured::name).into_iter().zip(status.latencies().histograms)
     {
         let (name, mut total) = (format!("diskeyval_{what}_duration_seconds"), 0);
-        text.describe(&name, "histogram", &format!("Time from the request of each {what} to its result."));
+        text.describe(&name, "histogram", &format!("Time from the arrival of each {what} to its answer."));
         for (bound, count) in BUCKETS.map(seconds).into_iter().chain(["+Inf".into()]).zip(counts) {
             total += count;
             text.line(format_args!("{name}_bucket{{le=\"{bound}\"}} {total}"));

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use diskeyval_proto::internal::{Hosts, StatusExt};
 use diskeyval_proto::{CertificateStatus, MemberStatus, Metrics, Part, Standing, Status};
 
 use crate::command::Verdict;
@@ -12,15 +13,26 @@ const PAGE: &str = include_str!("page.html");
 
 /// Returns the page of a node.
 pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
-    let own = escape(&status.node_id);
+    let hosts = Hosts::of(status);
+    let own = escape(&hosts.add_to(status.node_id.as_str()));
     let verdict = Verdict::of(status);
-    let leader =
-        status.leader.as_ref().map_or("No leader".into(), |leader| format!("{} leads", escape(leader)));
+    let leader = status
+        .leader
+        .as_ref()
+        .map_or("No leader".into(), |leader| format!("{} leads", escape(&hosts.add_to(leader.as_str()))));
     let tolerance = verdict.tolerance().map(|tolerance| format!(", and {tolerance}")).unwrap_or_default();
     let observes =
         if status.standing == Standing::Observer { ", an observer: it serves through a member" } else { "" };
-    let members = status.members.iter().filter(|member| member.part != Part::Stranger);
-    let members: String = members.map(|member| self::member(status, member)).collect();
+    let mut members: Vec<&MemberStatus> = status.replicas().collect();
+    members.sort_by_key(|one| {
+        (
+            status.leader.as_ref() != Some(&one.node_id),
+            !one.part.votes(),
+            one.part == Part::Stranger,
+            one.host_name.as_ref().map(|host| (host.len(), host)),
+        )
+    });
+    let members: String = members.into_iter().map(|member| self::member(status, member)).collect();
     let content = format!(
         "<main data-writes={writes} data-reads={reads}>\
          <p class=note>diskeyval node {own}{observes}</p>\
@@ -29,7 +41,7 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
          {findings}\
          <p>{keys}, {log} of log</p>\
          {quota}\
-         <h2>Members</h2>\
+         <h2>Replicas</h2>\
          <table><tr><th>Node<th>Role<th>Version<th>Lag</tr>{members}</table></main>",
         writes = metrics.commits_applied,
         reads = metrics.read_barriers_requested,
@@ -93,11 +105,12 @@ fn member(status: &Status, member: &MemberStatus) -> String {
         Part::Coming => "new voter",
         Part::Going => "leaving voter",
         Part::Learner => "learner",
-        Part::Stranger => "no member",
+        Part::Stranger => "observer",
         _ => "unknown",
     };
     let lag =
         match member.matched.map(|matched| status.commit_index.0.saturating_sub(matched.0)).or(member.lag) {
+            None if member.part == Part::Stranger => String::new(),
             None => "?".into(),
             Some(0) => "none".into(),
             Some(1) => "1 entry".into(),

@@ -11,7 +11,7 @@ use std::thread;
 use std::time::Duration;
 
 use diskeyval_proto::Instant;
-use diskeyval_proto::internal::BuildIdHasher;
+use diskeyval_proto::internal::{BuildIdHasher, Latencies};
 use diskeyval_redis::{Answer, Ask, ClientId, Endpoints, Job, JobResult, RequestId, SCRIPT_STACK, Server};
 use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
@@ -79,6 +79,8 @@ struct Listener {
     /// The long script that is running. Its thread sends the result, and then wakes this thread.
     job: Option<(RequestId, Receiver<Option<Box<JobResult>>>)>,
     clock: Clock,
+    /// The latencies and the number of clients, for the status of the node.
+    load: Arc<Mutex<(Latencies, usize)>>,
     accept_errors: AcceptErrors,
     /// When to accept again after an error.
     accept_at: Option<Instant>,
@@ -138,6 +140,15 @@ pub(super) fn serve<N: ServeRedis>(
     mut wait_for_events: impl FnMut(&mut PortWait) -> io::Result<()>,
 ) {
     let listener = Listener::new(listeners, wakeup.clone(), server, accept_errors);
+    if let Some(link) = node().as_ref().and_then(N::redis_handle).map(|handle| handle.link()) {
+        lock(&listener).load = link.inbox.redis_load.clone();
+        let listener = Arc::downgrade(&listener);
+        link.redis_callers.get_or_init(|| {
+            Box::new(move || {
+                listener.upgrade().map(|listener| lock(&listener).server.callers()).unwrap_or_default()
+            })
+        });
+    }
     let (mut wait, mut buffer) = (PortWait::new(poll, wakeup.clone()), vec![0; READ_BYTES]);
     loop {
         match wait_for_events(&mut wait) {
@@ -159,9 +170,12 @@ impl Listener {
     fn new(
         listeners: Vec<TcpListener>,
         wakeup: Arc<Wakeup>,
-        server: Server,
+        mut server: Server,
         accept_errors: AcceptErrors,
     ) -> Arc<Mutex<Listener>> {
+        let clock = Clock::new();
+        let same = clock.clone();
+        server.measure_by(diskeyval_redis::Clock(Arc::new(move || same.now())));
         Arc::new_cyclic(|itself| {
             Mutex::new(Listener {
                 itself: itself.clone(),
@@ -176,7 +190,8 @@ impl Listener {
                 pending: Vec::new(),
                 tls: None,
                 job: None,
-                clock: Clock::new(),
+                clock,
+                load: Arc::default(),
                 accept_errors,
                 accept_at: None,
             })
@@ -206,6 +221,7 @@ impl Listener {
         self.read(buffer);
         self.poll_answers();
         wait.requests = self.send_requests(node);
+        self.server.end_measurements(&mut lock(&self.load).0, true);
         self.writable.extend(self.server.take_answered());
         self.writable.sort_unstable();
         self.writable.dedup();
@@ -215,6 +231,7 @@ impl Listener {
                 self.close(id, buffer);
             }
         }
+        lock(&self.load).1 = self.clients.len();
         wait.timeout = self.timeout();
     }
 
@@ -380,6 +397,7 @@ impl Listener {
         };
         drop(self.pending.remove(at));
         self.server.answered(request, answer);
+        self.server.end_measurements(&mut lock(&self.load).0, false);
         let answered = self.server.take_answered();
         if let [id] = answered[..]
             && self.server.unread(id).len() <= MAX_DIRECT_REPLY
@@ -434,14 +452,6 @@ impl Listener {
             self.wakeup.close();
             return 0;
         };
-        if let Some(handle) = node.redis_handle() {
-            handle.link().redis_writers.get_or_init(|| {
-                let listener = self.itself.clone();
-                Box::new(move || {
-                    listener.upgrade().map(|listener| lock(&listener).server.writers()).unwrap_or_default()
-                })
-            });
-        }
         let mut waiting = 0;
         for (number, ask) in asks {
             if let Ask::Run(job) = ask {

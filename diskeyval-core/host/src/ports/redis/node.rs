@@ -5,7 +5,7 @@ use std::future::{Future, ready};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
-use diskeyval_proto::internal::{BatchExt, JournalPage, JournalScope, Step, StepKind};
+use diskeyval_proto::internal::{JournalPage, JournalScope, Step, StepKind};
 use diskeyval_proto::{Cause, Error, Part, Position, Read, Status, Update, Watched};
 use diskeyval_redis::{Answer, Ask};
 
@@ -25,7 +25,7 @@ impl Requests {
     pub(super) fn send(&self, node: &impl ServeRedis, ask: Ask) -> Pending {
         match (ask, node.redis_handle()) {
             (Ask::View(read), _) => answer(node.submit_view(read), Answer::Viewed),
-            (Ask::Batch(batch), _) => answer(node.submit_batch(batch.relayed()), Answer::Batched),
+            (Ask::Batch(batch), _) => answer(node.submit_batch(batch), Answer::Batched),
             (Ask::Run(job), _) => Box::pin(async { Answer::Ran(Some(Box::new(job.run()))) }),
             (Ask::Members, Some(handle)) => {
                 answer(handle.status(), |status| Answer::Members(status.map(links)))

@@ -11,11 +11,12 @@ use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::store::gate::Receipt;
-use crate::transport::client_wire::CLIENT_VERSIONS;
+use crate::transport::client_wire::{CLIENT_VERSIONS, REPLICAS};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply};
 use crate::types::entry::read_batch;
 use crate::types::{
-    CloseReason, ClusterId, ConnId, Deadline, Index, Instant, NodeId, Payload, Status, Term, Timer,
+    CloseReason, ClusterId, ConnId, Deadline, Description, Index, Instant, NodeId, Payload, Status, Term,
+    Timer,
 };
 
 /// The time for a member to answer a question, in milliseconds.
@@ -46,11 +47,14 @@ pub(super) struct Subscription {
     /// The last status of a member, and when the next one is requested.
     status: Option<ClientReply>,
     status_at: Instant,
+    /// What the member knows of this replica. `None`: the member takes no description.
+    described: Option<Description>,
 }
 
 /// The parts of a node that its subscription uses.
 pub(super) struct Subscriber<'e> {
     pub(super) now: Instant,
+    pub(super) description: &'e Description,
     pub(super) raft: &'e mut Raft,
     pub(super) requests: &'e mut PendingRequests,
     pub(super) applied: Index,
@@ -73,6 +77,7 @@ impl Subscription {
             leader: None,
             status: None,
             status_at: Instant::ZERO,
+            described: None,
         }
     }
 
@@ -144,7 +149,8 @@ impl Subscription {
     ) -> Result<Option<Snapshot>, CloseReason> {
         let is_up = self.uplink.is_up(conn);
         match message {
-            ClientMessage::Welcome { cluster, members, .. } if !is_up && cluster == self.cluster => {
+            ClientMessage::Welcome { cluster, members, version } if !is_up && cluster == self.cluster => {
+                self.described = (version >= REPLICAS).then(Description::default);
                 (self.backlog, self.caught_up, self.status_at) = (Backlog::after(self.after), None, node.now);
                 self.uplink.connected(conn, members, node.requests);
             }
@@ -287,6 +293,12 @@ impl Subscription {
         }
         if self.uplink.is_connected() && self.status_at <= node.now {
             self.status_at = node.now + STATUS_EVERY;
+            if let Some(described) =
+                self.described.as_mut().filter(|described| *described != node.description)
+            {
+                described.clone_from(node.description);
+                self.uplink.send(ClientMessage::Describe(described.clone().into()));
+            }
             match self.is_inquiry {
                 true => self.ask_for_read(BEFORE_STATUS, Read::Linearizable),
                 false => self.ask(STATUS, ClientQuestion::Status),

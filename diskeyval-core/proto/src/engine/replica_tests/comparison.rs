@@ -7,7 +7,7 @@ use crate::kv::{BackupReader, Scan};
 use crate::types::{MemberChange, MemberStatus, Part};
 
 /// What may differ between an observer and a learner.
-const MAY_DIFFER: [&str; 5] = ["standing", "linked", "host_name", "TransferLeadership", "ChangeMembers"];
+const MAY_DIFFER: [&str; 4] = ["standing", "linked", "TransferLeadership", "ChangeMembers"];
 
 const LEARNER: usize = 5;
 
@@ -25,12 +25,13 @@ fn facts_of_status(status: &Status, revision: u64) -> Facts {
     let mut facts = Vec::from(fields!(status, Status {
         cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied, keys, state_bytes, memory, log_limit,
         level, state_hash, trouble, keys_incomplete, sick_members, certificates, redis_certificates;
-        own node_id, incarnation, model_bytes, released_index, log_bytes, members, discovery, latencies, revision_ages, history_after, callers
+        own node_id, incarnation, model_bytes, released_index, log_bytes, members, discovery, latencies, revision_ages, history_after, callers,
+        observers, activity
     }));
     for member in status.members.iter().filter(|member| member.part != Part::Stranger) {
         facts.extend(fields!(member, MemberStatus {
             node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, zone,
-            host_name, machine; own
+            host_name, machine, secrets; own
         }));
     }
     assert!(status.model_bytes >= status.state_bytes + status.log_bytes && status.history_after < revision);

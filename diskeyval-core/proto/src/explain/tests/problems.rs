@@ -229,3 +229,21 @@ fn the_supplement_gives_a_client_the_problems_of_its_node() {
     let supplement: StatusSupplement = postcard::from_bytes(&bytes).expect("a supplement");
     assert_eq!(kinds(&supplement.add_to(node(1))), ["two_clusters", "slow_disk", "majority_in_zone"]);
 }
+
+#[test]
+fn a_rotation_is_a_problem_once_it_stands_still_and_names_its_replicas() {
+    let mut status = crate::internal::fixtures::node(1);
+    status.members.iter_mut().for_each(|member| member.secrets.push("new".into()));
+    let observer = crate::types::Description {
+        host_name: Some("web".into()),
+        secrets: ["new".into(), "old".into()].into(),
+        ..Default::default()
+    };
+    status.observers.push(observer.into_observer(crate::NodeId::new("n-9").expect("an id")));
+    assert_eq!(problems(&status), []);
+    status.activity.are_secrets_settled = true;
+    let at_client = crate::transport::ClientReply::of_status(status.clone(), 6).status().expect("a status");
+    assert!(problems(&at_client)[0].text.contains("since n-9 on web still trusts more"));
+    status.observers[0].secrets.pop();
+    assert_eq!(problems(&status), []);
+}

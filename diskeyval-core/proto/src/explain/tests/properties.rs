@@ -41,6 +41,7 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
             snapshot_bytes: None,
             zone: None,
             host_name: None,
+            secrets: Vec::new(),
             machine: None,
             matched,
             heard,
@@ -92,6 +93,8 @@ fn some_status() -> impl Strategy<Value = Status> {
             sick_members: Vec::new(),
             callers: Vec::new(),
             revision_ages: Default::default(),
+            observers: Vec::new(),
+            activity: Default::default(),
         },
     )
 }

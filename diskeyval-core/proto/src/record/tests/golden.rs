@@ -94,7 +94,11 @@ fn inputs(version: u16) -> Vec<Input> {
         .chain(third.into_iter().filter(|_| version >= 3))
         .chain((version >= 4).then(|| ask((103, Request::SpareLeases(vec![5, 6])))))
         .chain((version >= 4).then(|| ask((104, Request::OwnAddress("h:1".parse().ok())))))
-        .chain([Input::Volume(7), Input::Date(ttl)].into_iter().filter(|_| version >= 4))
+        .chain(
+            [Input::Volume(7), Input::Date(ttl), Input::Secrets(["s".into()].into())]
+                .into_iter()
+                .filter(|_| version >= 4),
+        )
         .collect()
 }
 

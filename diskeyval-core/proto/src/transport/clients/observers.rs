@@ -13,7 +13,7 @@ use crate::transport::Transport;
 use crate::transport::client_wire::{ClientMessage, OBSERVERS};
 use crate::transport::wire::write_client;
 use crate::types::entry::write_batch;
-use crate::types::{ClientKey, CloseReason, ClusterId, ConnId, Index, NodeId, Term};
+use crate::types::{ClientKey, CloseReason, ClusterId, ConnId, Description, Index, NodeId, Term};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Observers {
@@ -34,6 +34,7 @@ impl Default for Observers {
 pub(super) struct Feed {
     after: Index,
     leader: Option<(Option<NodeId>, Term)>,
+    pub(super) description: Description,
 }
 
 /// What waits to be sent to a client. Entries share their memory with the log until then.
@@ -91,6 +92,20 @@ impl ClientLinks {
         self.observers.are_any
     }
 
+    /// Returns the observers that this node serves, without those that only inquire.
+    pub(crate) fn described_observers(&self) -> impl Iterator<Item = (NodeId, Description)> {
+        self.links.values().filter_map(|link| {
+            let feed = link.feed.as_ref().filter(|feed| feed.after != Index::MAX_KEPT)?;
+            Some((NodeId::new(&link.name).ok()?, feed.description.clone()))
+        })
+    }
+
+    /// Returns the number of remote clients, and that of observers.
+    pub(crate) fn counts(&self) -> (usize, usize) {
+        let observers = self.observers().count();
+        (self.links.len() - observers, observers)
+    }
+
     fn observers(&self) -> impl Iterator<Item = ConnId> {
         self.links.iter().filter(|(_, link)| link.feed.is_some()).map(|(conn, _)| *conn)
     }
@@ -117,7 +132,7 @@ impl Transport {
             return Err(CloseReason::ManyClients { limit: MAX_ADDRESSES });
         }
         let Some(link) = self.links.remove(&conn) else { return Ok(()) };
-        let feed = Some(Feed { after, leader: None });
+        let feed = Some(Feed { after, leader: None, description: Description::default() });
         let link =
             ClientLink { decoder: link.cutter, feed, ..ClientLink::new(&link.who.to_string(), self.now) };
         self.clients.links.insert(conn, link);

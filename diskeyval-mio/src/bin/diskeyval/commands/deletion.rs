@@ -1,4 +1,4 @@
-//! Prints the line that undoes a `delete --prefix`. It goes to stderr, since scripts read the answer.
+//! Says whether and how a `delete --prefix` can be undone. That goes to stderr, since scripts read the answer.
 
 use diskeyval_host::command::Call;
 use serde_json::Value;
@@ -6,34 +6,72 @@ use serde_json::Value;
 use super::{Source, Target};
 use crate::exit::Failure;
 use crate::log;
+use crate::progress::Progress;
 
-pub(super) struct Deletion<'p> {
-    prefix: &'p [u8],
+pub(super) struct Deletion {
+    prefix: Vec<u8>,
     /// A revision from just before.
     before: String,
+    /// The directory of the safety copy.
+    copy: Option<String>,
 }
 
-/// Returns `None` if the cluster does not serve, which the deletion is going to say.
-pub(super) fn begin<'p>(target: &mut impl Target, prefix: &'p [u8]) -> Result<Option<Deletion<'p>>, Failure> {
-    let page = serde_json::from_slice::<Value>(&target.request(&Call::of("scan", &[prefix, b"1"])?)?);
-    Ok(page.ok().map(|page| Deletion { prefix, before: page["revision"].to_string() }))
+/// Warns if a deletion will have no copy. Returns `None` for other commands, and if the cluster does not serve, which the deletion is
+/// going to say.
+pub(super) fn begin(target: &mut impl Target, call: &Call) -> Result<Option<Deletion>, Failure> {
+    let prefix = if call.given.row.form.starts_with("delete --prefix") {
+        call.given.bytes(0)
+    } else {
+        return Ok(None);
+    };
+    let Ok(page) = serde_json::from_slice::<Value>(&target.request(&Call::of("scan", &[&prefix, b"1"])?)?)
+    else {
+        return Ok(None);
+    };
+    let mut copy = None;
+    if !call.given.has("--no-copy") && !page["pairs"][0].is_null() {
+        let answer = target.locate_copy(&prefix)?;
+        copy = answer.strip_prefix("ok ").map(String::from);
+        if copy.is_none() {
+            let why = answer.strip_prefix("refused: ").unwrap_or("the node is of an older version");
+            log::warning(&format!(
+                "this deletion has no safety copy, so it cannot be undone once it exceeds or leaves the history (`historyBytes`): {why}"
+            ));
+        }
+    }
+    Ok((!call.given.has("--dry-run")).then(|| Deletion {
+        prefix,
+        before: page["revision"].to_string(),
+        copy,
+    }))
 }
 
-impl Deletion<'_> {
+impl Deletion {
+    /// Shows the way back meanwhile. It stays on the screen if a signal ends this process.
+    pub(super) fn show(&self) -> Option<Progress> {
+        let line = Call::of("undo", &[&self.prefix, self.before.as_bytes()]).ok()?.typed_line();
+        Some(Progress::start(move || format!("deleting; the way back: {line}")))
+    }
+
     pub(super) fn say_how_to_undo(self, target: &mut impl Target, answer: &[u8], source: Source) {
-        let mut arguments = vec![self.prefix, self.before.as_bytes()];
-        let changes = Call::of("changes", &arguments);
+        let mut arguments = vec![&self.prefix[..], self.before.as_bytes()];
+        let changes = Call::of("changes", &arguments).ok().filter(|_| self.copy.is_none());
         match answer.trim_ascii_end().split(|byte| *byte == b' ').collect::<Vec<_>>()[..] {
             [b"ok", until, count] if count != b"0" => arguments.push(until),
             [b"unknown:", ..] => {}
             _ => return,
         }
         let changes =
-            changes.ok().and_then(|call| serde_json::from_slice::<Value>(&target.request(&call).ok()?).ok());
+            changes.and_then(|call| serde_json::from_slice::<Value>(&target.request(&call).ok()?).ok());
         if changes.is_some_and(|changes| changes["gap"] == true) {
             return log::warning(
                 "the deleted keys exceed the history (`historyBytes`), so only a backup can bring them back",
             );
+        }
+        if let Some(directory) = &self.copy {
+            log::notice(&format!(
+                "a copy of the keys stays for up to a day in {directory} (--no-copy declines it)"
+            ));
         }
         let Ok(undo) = Call::of("undo", &arguments) else { return };
         let line = undo.typed_line();

@@ -1,7 +1,7 @@
 //! A node or client of this process as the target of commands.
 
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Call, CallerCommand, Operate, Piece, Stream};
+use diskeyval_host::command::{Call, CallerCommand, Operate, Piece, Stream, locate_copy};
 
 use super::{Answer, Target};
 use crate::exit::Failure;
@@ -26,6 +26,10 @@ impl<N: Operate> Target for InProcess<'_, N> {
             Some(Request::Quit) => Ok(()),
             _ => call.answer(self.node).write_to(answer).map_err(Failure::failed),
         }
+    }
+
+    fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure> {
+        Ok(locate_copy(self.node, prefix))
     }
 
     fn note_backup(&mut self) {

@@ -1,5 +1,7 @@
 //! Answers for people. They are made of the JSON that a pipe gets, so those of older nodes lack only some columns.
 
+use std::cmp::Reverse;
+
 use diskeyval_host::command::{Call, text};
 use serde_json::Value;
 
@@ -21,13 +23,19 @@ pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
         "locks" => or(is_empty, "no lock is held", locks(&json)),
         "slow" => {
             let row = |one: &Value| {
-                let took = format!("{:.1} ms", one["micros"].as_f64().unwrap_or_default() / 1000.0);
-                [cell(&one["kind"]), took, age(number(&one["secondsAgo"])), cell(&one["key"])]
+                [
+                    cell(&one["kind"]),
+                    millis(&one["micros"]),
+                    age(number(&one["secondsAgo"])),
+                    cell(&one["caller"]),
+                    cell(&one["command"]),
+                    cell(&one["key"]),
+                ]
             };
             or(
                 is_empty,
                 "no request in ten minutes",
-                table(["KIND", "TOOK", "AGE", "KEY"], items(&json).iter().map(row)),
+                table(["KIND", "TOOK", "AGE", "CALLER", "COMMAND", "KEY"], items(&json).iter().map(row)),
             )
         }
         "largest" => {
@@ -35,7 +43,7 @@ pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
             or(is_empty, "no keys", table(["SIZE", "KEY"], items(&json).iter().map(row)))
         }
         "usage" => or(json["keys"] == 0, "no keys", usage(&json)),
-        "clients" => or(is_empty, "nobody has written through this node since its start", clients(&json)),
+        "clients" => or(is_empty, "nobody has used this node since its start", clients(&json)),
         "history" => history(&json),
         "undo" => undo(&json),
         _ => return None,
@@ -58,13 +66,30 @@ fn usage(usage: &Value) -> String {
     )
 }
 
+/// Shows those first that block others, and then those that move the most bytes.
 fn clients(callers: &Value) -> String {
+    let mut callers: Vec<&Value> = items(callers).iter().collect();
+    callers.sort_by_key(|one| {
+        Reverse((number(&one["blockingMicros"]), number(&one["bytes"]) + number(&one["readBytes"])))
+    });
     let row = |one: &Value| {
-        let [kind, name, writes, refusals, key] =
-            ["kind", "name", "writes", "refusals", "lastKey"].map(|name| cell(&one[name]));
-        [kind, name, writes, size(number(&one["bytes"])), refusals, key]
+        let [kind, name, host, reads, writes, refusals, key] =
+            ["kind", "name", "host", "reads", "writes", "refusals", "lastKey"].map(|name| cell(&one[name]));
+        let blocking = (number(&one["blockingMicros"]) > 0)
+            .then(|| format!("{} by {}", millis(&one["blockingMicros"]), cell(&one["command"])));
+        let [read, written] =
+            ["readBytes", "bytes"].map(|name| one[name].as_u64().map(size).unwrap_or_default());
+        let name = if host.is_empty() { name } else { format!("{name} on {host}") };
+        [kind, name, blocking.unwrap_or_default(), reads, read, writes, written, refusals, key]
     };
-    table(["KIND", "CALLER", "WRITES", "SIZE", "REFUSED", "LAST KEY"], items(callers).iter().map(row))
+    table(
+        ["KIND", "CALLER", "BLOCKED OTHERS", "READS", "SIZE", "WRITES", "SIZE", "REFUSED", "LAST KEY"],
+        callers.into_iter().map(row),
+    )
+}
+
+fn millis(micros: &Value) -> String {
+    format!("{:.1} ms", micros.as_f64().unwrap_or_default() / 1000.0)
 }
 
 fn history(history: &Value) -> String {
@@ -87,6 +112,10 @@ fn history(history: &Value) -> String {
 
 fn undo(undone: &Value) -> String {
     let would = if undone["dryRun"] == true { "would be " } else { "" };
+    let earlier = format!(
+        "left deleted, by earlier batches (with the revision {}, they come back)",
+        undone["earlierRevision"]
+    );
     let kinds = [
         ("restored", "restored, without a TTL", 3),
         ("restoredWithTtl", "restored, with what is left of the TTL", 3),
@@ -94,6 +123,8 @@ fn undo(undone: &Value) -> String {
         ("writtenSince", "left alone, being written since", 100),
         ("expired", "left out, since the TTL is over", 3),
         ("leased", "left alone, being a lock or part of a lease", 3),
+        ("createdSince", "left deleted, being created after that revision (with UNTIL, they come back)", 100),
+        ("deletedBefore", &earlier, 100),
     ];
     let lines =
         kinds.into_iter().filter(|(name, ..)| !items(&undone[name]).is_empty()).map(|(name, what, most)| {
@@ -106,7 +137,9 @@ fn undo(undone: &Value) -> String {
                 shown(&listed.join(", "))
             )
         });
+    let source = "The history is too short, so only the safety copies at this node count. Other deletions since that revision are neither undone nor respected.\n";
     Some(lines.collect::<String>()).filter(|lines| !lines.is_empty()).unwrap_or("nothing to undo\n".into())
+        + if undone["fromCopy"] == true { source } else { "" }
 }
 
 fn status(status: &Value) -> String {
@@ -129,9 +162,45 @@ fn status(status: &Value) -> String {
     let obstacles =
         items(&status["discovery"]["obstacles"]).iter().filter(|_| status.get("problems").is_none());
     let obstacles = obstacles.map(|why| format!("Discovery: {}", cell(why)));
-    let notes: String =
-        std::iter::once(facts).chain(obstacles).map(|line| text::one_line(&line) + "\n").collect();
+    let notes: String = std::iter::once(facts)
+        .chain(secrets(status))
+        .chain(obstacles)
+        .map(|line| text::one_line(&line) + "\n")
+        .collect();
     format!("{}\n\n{}\n{notes}", text::one_line(&cell(verdict)), members(&status["members"], status))
+}
+
+/// Says whether a step of a rotation has reached every replica.
+fn secrets(status: &Value) -> Option<String> {
+    let replicas = replicas(&status["members"], status);
+    let lists: Vec<&[Value]> = replicas.iter().map(|one| items(&one["secrets"])).collect();
+    let first = lists.iter().find(|list| !list.is_empty())?;
+    Some(match (lists.iter().filter(|list| list.is_empty()).count(), first) {
+        _ if lists.iter().any(|list| !list.is_empty() && list != first) => {
+            "Secrets: they differ between the replicas.".into()
+        }
+        (0, [only]) => format!("Secrets: every replica trusts only {}.", cell(only)),
+        (0, [used, ..]) => {
+            format!("Secrets: every replica trusts the same {}, and uses {}.", first.len(), cell(used))
+        }
+        (unknown, _) => format!("Secrets: unknown at {}.", count(unknown as u64, "replica", "replicas")),
+    })
+}
+
+/// Returns the leader, the voters, the learners, and then all others.
+fn replicas<'v>(members: &'v Value, status: &'v Value) -> Vec<&'v Value> {
+    let members = items(members).iter().filter(|one| !is_listed_observer(one, status));
+    let mut all: Vec<&Value> = members.chain(items(&status["observers"])).collect();
+    all.sort_by_key(|one| {
+        // So `web-9` comes before `web-10`.
+        let host = one["hostName"].as_str().map(|host| (host.len(), host));
+        (one["nodeId"] != status["leader"], one["part"] == "stranger", one["part"] == "learner", host)
+    });
+    all
+}
+
+fn is_listed_observer(replica: &Value, status: &Value) -> bool {
+    items(&status["observers"]).iter().any(|one| one["nodeId"] == replica["nodeId"])
 }
 
 fn memory(status: &Value) -> Option<String> {
@@ -142,6 +211,8 @@ fn memory(status: &Value) -> Option<String> {
 }
 
 fn members(members: &Value, status: &Value) -> String {
+    let replicas = replicas(members, status);
+    let is_rotating = replicas.iter().any(|one| items(&one["secrets"]).len() > 1);
     let row = |member: &Value| {
         let role = match member["part"].as_str() {
             _ if member["nodeId"] == status["leader"] => "leader",
@@ -152,6 +223,7 @@ fn members(members: &Value, status: &Value) -> String {
             {
                 "observer"
             }
+            Some("stranger") if is_listed_observer(member, status) => "observer",
             Some("stranger") => "no member",
             other => other.unwrap_or_default(),
         };
@@ -166,12 +238,13 @@ fn members(members: &Value, status: &Value) -> String {
             version,
             lag,
             cell(&member["address"]),
+            items(&member["secrets"]).iter().filter(|_| is_rotating).map(cell).collect::<Vec<_>>().join(","),
             trouble(member, status),
         ]
     };
     table(
-        ["NODE", "HOST", "ZONE", "ROLE", "VERSION", "LAG", "ADDRESS", "TROUBLE"],
-        items(members).iter().map(row),
+        ["NODE", "HOST", "ZONE", "ROLE", "VERSION", "LAG", "ADDRESS", "SECRETS", "TROUBLE"],
+        replicas.into_iter().map(row),
     )
 }
 
@@ -186,7 +259,8 @@ fn trouble(member: &Value, status: &Value) -> String {
         status["trouble"].as_str().filter(|_| member["nodeId"] == status["nodeId"]).map(str::to_owned),
     ];
     let troubles: Vec<String> = troubles.into_iter().flatten().collect();
-    match (troubles.is_empty(), is_unknown) {
+    let is_other_observer = member["nodeId"] != status["nodeId"] && is_listed_observer(member, status);
+    match (troubles.is_empty(), is_unknown || is_other_observer) {
         (true, true) => "?".to_owned(),
         (true, false) => "none".to_owned(),
         (false, _) => troubles.join("; "),
@@ -197,18 +271,25 @@ fn locks(locks: &Value) -> String {
     let rows = items(locks).iter().flat_map(|lock| {
         let waiters = items(&lock["waiters"]).iter().map(|waiter| ("waits", waiter));
         std::iter::once(("holds", &lock["holder"])).chain(waiters).map(|(state, process)| {
-            let over = if process["isOlder"] == true { "over " } else { "" };
-            let age = process["ageSeconds"].as_u64().map(|seconds| format!("{over}{}", age(seconds)));
+            // An older node does not tell the time held from the wait before.
+            let [seconds, is_more] = if process["heldSeconds"].is_null() {
+                ["ageSeconds", "isOlder"]
+            } else {
+                ["heldSeconds", "isHeldLonger"]
+            };
+            let over = if process[is_more] == true { "over " } else { "" };
+            let age = process[seconds].as_u64().map(|seconds| format!("{over}{}", age(seconds)));
             [
                 cell(&lock["lock"]),
                 state.to_owned(),
                 cell(&process["name"]),
+                cell(&process["host"]),
                 cell(&process["token"]),
                 age.unwrap_or_default(),
             ]
         })
     });
-    table(["LOCK", "STATE", "PROCESS", "TOKEN", "AGE"], rows)
+    table(["LOCK", "STATE", "PROCESS", "HOST", "TOKEN", "FOR"], rows)
 }
 
 fn scan(page: &Value) -> String {

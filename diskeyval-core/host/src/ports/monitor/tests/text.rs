@@ -72,7 +72,13 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
 fn the_text_follows_the_grammar_and_has_every_counter() {
     let metrics = metrics();
     let (mut status, start) = (status(), Instant::ZERO);
-    status.latencies_mut().end(&Measured::Read.begin(b"k", start), start + Duration::from_millis(700));
+    status.latencies_mut().end(
+        &Measured::Read.begin("set", b"k", start),
+        1,
+        start + Duration::from_millis(700),
+        &mut Default::default(),
+        String::new,
+    );
     let text = openmetrics(&status, &metrics);
     let families = checked(&text);
     let json = serde_json::to_value(metrics).expect("JSON");

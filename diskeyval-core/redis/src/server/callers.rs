@@ -1,4 +1,4 @@
-//! Counts the writes of each client, for operators.
+//! Tells operators what each client has done.
 
 use alloc::format;
 use alloc::string::String;
@@ -10,6 +10,7 @@ use diskeyval_proto::internal::Caller;
 
 use super::Server;
 use super::connection::{Connection, Request};
+use super::session::Session;
 use crate::commands::{Run, table};
 
 /// The most open connections that are listed.
@@ -44,34 +45,45 @@ impl Connection {
             self.tally.refusals += u64::from(is_refused);
         }
     }
+}
 
+impl Session {
     /// Returns the user, the address, and the name that the client has given itself.
-    fn describe(&self, address: &str) -> String {
-        let (user, name) = (self.session.user_name(), String::from_utf8_lossy(&self.session.name));
-        format!("{user}@{address} {name:.64}").trim_end().into()
+    pub(super) fn describe(&self) -> String {
+        self.describe_at(&self.endpoints.client)
     }
+
+    fn describe_at(&self, address: &str) -> String {
+        format!("{}@{address} {:.64}", self.user_name(), String::from_utf8_lossy(&self.name))
+            .trim_end()
+            .into()
+    }
+}
+
+/// Logs who has flushed between two revisions.
+pub(super) fn log_flush(node: &str, caller: &str, before: u64, until: Option<u64>) {
+    let until = until.map(|until| format!(" {until}")).unwrap_or_default();
+    tracing::info!(
+        target: crate::LOG, %node, "the Redis client {caller} has flushed keys: `undo \"\" {before}{until}` brings them back while the history has them"
+    );
 }
 
 impl Server {
     /// Keeps the tally of a closed connection, together with those of the same user, host and name.
     pub(super) fn keep_tally(&mut self, closed: &Connection) {
-        if closed.tally.writes > 0 {
+        if !closed.tally.is_empty() {
             let address = &closed.session.endpoints.client;
             let host = address.rsplit_once(':').map_or(&address[..], |(host, _)| host);
-            self.former_writers.update(&closed.describe(host), |tally| tally.add(&closed.tally));
+            self.former_callers.update(&closed.session.describe_at(host), |tally| tally.add(&closed.tally));
         }
     }
 
-    /// Returns the clients that have written the most bytes.
-    pub fn writers(&self) -> Vec<Caller> {
+    /// Returns the heaviest clients.
+    pub fn callers(&self) -> Vec<Caller> {
         let mut open: Vec<&Connection> =
-            self.connections.values().filter(|one| one.tally.writes > 0).collect();
-        open.sort_unstable_by_key(|one| (Reverse(one.tally.bytes), one.session.caller.id));
-        let listed = |one: &Connection| Caller {
-            kind: KIND,
-            name: one.describe(&one.session.endpoints.client),
-            tally: one.tally,
-        };
-        open.into_iter().take(MAX_LISTED).map(listed).chain(self.former_writers.list(KIND)).collect()
+            self.connections.values().filter(|one| !one.tally.is_empty()).collect();
+        open.sort_unstable_by_key(|one| (Reverse(one.tally.weight()), one.session.caller.id));
+        let listed = |one: &Connection| Caller { kind: KIND, name: one.session.describe(), tally: one.tally };
+        open.into_iter().take(MAX_LISTED).map(listed).chain(self.former_callers.list(KIND)).collect()
     }
 }

@@ -1,0 +1,107 @@
+//! Restores keys from safety copies. Of several saved values of a key, the latest counts.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use diskeyval_proto::internal::StatusExt;
+use diskeyval_proto::{Error, Expect, Refusal};
+
+use super::{Fate, Step, Undo};
+use crate::command::safety_copy::{Page, Reader};
+use crate::command::text;
+use crate::driver::clock::since_1970;
+use crate::io_error_text;
+
+/// Values are written once so many bytes of them are in memory.
+const MAX_BYTES: usize = 4 << 20;
+
+fn refused(why: String) -> Error {
+    Refusal::ByNode { why, is_temporary: false }.into()
+}
+
+impl Undo<'_> {
+    pub(super) fn restore_copies(&mut self) -> Result<(), Error> {
+        let (status, mut seen, mut narrower) = (self.status.clone(), BTreeSet::new(), Vec::new());
+        let (prefix, after, until) = (self.prefix.clone(), self.after, self.until.unwrap_or(u64::MAX));
+        let copies = || Reader::all(&status);
+        // A copy of a longer prefix cannot stand for all that was deleted.
+        for mut copy in copies().filter(|copy| copy.after < until) {
+            if prefix.starts_with(&copy.prefix) {
+                while !self.summary.from_copy
+                    && let Ok(Some(page)) = copy.next_page(since_1970())
+                {
+                    self.summary.from_copy = page.revision > after && page.revision <= until;
+                }
+            } else if copy.prefix.starts_with(&prefix) && copy.after >= after && narrower.len() < 3 {
+                narrower.push(format!("`undo {} {}`, ", text::quoted(&copy.prefix), copy.after));
+            }
+        }
+        if !self.summary.from_copy || self.overwrites {
+            let first = if self.summary.from_copy {
+                "the same without --overwrite, ".into()
+            } else {
+                narrower.concat()
+            };
+            return Err(refused(format!(
+                "the history of this node reaches back only to revision {}, so nothing was changed: try {first}the node at which \
+                 `delete --prefix` ran, or one that has run for longer, or take the keys from a backup (`diskeyval backup export`)",
+                status.history_after()
+            )));
+        }
+        let mut overlapping =
+            copies().filter(|copy| prefix.starts_with(&copy.prefix) || copy.prefix.starts_with(&prefix));
+        overlapping.try_for_each(|copy| self.restore_copy(copy, &mut seen))
+    }
+
+    /// `seen` has the keys that later deletions have decided.
+    fn restore_copy(&mut self, mut copy: Reader, seen: &mut BTreeSet<Bytes>) -> Result<(), Error> {
+        let (began, mut earlier, mut is_used) = (copy.after, Vec::new(), false);
+        let path = copy.path.display().to_string();
+        let unreadable = |error| {
+            refused(format!("cannot read {path}: {}; mend or remove that file", io_error_text(&error)))
+        };
+        let mut next = copy.next_page(since_1970()).map_err(unreadable)?;
+        while let Some(Page { revision, pairs }) = next {
+            next = copy.next_page(since_1970()).map_err(unreadable)?;
+            // The next page has the keys that have changed before they could be deleted.
+            let saved_again: BTreeSet<&Bytes> =
+                next.iter().flat_map(|page| &page.pairs).map(|(key, ..)| key).collect();
+            let (view, mut plan, mut bytes) = (self.node.view()?, Vec::new(), 0);
+            is_used |= revision > self.after;
+            for (key, offset, lifetime) in pairs {
+                let found = view.get(&key);
+                if !key.starts_with(&self.prefix) || saved_again.contains(&key) || seen.contains(&key) {
+                    continue;
+                } else if revision <= self.after {
+                    earlier.extend(found.is_none().then_some(key));
+                    continue;
+                }
+                seen.insert(key.clone());
+                if bytes >= MAX_BYTES {
+                    self.write(&std::mem::take(&mut plan))?;
+                    bytes = 0;
+                }
+                let value = copy.value_at(offset).map_err(unreadable)?;
+                bytes += value.len();
+                if found.is_none() && self.until.is_none_or(|until| revision <= until) {
+                    plan.push(Step {
+                        key,
+                        value: Some(value),
+                        lifetime,
+                        unchanged: Expect::Absent,
+                        revision,
+                    });
+                } else if found.is_none_or(|found| found.value != value) {
+                    self.fates.insert(key, Fate::WrittenSince);
+                }
+            }
+            drop(view);
+            self.write(&plan)?;
+        }
+        if is_used && !earlier.is_empty() {
+            self.fates.extend(earlier.into_iter().map(|key| (key, Fate::DeletedBefore)));
+            self.summary.earlier_revision = Some(began);
+        }
+        Ok(())
+    }
+}

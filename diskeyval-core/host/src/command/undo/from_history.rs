@@ -1,0 +1,125 @@
+//! Plans an `undo` from the history of watches. The whole plan is made before the first write, which may push that history out.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_proto::internal::{Age, Lifetime, StatusExt, ViewExt, is_lock_key};
+use diskeyval_proto::{Cause, Error, Expect, KeyRange, Update, View};
+
+use super::{Fate, Step, Undo};
+use crate::command::history::{replay, replay_all};
+use crate::command::safety_copy::{self, Pair, Writer};
+
+/// Writes that each delete so many keys, with no longer pause, count as the batches of one deletion.
+const BATCH_KEYS: usize = 64;
+const BATCH_PAUSE: Duration = Duration::from_secs(3);
+
+/// A plan whose updates take so many bytes of the history is saved, so that it can be repeated.
+const SAVED_FROM: usize = 1 << 20;
+
+impl Undo<'_> {
+    /// Returns `None` if the history is too short.
+    pub(super) fn plan_from_history(&mut self, view: View) -> Result<Option<Vec<Step>>, Error> {
+        let mut updates: BTreeMap<Bytes, [Update; 2]> = BTreeMap::new();
+        let note = |update: Update| {
+            updates.entry(update.key.clone()).or_insert_with(|| [update.clone(), update.clone()])[1] =
+                update.clone()
+        };
+        if !replay(self.node, &KeyRange::prefix(&self.prefix[..]), self.after, &view, note)? {
+            return Ok(None);
+        }
+        let mut plan: Vec<Step> =
+            updates.into_values().filter_map(|updates| self.decide(&view, &updates)).collect();
+        plan.sort_by_key(|step| step.revision);
+        if let Some(first) = plan.first() {
+            self.list_earlier_batches(&view, first.revision)?;
+        }
+        if !self.summary.dry_run && !self.overwrites {
+            // The repair goes on without a copy.
+            let _ = self.save(&plan);
+        }
+        Ok(Some(plan))
+    }
+
+    /// Decides about a key, given its first and its last update after the revision.
+    fn decide(&mut self, view: &View, [first, last]: &[Update; 2]) -> Option<Step> {
+        let key = last.key.clone();
+        let is_in_time = self.until.is_none_or(|until| last.revision <= until);
+        // A deletion of many pages takes a while, and a key that was written until its turn gets that value back.
+        let is_deletion = last.value.is_none() && (self.until.is_some() || first.revision == last.revision);
+        let is_undone = is_in_time && (self.overwrites || is_deletion);
+        let undone = if is_undone && !self.overwrites { last } else { first };
+        let value = undone.previous.as_ref().map(|found| found.value.clone());
+        let lifetime = if is_lock_key(&key) || view.has_lease(&key) {
+            Lifetime::Leased
+        } else {
+            view.lifetime_before(undone)
+        };
+        // With `--overwrite`, the same value may need its former TTL.
+        let fate = if value == last.value && (value.is_none() || !is_undone) {
+            let is_lost = is_in_time
+                && !is_undone
+                && last.cause == Cause::Deleted
+                && view.lifetime_before(last) != Lifetime::Leased;
+            is_lost.then_some(Fate::CreatedSince)?
+        } else if is_undone || lifetime == Lifetime::Leased {
+            let unchanged =
+                if last.value.is_some() { Expect::Revision(last.revision) } else { Expect::Absent };
+            return Some(Step { key, value, lifetime, unchanged, revision: last.revision });
+        } else {
+            Fate::WrittenSince
+        };
+        self.fates.insert(key, fate);
+        None
+    }
+
+    /// The history of one key shows only the batch of that key, so an operator easily names a revision within a deletion.
+    fn list_earlier_batches(&mut self, view: &View, mut next: u64) -> Result<(), Error> {
+        let note = |batches: &mut BTreeMap<u64, Vec<Bytes>>, update: Update| {
+            if update.revision <= self.after
+                && update.cause == Cause::Deleted
+                && view.get(&update.key).is_none()
+            {
+                batches.entry(update.revision).or_default().push(update.key);
+            }
+        };
+        let (_, batches) =
+            replay_all(self.node, &KeyRange::prefix(&self.prefix[..]), &self.status, view, note)?;
+        let age = |revision| {
+            let (Age::About(age) | Age::Over(age)) = self.status.age_of(revision);
+            age
+        };
+        for (revision, keys) in batches.into_iter().rev().filter(|(_, keys)| keys.len() >= BATCH_KEYS) {
+            // Old ages are less exact.
+            if age(revision) > age(next) + age(next) / 16 + BATCH_PAUSE {
+                break;
+            }
+            self.fates.extend(keys.into_iter().map(|key| (key, Fate::DeletedBefore)));
+            (next, self.summary.earlier_revision) = (revision, Some(revision - 1));
+        }
+        Ok(())
+    }
+
+    fn save(&self, plan: &[Step]) -> Result<(), String> {
+        if pairs(plan).map(|(key, value, _)| key.len() + value.len() + size_of::<Update>()).sum::<usize>()
+            < SAVED_FROM
+        {
+            return Ok(());
+        }
+        let copy = Writer::create(
+            &safety_copy::find_room(&self.status, pairs(plan))?,
+            &self.status,
+            &self.prefix,
+            self.after,
+        )?;
+        let pages = plan.chunk_by(|one, other| one.revision == other.revision);
+        // A part of the plan would later pass for all of it.
+        copy.save(pages.map(|page| (page[0].revision - 1, pairs(page))))
+            .inspect_err(|_| _ = std::fs::remove_file(&copy.0))
+    }
+}
+
+fn pairs(plan: &[Step]) -> impl Iterator<Item = Pair<'_>> {
+    plan.iter().filter_map(|step| safety_copy::pair(&step.key, step.value.as_ref()?, step.lifetime))
+}

@@ -1,0 +1,65 @@
+//! What each remote client may read and write.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+
+use super::Server;
+use crate::requests::check_part;
+use crate::types::{Action, ConnId, KeyRange, Level, Op, Operations};
+
+impl Server<'_> {
+    /// Returns the name of a client. An observer has none here: it may do what a member may.
+    fn restricted(&self, conn: ConnId) -> Option<&str> {
+        let (name, _) = self.transport.clients.client(conn)?;
+        (!self.transport.clients.is_observer(conn)).then_some(name)
+    }
+
+    pub(super) fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
+        // A watch and a scan of several pages keep their range. The longest one that is useful ends right after the longest key.
+        let longest = self.limits.max_key + 1;
+        let mut bounds = [Some(range.start()), range.end()].into_iter().flatten();
+        let check = |bound: &Bytes| check_part("bound of a range", bound.len(), longest);
+        bounds.try_for_each(check).map_err(|refusal| refusal.to_string())?;
+        let Some(name) = self.restricted(conn) else { return Ok(()) };
+        let may =
+            |prefix: &str| range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())));
+        match self.transport.clients.access_of(name).any(|access| may(&access.prefix)) {
+            true => Ok(()),
+            false => Err(format!("the client {name} may not read these keys here")),
+        }
+    }
+
+    /// Returns the prefixes of the keys that a client may change.
+    pub(super) fn prefixes_to_write(&self, conn: ConnId) -> Result<Vec<&str>, String> {
+        let Some(name) = self.restricted(conn) else { return Ok(Vec::new()) };
+        let may_write = self.transport.clients.access_of(name).filter(|access| !access.read_only);
+        let prefixes: Vec<&str> = may_write.map(|access| &access.prefix[..]).collect();
+        match prefixes.is_empty() {
+            true => Err(format!("the client {name} may not write here")),
+            false => Ok(prefixes),
+        }
+    }
+
+    pub(super) fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
+        let Some(name) = self.restricted(conn) else { return Ok(()) };
+        if operations.level > Level::Two {
+            return Err("only nodes write operations of level 3".into());
+        }
+        if self.transport.clients.access_of(name).any(|access| !access.read_only && access.prefix.is_empty())
+        {
+            return Ok(());
+        }
+        let access = self.prefixes_to_write(conn)?;
+        let may = |op: &Op| {
+            matches!(op.action, Action::Lease(_))
+                || access.iter().any(|prefix| op.key.starts_with(prefix.as_bytes()))
+        };
+        match operations.iter().find(|op| !may(op)) {
+            None => Ok(()),
+            Some(_) => Err(format!("the client {name} may only write keys that begin with {access:?} here")),
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Tells operators for how long locks have been held. The key of a holder only shows when it began to wait.
+
+use alloc::collections::BTreeMap;
+
+use super::Machine;
+use crate::types::lock_key::is_lock_key;
+use crate::types::{Activity, Update};
+
+/// The most handovers that are kept. A snapshot of the leader ends holders without an update.
+const MAX_HANDOVERS: usize = 1 << 14;
+
+/// The most keys that a count looks at.
+const MAX_COUNTED: usize = 1 << 17;
+
+/// A queue is sorted by leases, and so nearly by tokens. Its holder is among so many first keys.
+const FRONT: usize = 8;
+
+/// For the token of each holder that has waited, the revision at which its turn came.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Handovers(pub(crate) BTreeMap<u64, u64>);
+
+fn queue_of(key: &[u8]) -> &[u8] {
+    &key[..key.len() - 16]
+}
+
+impl Handovers {
+    /// Takes an update that was just applied.
+    #[inline(always)]
+    pub(crate) fn note(&mut self, update: &Update, kv: &Machine) {
+        if update.value.is_none()
+            && is_lock_key(&update.key)
+            && let Some(previous) = &update.previous
+        {
+            self.note_departure(queue_of(&update.key), previous.revision, kv);
+        }
+    }
+
+    #[cold]
+    fn note_departure(&mut self, queue: &[u8], token: u64, kv: &Machine) {
+        self.0.remove(&token);
+        let front = kv.map().range_from(queue).take(FRONT).take_while(|(key, _)| key.starts_with(queue));
+        let next = front.map(|(_, found)| found.revision).min().filter(|next| *next > token);
+        self.0.extend(next.map(|next| (next, kv.applied().0)));
+        if self.0.len() > MAX_HANDOVERS {
+            self.0.pop_first();
+        }
+    }
+}
+
+/// Adds the figures of locks.
+pub(crate) fn count_locks(kv: &Machine, activity: &mut Activity) {
+    // The length of a name follows the prefix.
+    let keys = kv.map().range(b"lock/0", Some(b"lock/:")).take(MAX_COUNTED);
+    let mut places = keys
+        .filter(|(key, _)| is_lock_key(key))
+        .map(|(key, found)| (queue_of(key), found.revision))
+        .peekable();
+    while let Some((queue, mut token)) = places.next() {
+        let mut waiters = 0;
+        while let Some((_, other)) = places.next_if(|(next, _)| *next == queue) {
+            (token, waiters) = (token.min(other), waiters + 1);
+        }
+        (activity.locks, activity.lock_waiters) = (activity.locks + 1, activity.lock_waiters + waiters);
+        let since = activity.held_since(token);
+        for longest in &mut activity.longest_held[..=waiters.min(1)] {
+            *longest = Some(longest.map_or(since, |other| other.min(since)));
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! What replicas tell each other for the sake of people. No decision depends on it.
+
+use alloc::collections::BTreeMap;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use super::{MemberStatus, NodeId, Part, Status, is_zone};
+use crate::bounded::bounded;
+
+const MAX_SECRETS: usize = 4;
+const MAX_OBSERVERS: usize = 256;
+
+/// A replica in its own words.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Description {
+    pub(crate) host_name: Option<String>,
+    pub(crate) zone: Option<String>,
+    pub(crate) version: Option<String>,
+    pub(crate) address: String,
+    #[serde(deserialize_with = "bounded::<MAX_SECRETS, _, _>")]
+    pub(crate) secrets: Vec<String>,
+}
+
+impl Description {
+    pub(crate) fn of(replica: &MemberStatus) -> Description {
+        let MemberStatus { host_name, zone, version, address, secrets, .. } = replica.clone();
+        Description { host_name, zone, version, address, secrets }
+    }
+
+    /// Returns `true` if all texts are short, and can be shown as they are.
+    pub(crate) fn is_valid(&self) -> bool {
+        let mut names =
+            [&self.host_name, &self.zone, &self.version].into_iter().flatten().chain(&self.secrets);
+        names.all(|name| is_zone(name))
+            && self.address.len() <= 300
+            && self.address.bytes().all(|byte| byte.is_ascii_graphic())
+    }
+
+    pub(crate) fn into_observer(self, node_id: NodeId) -> MemberStatus {
+        let Description { host_name, zone, version, address, secrets } = self;
+        MemberStatus {
+            node_id,
+            part: Part::Stranger,
+            address,
+            seat: None,
+            linked: true,
+            trouble: None,
+            disk_full: false,
+            quota_bytes: None,
+            matched: None,
+            heard: None,
+            version,
+            lag: None,
+            snapshot_bytes: None,
+            zone,
+            host_name,
+            machine: None,
+            secrets,
+        }
+    }
+}
+
+/// The secrets of a member, and the observers that it serves.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Roster {
+    #[serde(deserialize_with = "bounded::<MAX_SECRETS, _, _>")]
+    pub(crate) secrets: Vec<String>,
+    #[serde(deserialize_with = "bounded::<MAX_OBSERVERS, _, _>")]
+    pub(crate) observers: Vec<(NodeId, Description)>,
+}
+
+impl Roster {
+    pub(crate) fn is_valid(&self) -> bool {
+        self.secrets.iter().all(|secret| is_zone(secret))
+            && self.observers.iter().all(|(_, one)| one.is_valid())
+    }
+}
+
+/// The host names of replicas, by their ids.
+#[derive(Clone, Debug, Default)]
+pub struct Hosts(pub BTreeMap<String, String>);
+
+impl Hosts {
+    /// Returns the hosts that a node knows, except those that are named as their replicas.
+    pub fn of(status: &Status) -> Hosts {
+        let all = status.members.iter().chain(&status.observers);
+        let named = all.filter_map(|one| Some((one.node_id.to_string(), one.host_name.clone()?)));
+        Hosts(named.filter(|(id, host)| id != host).collect())
+    }
+
+    /// Returns the host of a replica.
+    pub fn get(&self, id: &str) -> Option<&str> {
+        self.0.get(id).map(String::as_str)
+    }
+
+    /// Writes `ID on HOST` where a text first names a replica. Commands in backticks stay as they are.
+    pub fn add_to(&self, text: &str) -> String {
+        let ends_word = |char: char| !char.is_ascii_alphanumeric() && !"_-".contains(char);
+        let (mut written, mut named, mut is_quoted) = (String::new(), Vec::new(), false);
+        for part in text.split_inclusive(ends_word) {
+            let (word, end) = part.split_at(part.trim_end_matches(ends_word).len());
+            written += word;
+            if let Some(host) = self.get(word).filter(|_| !is_quoted && !named.contains(&word)) {
+                written.extend([" on ", host]);
+                named.push(word);
+            }
+            written += end;
+            is_quoted ^= end == "`";
+        }
+        written
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_is_named_once_and_never_within_a_command_or_another_word() {
+        let hosts = Hosts([("n-1".into(), "web".into())].into());
+        assert_eq!(hosts.add_to("`remove n-1`: n-10, n-1. n-1"), "`remove n-1`: n-10, n-1 on web. n-1");
+    }
+}
