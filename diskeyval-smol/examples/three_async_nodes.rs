@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use diskeyval_smol::{Cluster, Expect, Read, Swap};
 
-/// Runs on the calling thread. The nodes run on smol's executor.
+/// Runs on the calling thread. The nodes run on a thread of their own.
 pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
     smol::block_on(async {
         let cluster = Cluster::dev(3).await?;

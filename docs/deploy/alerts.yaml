@@ -64,7 +64,7 @@ groups:
       - alert: DiskeyvalSlowWrites
         expr: histogram_quantile(0.99, rate(diskeyval_write_duration_seconds_bucket[5m])) > 0.5
         for: 10m
-        annotations: {summary: "Writes are slow. See `ctl slow` and `ctl largest`."}
+        annotations: {summary: "Writes are slow. See `ctl clients` and `ctl slow`."}
       - alert: DiskeyvalSlowDisk
         expr: histogram_quantile(0.99, rate(diskeyval_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

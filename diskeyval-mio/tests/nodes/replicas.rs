@@ -1,5 +1,7 @@
 //! Processes with discovery, for the tests beside this file.
 
+use std::process::Command;
+
 use crate::common::{Node, Scratch, diskeyval, run, until};
 
 /// Returns a directory with a secret.
@@ -10,8 +12,17 @@ pub(crate) fn scratch() -> Scratch {
 }
 
 pub(crate) fn replica(dir: &Scratch, listed: &[u16], port: u16, more: &[&str]) -> Node {
+    replica_of(diskeyval(), dir, listed, port, more)
+}
+
+pub(crate) fn replica_of(
+    mut command: Command,
+    dir: &Scratch,
+    listed: &[u16],
+    port: u16,
+    more: &[&str],
+) -> Node {
     let names: Vec<String> = listed.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-    let mut command = diskeyval();
     command.args(["node", "--discover", &names.join(","), "--listen", &format!("127.0.0.1:{port}")]);
     command.args(["--secret-file", &dir.file("secret"), "--founding-grace-ms", "100"]);
     // A busy machine must not cause elections.

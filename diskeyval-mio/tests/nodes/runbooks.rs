@@ -1,5 +1,7 @@
 //! Incidents of three replicas with discovery. The commands that solve them are read from the manual's runbooks.
 
+mod with_observers;
+
 use std::fs;
 use std::process::Command;
 
@@ -9,6 +11,16 @@ use crate::common::{Node, Scratch, ports, run, text, until};
 use crate::redis::{ask, connect};
 use crate::replicas::{replica, scratch, settle};
 use crate::transcripts::Reader;
+
+/// Opens a section of the runbooks, with a shell at the first replica.
+fn runbook(heading: &str, dir: &Scratch) -> Reader {
+    let (_, rest) = include_str!("../../../docs/src/runbooks.md")
+        .split_once(&format!("\n## {heading}\n"))
+        .expect(heading);
+    let mut shell = Command::new("sh");
+    shell.current_dir(dir.path()).env("DISKEYVAL_DATA", dir.file("data-0"));
+    Reader::new(heading, rest.split("\n## ").next().expect("a section"), &mut shell)
+}
 
 struct Fleet {
     nodes: Vec<Node>,
@@ -36,6 +48,8 @@ impl Fleet {
             &self.data(which),
             "--redis",
             &redis,
+            "--host-name",
+            &format!("web-{}", which + 1),
             "--state-bytes",
             "2Mi",
             "--proposal-timeout-ms",
@@ -49,14 +63,8 @@ impl Fleet {
         fs::remove_dir_all(self.data(which)).expect("a directory");
     }
 
-    /// Opens a section of the runbooks, with a shell at the first replica.
     fn runbook(&self, heading: &str) -> Reader {
-        let (_, rest) = include_str!("../../../docs/src/runbooks.md")
-            .split_once(&format!("\n## {heading}\n"))
-            .expect(heading);
-        let mut shell = Command::new("sh");
-        shell.current_dir(self.dir.path()).env("DISKEYVAL_DATA", self.data(0));
-        Reader::new(heading, rest.split("\n## ").next().expect("a section"), &mut shell)
+        runbook(heading, &self.dir)
     }
 
     fn ctl(&self, which: usize, args: &[&str]) -> String {

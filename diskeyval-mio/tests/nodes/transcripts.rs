@@ -78,7 +78,7 @@ impl Reader {
         let (command, expected) = self.steps.pop_front().expect("another command");
         // These only look, and what they show takes a moment to come about.
         let is_repeated =
-            ["ctl status", " health", "ctl locks", "n2\" get"].iter().any(|part| command.contains(part));
+            [" status", " health", "ctl locks", "n2\" get"].iter().any(|part| command.contains(part));
         let end = Instant::now() + PATIENCE;
         let output = loop {
             let output = if command == "diskeyval dev" {
@@ -136,7 +136,8 @@ fn generalized(line: &str) -> String {
     let word = |(place, word): (usize, &&str)| {
         let bare = word.trim_end_matches([',', ':', ';']);
         let is_exact = matches!(words[0], "value" | "count" | "exit" | "error:")
-            || (words[0], place) == ("ok", 2)
+            || (words[0], place) == ("ok", 2) && !bare.starts_with("n-")
+            || bare.starts_with("web-")
             || bare.starts_with("0.1.")
             || matches!(bare, "n1" | "n2" | "n3" | "n4")
             || words.get(place + 1).is_some_and(|next| next.starts_with("key"));
@@ -145,6 +146,7 @@ fn generalized(line: &str) -> String {
             None if is_exact => (*word).to_owned(),
             None if matches!(bare, "bytes" | "KiB" | "MiB" | "GiB") => "unit".to_owned(),
             None if bare.len() == 32 && bare.bytes().all(|byte| byte.is_ascii_hexdigit()) => "id".to_owned(),
+            None if words[0] == "Secrets:" && place + 1 == words.len() => "fingerprint".to_owned(),
             None if bare.len() == 14 && bare.starts_with("n-") => "node".to_owned(),
             None => {
                 let is_number = |char: char| char.is_ascii_digit() || char == '.';

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::common::{Node, diskeyval, until};
+use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
+use crate::redis::{ask, connect};
 
 fn alone() -> Node {
     let mut node = Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s"]));
@@ -85,4 +86,109 @@ fn a_history_that_is_too_short_changes_nothing() {
     write(&mut node, &["delete p/b"]);
     node.refuses(&format!("undo p/ {before}"), "so nothing was changed");
     assert_eq!(node.ask("count p/"), "count 0");
+}
+
+fn durable(dir: &Scratch, more: &[&str]) -> Node {
+    let mut node = Node::of(
+        diskeyval()
+            .args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", dir.path()])
+            .args(more),
+    );
+    node.set("other", "stays");
+    node
+}
+
+/// Sets so many thousands of keys, and returns the revision.
+fn fill(node: &mut Node, thousands: usize) -> u64 {
+    for thousand in 0..thousands {
+        let ops: Value = (0..1000)
+            .map(|number| json!({"set": format!("p/{thousand}{number:03}"), "value": "v"}))
+            .collect();
+        node.json(&format!("batch {ops}"));
+    }
+    write(node, &["set other stays"]).parse().expect("a number")
+}
+
+fn count(answer: &Value, list: &str) -> usize {
+    answer[list].as_array().expect(list).len()
+}
+
+#[test]
+fn a_safety_copy_outlasts_the_history_and_a_restart_unless_it_is_declined() {
+    let (dir, short) = (Scratch::new(), ["--history-bytes", "1Ki", "--max-value", "2Mi"]);
+    let mut node = durable(&dir, &short);
+    write(&mut node, &["setex 600 p/ttl 1"]);
+    let before = fill(&mut node, 3);
+    write(&mut node, &["delete --prefix p/", "set p/2000 new"]);
+    node.quits();
+    let mut node = durable(&dir, &short);
+
+    node.refuses(&format!("undo \"\" {before}"), "try `undo \"p/\" ");
+    let part = node.json(&format!("undo p/ {} --dry-run", before + 2));
+    assert!(
+        count(&part, "deletedBefore") > 0 && count(&part, "deletedBefore") + count(&part, "restored") == 2999
+    );
+    let undone = node.json(&format!("undo p/ {before}"));
+    assert_eq!(
+        ["restored", "restoredWithTtl", "writtenSince"].map(|list| count(&undone, list)),
+        [2999, 1, 1]
+    );
+    assert_eq!(undo(&mut node, &format!("p/ {before}")), json!({"writtenSince": ["p/2000"]}));
+    assert_eq!((node.ask("count p/"), node.ask("get p/2000")), ("count 3001".into(), "value new".into()));
+
+    write(&mut node, &["delete --prefix p/000"]);
+    let again = node.json(&format!("undo p/ {before} {}", undone["revision"]));
+    assert_eq!((count(&again, "restored"), count(&again, "writtenSince")), (0, 11), "a later deletion stays");
+
+    let before = fill(&mut node, 0);
+    write(&mut node, &["delete --prefix p/ --no-copy"]);
+    node.refuses(&format!("undo p/ {before}"), "so nothing was changed");
+}
+
+#[test]
+fn a_deletion_without_a_copy_warns_beforehand() {
+    let dir = Scratch::new();
+    let mut node = Node::of(diskeyval().args(["node", "--alone", "--control", &dir.file("socket")]));
+    node.set("p/a", "1");
+    let done = run(&["ctl", "--control", &dir.file("socket"), "delete", "--prefix", "p/", "--dry-run"]);
+    assert!(text(&done.stdout) == "count 1\n" && text(&done.stderr).contains("no safety copy"), "{done:?}");
+}
+
+#[test]
+fn a_deletion_stops_when_its_caller_leaves_but_not_at_the_end_of_the_input() {
+    use std::io::Write;
+
+    let dir = Scratch::new();
+    let mut node = durable(&dir, &[]);
+    fill(&mut node, 2);
+    let send = || {
+        let mut stream =
+            std::os::unix::net::UnixStream::connect(dir.file("control.sock")).expect("the socket");
+        stream.write_all(b"delete --prefix p/\n").map(|()| stream).expect("sent")
+    };
+    node.signal(rustix::process::Signal::STOP);
+    send().shutdown(std::net::Shutdown::Both).expect("closed");
+    node.signal(rustix::process::Signal::CONT);
+    until("the deletion has begun", || dir.0.join("deleted").exists());
+
+    let stream = send();
+    stream.shutdown(std::net::Shutdown::Write).expect("half closed");
+    let answer = std::io::read_to_string(stream).expect("an answer");
+    assert!(answer.starts_with("ok ") && answer.ends_with(" 2000\n"), "{answer}");
+}
+
+#[test]
+fn a_flush_logs_its_caller_and_a_partial_undo_lists_the_rest() {
+    let (dir, [port]) = (Scratch::new(), ports());
+    let mut node = durable(&dir, &["--redis", &format!("127.0.0.1:{port}")]);
+    let before = fill(&mut node, 3);
+    assert_eq!(ask(&mut connect(port).expect("the port"), "FLUSHALL").expect("a reply"), "+OK");
+    let logged = node.error_with("has flushed");
+    assert!(logged.contains("default@127.0.0.1:"), "{logged}");
+
+    assert_eq!(count(&node.json("undo p/ 0 --dry-run"), "createdSince"), 3000);
+    let part = node.json(&format!("undo \"\" {}", before + 1));
+    assert_eq!((count(&part, "deletedBefore"), &part["earlierRevision"]), (1024, &json!(before)));
+    let rest = node.json(logged.split('`').nth(1).expect("a command"));
+    assert_eq!((count(&rest, "deletedBefore"), node.ask("count \"\"")), (0, "count 3001".into()));
 }
