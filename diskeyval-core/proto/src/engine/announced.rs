@@ -48,8 +48,8 @@ impl Announced {
         if has_watches {
             self.watched_at = now;
         }
-        let is_over = now.since(self.watched_at) >= pause;
-        let is_watching = has_watches || (self.watching && !is_over);
+        let is_over = || now.since(self.watched_at) >= pause;
+        let is_watching = has_watches || (self.watching && !is_over());
         if is_watching != self.watching {
             self.watching = is_watching;
             transport.send_to_all(|| Service::Watching { is_watching });

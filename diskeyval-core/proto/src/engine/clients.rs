@@ -202,7 +202,7 @@ impl Clients {
         if knows_leader {
             self.knew_leader = now;
         }
-        now.since(self.knew_leader) < within
+        knows_leader || now.since(self.knew_leader) < within
     }
 
     /// Drops the scans that clients have not continued in time, and those that keep more than `most_pinned` bytes alive.

@@ -90,9 +90,9 @@ impl Engine {
                     // With a reference to the pledge, the compiler would copy each whole message.
                     self.disk.times.received(&from, &pledge.clone(), self.now);
                 }
-                if let Err(why) =
-                    self.raft.receive(&from, message).and_then(|()| self.handle_snapshot_messages())
-                {
+                if let Err(why) = self.raft.receive(&from, message).and_then(|()| {
+                    if self.raft.has_snapshot_messages() { self.handle_snapshot_messages() } else { Ok(()) }
+                }) {
                     self.transport.cut(&from, why);
                 }
             }

@@ -363,6 +363,7 @@ impl Engine {
 
     /// Handles messages about snapshots. An error means that the sender of the last message violated the
     /// protocol.
+    #[cold]
     pub(super) fn handle_snapshot_messages(&mut self) -> Result<(), CloseReason> {
         for word in self.raft.take_snapshot_messages() {
             if self.snapshots.receive_message(word, &mut self.raft, &mut self.state.kv, &mut self.requests)? {

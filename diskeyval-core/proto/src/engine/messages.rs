@@ -438,6 +438,7 @@ impl Engine {
         self.admin.failed(question, why, self.now + self.settings.heartbeat, &mut self.requests);
     }
 
+    #[inline(always)]
     pub(super) fn answer_admin_requests(&mut self) {
         if self.admin.is_empty() {
             return;

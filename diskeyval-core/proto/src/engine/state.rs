@@ -165,7 +165,7 @@ impl State {
     }
 
     /// Answers the watches for which there is something to report, and those whose time is over.
-    #[inline]
+    #[inline(always)]
     pub(super) fn answer_watches(&mut self, now: Instant, requests: &mut PendingRequests) {
         if self.watches.go_on_to(self.kv.applied()) {
             self.answer_waiting_watches(now, requests);
@@ -176,6 +176,7 @@ impl State {
         self.watches.history.drop_oversized(self.largest_updates);
     }
 
+    #[inline(never)]
     fn answer_waiting_watches(&mut self, now: Instant, requests: &mut PendingRequests) {
         let mut answers = self.watches.take_answers(&self.kv);
         answers.append(&mut self.watches.expire(now, &self.kv));

@@ -61,7 +61,7 @@ struct Round {
 
 impl ExpiryClock {
     /// Counts the time since the last turn.
-    #[inline]
+    #[inline(always)]
     pub(super) fn advance(&mut self, now: Instant, longest: Duration, expiries: &Expiries) {
         let since = self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
         self.reading += if since > longest && !is(Mutant::SleepAges) { longest } else { since };

@@ -104,6 +104,7 @@ impl Progress {
 }
 
 /// Returns `true` if a follower waits for an entry that it does not know to be committed.
+#[inline(always)]
 pub(super) fn is_awaited(common: &Common, peer: &NodeId, progress: &Progress, by_all: Index) -> bool {
     progress.awaited.max(by_all) > progress.told_commit
         || common.peers.watching.contains(peer)

@@ -38,7 +38,9 @@ fn reached_by<T: Ord + Copy>(values: impl Iterator<Item = T>, quorum: usize) -> 
     let kept = highest_first.get_mut(..quorum)?;
     values.map(Some).for_each(|mut value| {
         for place in &mut *kept {
-            (*place, value) = (value.max(*place), value.min(*place));
+            if value > *place {
+                core::mem::swap(place, &mut value);
+            }
         }
     });
     *kept.last()?

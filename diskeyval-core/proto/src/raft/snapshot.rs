@@ -107,6 +107,10 @@ impl Raft {
         core::mem::take(&mut self.common.outbox.snapshots).into_iter()
     }
 
+    pub(crate) fn has_snapshot_messages(&self) -> bool {
+        !self.common.outbox.snapshots.is_empty()
+    }
+
     /// Reports how much of the leader's snapshot this node has.
     pub(crate) fn pledge_received(&mut self, to: &NodeId, transfer_id: u64, last: EntryId, offset: u64) {
         let term = self.common.term;

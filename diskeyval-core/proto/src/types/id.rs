@@ -56,10 +56,8 @@ impl NodeId {
 
 impl Ord for NodeId {
     fn cmp(&self, other: &NodeId) -> Ordering {
-        let rest = || match self.name.len().max(other.name.len()) {
-            0..=8 => Ordering::Equal,
-            _ => self.name.cmp(&other.name),
-        };
+        // No name has a zero, so a head that ends with one is the whole name.
+        let rest = || if self.head & 0xff == 0 { Ordering::Equal } else { self.name.cmp(&other.name) };
         self.head.cmp(&other.head).then_with(rest)
     }
 }
@@ -71,8 +69,9 @@ impl PartialOrd for NodeId {
 }
 
 impl PartialEq for NodeId {
+    #[inline]
     fn eq(&self, other: &NodeId) -> bool {
-        self.cmp(other).is_eq()
+        self.head == other.head && (self.head & 0xff == 0 || self.name == other.name)
     }
 }
 
