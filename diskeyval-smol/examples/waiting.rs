@@ -2,7 +2,7 @@
 //!
 //! Reads lines `watches N`, `mirrors N`, `locks N` and `batches N`, and answers each with the commit index.
 
-#![allow(clippy::print_stdout)]
+#![expect(clippy::print_stdout, reason = "a script reads the answers")]
 
 use std::error::Error;
 use std::time::Duration;
