@@ -1,6 +1,6 @@
 """Measures what many watches, mirrors and locks cost, beside etcd: `python3 waiting.py PATH/TO/examples/waiting`.
 
-Needs what `beside_etcd.py` needs.
+Needs what `beside_etcd.py` needs, and `ulimit -n 20000`.
 """
 
 import json
@@ -70,13 +70,12 @@ def measure_etcd() -> None:
 
         def watch() -> None:
             # The gateway reads no further requests of a stream once it has begun to answer.
-            for first in range(0, WATCHES, 10):
-                ranges = [(encoded(f"held/{n:06}/"), encoded(f"held/{n:06}0")) for n in range(first, first + 10)]
-                body = "".join(json.dumps({"create_request": {"key": key, "range_end": end}}) for key, end in ranges)
+            for number in range(WATCHES):
+                prefix = {"key": encoded(f"held/{number:06}/"), "range_end": encoded(f"held/{number:06}0")}
                 stream = HTTPConnection("127.0.0.1", 23701, timeout=30)
-                stream.request("POST", "/v3/watch", body)
+                stream.request("POST", "/v3/watch", json.dumps({"create_request": prefix}))
                 answers = stream.getresponse()
-                assert all(json.loads(answers.readline())["result"]["created"] for _ in ranges)
+                assert json.loads(answers.readline())["result"]["created"]
                 streams.append(answers)
 
         def renew() -> None:

@@ -112,6 +112,17 @@ impl Connection<'_> {
         Ok(())
     }
 
+    /// Tells the node who calls, for its log. Earlier releases refuse this line.
+    fn introduce(&mut self) -> Result<(), Failure> {
+        let user = ["SUDO_USER", "USER", "USERNAME"].into_iter().find_map(|name| env::var(name).ok());
+        let line = format!(
+            "attached by process {} of {}",
+            std::process::id(),
+            user.as_deref().unwrap_or("an unknown user").escape_debug()
+        );
+        self.exchange(line.as_bytes()).map(drop).map_err(|error| Failure::failed(self.lose(&error)))
+    }
+
     /// Gives the connection up, and says why.
     fn lose(&mut self, error: &io::Error) -> &'static str {
         self.is_lost = true;
@@ -126,6 +137,9 @@ impl Target for Connection<'_> {
         let change = if let Some(Request::Change(change)) = call.request() { Some(change) } else { None };
         if let Some(Request::Changes { within, .. }) = call.request() {
             self.answers.get_mut().expected_silence = WATCH_WAIT.min(*within);
+        }
+        if call.given.row.form.starts_with("unlock --force") {
+            self.introduce()?;
         }
         let progress = change.map(|_| catching_up::show(&self.socket));
         let done = self.send(&call.line()).and_then(|()| self.copy_line(answer));

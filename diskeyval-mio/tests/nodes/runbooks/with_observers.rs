@@ -110,7 +110,7 @@ fn a_holder_hangs() {
     runbook("A holder of a lock hangs", &fleet.dir).follow_all();
     assert!(waiter.join().expect("no panic").status.success());
     let logged = fleet.nodes[0].error_with("has taken the lock");
-    assert!(logged.contains("ctl") && logged.contains("on web-11"), "{logged}");
+    assert!(logged.contains("ctl{by=\"process ") && logged.contains("on web-11"), "{logged}");
 
     let mut client = Node::of(&mut fleet.client(&["--secret-file", "secret", "--timeout-ms", "60s"]));
     let holder = client.json("locks")[0]["holder"].clone();

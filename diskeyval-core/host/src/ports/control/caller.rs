@@ -9,6 +9,7 @@
 //!   with `ok` if it only knows that the lock is not ending.
 //! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
 //!   followed by that many bytes, then the answer to `backup`. `attached saved` lets the node count the backup.
+//! - `attached by NAME` names the caller for the log, in its own words.
 //! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix: `ok DIRECTORY`, or a refusal.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
 //! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
@@ -39,17 +40,28 @@ pub(super) struct Caller<'s> {
     /// The longest command, in bytes.
     longest: usize,
     connection: &'s Connection<ControlStream>,
+    /// Marks the lines of the log that its commands cause.
+    span: tracing::Span,
+    is_named: bool,
 }
 
 impl<'s> Caller<'s> {
     pub(super) fn new(connection: &'s Connection<ControlStream>, longest: usize) -> Caller<'s> {
-        Caller { stream: connection.stream(), input: BufReader::new(connection), longest, connection }
+        let span = tracing::warn_span!(target: crate::log::HANDLE, "ctl", by = tracing::field::Empty);
+        Caller {
+            stream: connection.stream(),
+            input: BufReader::new(connection),
+            longest,
+            connection,
+            span,
+            is_named: false,
+        }
     }
 
     /// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns `None`.
     pub(super) fn serve<N: Operate>(mut self, node: &impl Fn() -> Option<N>) -> io::Result<()> {
         let mut stream = self.stream;
-        let _caller = span_of(stream).entered();
+        let _in_span = self.span.clone().entered();
         let is_connected = || !has_left(stream);
         loop {
             let line = read_line(&mut self.input, self.longest)?;
@@ -77,6 +89,12 @@ impl<'s> Caller<'s> {
     fn attached(&mut self, node: impl Operate, command: &[u8], is_connected: Awaited<'_>) -> io::Result<()> {
         if command == b"saved" {
             node.note_backup();
+            return self.send_line("ok");
+        }
+        if let Some(name) = command.strip_prefix(b"by ") {
+            if !std::mem::replace(&mut self.is_named, true) {
+                self.span.record("by", text::escape(&name[..name.len().min(128)]));
+            }
             return self.send_line("ok");
         }
         if let Some(prefix) = command.strip_prefix(b"copy ").and_then(crate::command::from_hex) {
@@ -186,15 +204,6 @@ impl<'s> Caller<'s> {
     fn send_line(&mut self, line: &str) -> io::Result<()> {
         writeln!(self.stream, "{line}")
     }
-}
-
-/// Returns the span that names the caller in each line of the log that its commands cause.
-fn span_of(stream: &ControlStream) -> tracing::Span {
-    #[cfg(target_os = "linux")]
-    let uid = rustix::net::sockopt::socket_peercred(stream).ok().map(|peer| peer.uid.as_raw());
-    #[cfg(not(target_os = "linux"))]
-    let (uid, _) = (None::<u32>, stream);
-    tracing::warn_span!(target: crate::log::HANDLE, "ctl", uid)
 }
 
 /// Returns `true` for a command that waits for updates.
