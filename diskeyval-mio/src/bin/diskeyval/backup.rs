@@ -64,12 +64,14 @@ pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
     let backup = read(&from).map_err(failure)?;
     let (now, date, before) = (since_1970(), backup.date(), backup.view().len());
     let backup = backup.as_of(now);
-    let keys = backup.view().len();
-    let progress = Progress::start(move || format!("writing {keys} keys"));
+    let expired = before - backup.view().len();
+    let keys = count(backup.view().len() as u64, "key", "keys");
+    let writing = format!("writing {keys}");
+    let progress = Progress::start(move || writing.clone());
     let restored = restore_named(backup, &data, id, above, &cluster).map_err(failure)?;
     drop(progress);
     let text = format!(
-        "{keys} keys of revision {} restored: {} is the only member of cluster {}, from revision {}; start it with --data {}",
+        "{keys} of revision {} restored: {} is the only member of cluster {}, from revision {}; start it with --data {}",
         restored.kept,
         restored.node,
         restored.cluster,
@@ -77,7 +79,7 @@ pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
         data.display()
     );
     // Stdout may be closed.
-    let _ = writeln!(io::stdout(), "{text}\n{}", age(date, now, before - keys));
+    let _ = writeln!(io::stdout(), "{text}\n{}", age(date, now, expired));
     Ok(())
 }
 
