@@ -1,14 +1,17 @@
 """Measures failover, and the cost of an idle cluster, beside etcd: `python3 beside_etcd.py PATH/TO/diskeyval`.
 
 Both have three durable members and their default timeouts. Needs Linux, etcd, and the ports 23701 to 23903 of loopback.
+A lost machine is a leader that SIGSTOP has frozen: it is silent, and its connections stay open.
 """
 
 import json
+import os
+import signal
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
@@ -16,7 +19,7 @@ from statistics import median
 from typing import Any
 
 MEMBERS = (1, 2, 3)
-ETCD_ROUNDS, IDLE_SECONDS = 5, 15
+ROUNDS, IDLE_SECONDS = 9, 15
 
 
 @contextmanager
@@ -67,8 +70,8 @@ def etcd() -> Iterator[list[subprocess.Popen[bytes]]]:
         yield processes
 
 
-def failover_of_etcd() -> float:
-    """Returns the milliseconds from `kill -9` of the leader to the next answered write."""
+def failover_of_etcd(fault: signal.Signals) -> float:
+    """Returns the milliseconds from a signal to the leader to the next answered write."""
     with etcd() as processes:
         while not (status := ask_etcd(1, "maintenance/status")):
             wait_for_a_write([1])
@@ -77,11 +80,57 @@ def failover_of_etcd() -> float:
             for member in MEMBERS
         ]
         leader = is_leader.index(True)
-        killed = time.monotonic()
-        processes[leader].kill()
-        processes[leader].wait()
+        began = strike(processes[leader], fault)
         wait_for_a_write([member for member in MEMBERS if member != MEMBERS[leader]])
-        return (time.monotonic() - killed) * 1000
+        return (time.monotonic() - began) * 1000
+
+
+@contextmanager
+def diskeyval(program: str) -> Iterator[tuple[list[subprocess.Popen[bytes]], Callable[..., str]]]:
+    """Yields the processes, and a function that returns the answer of a member to a command, or nothing if that fails."""
+    addresses = {member: f"127.0.0.1:{23900 + member}" for member in MEMBERS}
+    commands = [
+        [program, "node", "--id", f"n{member}", "--listen", addresses[member], "--certs", ".", "--data", f"n{member}", "--peer"]
+        + [f"n{other}={addresses[other]}" for other in MEMBERS if other != member]
+        for member in MEMBERS
+    ]
+
+    def ask(member: int, *words: str) -> str:
+        done = subprocess.run([program, "ctl", "--data", f"n{member}", *words], cwd=place, capture_output=True, text=True, check=False)
+        return "" if done.returncode else done.stdout
+
+    with tempfile.TemporaryDirectory() as place:
+        subprocess.run([program, "certs", "--dir", place, "n1", "n2", "n3"], capture_output=True, check=True)
+        with running(commands, place) as processes:
+            end = time.monotonic() + 30
+            while not all(ask(member, "set", "k", "v") and ask(member, "health").startswith("healthy") for member in MEMBERS):
+                if time.monotonic() > end:
+                    sys.exit("diskeyval takes no write: is a port in use?")
+                time.sleep(0.05)
+            yield processes, ask
+
+
+def lost_machine_of_diskeyval(program: str) -> float:
+    """Returns the milliseconds from freezing the leader to the answer to a write at a follower."""
+    with diskeyval(program) as (processes, ask):
+        leader = [f"n{member} leads" in ask(member, "health") for member in MEMBERS].index(True)
+        began = strike(processes[leader], signal.SIGSTOP)
+        if not ask(MEMBERS[leader - 1], "set", "k", "w"):
+            sys.exit("the write has failed")
+        return (time.monotonic() - began) * 1000
+
+
+def strike(process: subprocess.Popen[bytes], fault: signal.Signals) -> float:
+    """Sends a signal, and waits for its effect. Returns the time at which it was sent."""
+    began = time.monotonic()
+    process.send_signal(fault)
+    os.waitid(os.P_PID, process.pid, os.WEXITED | os.WSTOPPED | os.WNOWAIT)
+    return began
+
+
+def show_pauses(name: str, measure: Callable[[], float]) -> None:
+    pauses = [measure() for _ in range(ROUNDS)]
+    print(f"{name}: median {median(pauses):.0f} ms, worst {max(pauses):.0f} ms of {ROUNDS}")
 
 
 def used(processes: list[subprocess.Popen[bytes]]) -> tuple[float, int, float]:
@@ -111,21 +160,12 @@ def main(command: str) -> None:
     program = str(Path(command).resolve())
     report = subprocess.run([program, "failover", "--rounds", "20", "--json"], capture_output=True, text=True, check=True)
     ours = json.loads(report.stdout.splitlines()[-1])
-    print(f"diskeyval, failover: median {ours['median_ms']:.0f} ms, worst {ours['worst_ms']:.0f} ms of 20")
-    pauses = [failover_of_etcd() for _ in range(ETCD_ROUNDS)]
-    print(f"etcd, failover: median {median(pauses):.0f} ms, worst {max(pauses):.0f} ms of {ETCD_ROUNDS}")
-
-    addresses = {member: f"127.0.0.1:{23900 + member}" for member in MEMBERS}
-    commands = [
-        [program, "node", "--id", f"n{member}", "--listen", addresses[member], "--certs", ".", "--data", f"n{member}", "--peer"]
-        + [f"n{other}={addresses[other]}" for other in MEMBERS if other != member]
-        for member in MEMBERS
-    ]
-    with tempfile.TemporaryDirectory() as place:
-        subprocess.run([program, "certs", "--dir", place, "n1", "n2", "n3"], capture_output=True, check=True)
-        with running(commands, place) as processes:
-            show_idle("diskeyval", processes)
-            subprocess.run([program, "ctl", "--data", "n1", "set", "k", "v"], cwd=place, capture_output=True, check=True)
+    print(f"diskeyval, crash: median {ours['median_ms']:.0f} ms, worst {ours['worst_ms']:.0f} ms of 20")
+    show_pauses("etcd, crash", lambda: failover_of_etcd(signal.SIGKILL))
+    show_pauses("diskeyval, lost machine", lambda: lost_machine_of_diskeyval(program))
+    show_pauses("etcd, lost machine", lambda: failover_of_etcd(signal.SIGSTOP))
+    with diskeyval(program) as (processes, _):
+        show_idle("diskeyval", processes)
     with etcd() as processes:
         show_idle("etcd", processes)
 
