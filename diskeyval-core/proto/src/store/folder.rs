@@ -5,7 +5,7 @@ use core::time::Duration;
 use super::{Opening, Origin, Record, Store};
 pub(crate) use crate::testkit::Directory as Folder;
 use crate::testkit::id;
-use crate::types::{Incarnation, StorageKind};
+use crate::types::{Incarnation, Settings, StorageKind};
 
 impl Origin {
     /// Returns the identity of a node with small segments.
@@ -17,6 +17,15 @@ impl Origin {
             salt: 5,
             segment_bytes: 16 << 10,
         }
+    }
+}
+
+impl Settings {
+    /// Chooses small segments, each with room for the largest write. Those of the default size take long to fill and copy.
+    pub(crate) fn with_small_segments(mut self) -> Settings {
+        self.compact_every = 64 << 10;
+        (self.limits.max_key, self.limits.max_value) = (64, 14_000);
+        self
     }
 }
 

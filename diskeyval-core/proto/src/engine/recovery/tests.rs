@@ -20,7 +20,7 @@ fn id(name: &str) -> NodeId {
 fn settings() -> Settings {
     let config = Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
     let config = config.expect("good names").persist("its disk");
-    config.validate().expect("a good configuration")
+    config.validate().expect("a good configuration").with_small_segments()
 }
 
 fn start(folder: Folder, run: u64) -> Node {

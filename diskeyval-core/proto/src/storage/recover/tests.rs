@@ -155,7 +155,7 @@ fn recover_where(
 fn start(folder: &mut Folder, most: usize) -> Option<Engine> {
     let config = Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
     let settings = config.expect("good names").persist("its disk").validate().expect("good");
-    let mut node = Node::new(settings, core::mem::take(folder), 11);
+    let mut node = Node::new(settings.with_small_segments(), core::mem::take(folder), 11);
     node.left = most;
     node.settle();
     for _ in 0..100 {
