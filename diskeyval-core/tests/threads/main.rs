@@ -20,6 +20,8 @@ mod node;
 )]
 mod polls;
 mod port;
+#[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
+mod repeats;
 mod scenarios;
 mod scheduler;
 mod sync;
@@ -97,7 +99,7 @@ fn main() {
 fn run(&Scenario { name, run, seeds, must_reach }: &Scenario) {
     RUNNING.set(name);
     let (chosen, began) = (chosen_seeds(), Instant::now());
-    let seeds = chosen.clone().unwrap_or(0..seeds);
+    let seeds = chosen.clone().unwrap_or(0..repeats::repeats(seeds / 4, seeds));
     let reached = scheduler::explore(seeds.clone(), run);
     if chosen.is_none()
         && let Some(missed) = must_reach.iter().find(|state| !reached.contains_key(*state))

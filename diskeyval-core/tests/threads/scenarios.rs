@@ -15,7 +15,7 @@ use crate::sync::{Arc, AtomicU64, Ordering};
 pub(crate) struct Scenario {
     pub(crate) name: &'static str,
     pub(crate) run: fn(),
-    /// How many seeds run, from 0.
+    /// How many seeds run before a release, from 0. Otherwise a quarter of them run.
     pub(crate) seeds: u64,
     /// The scenario proves nothing unless some seed reaches each of these states.
     pub(crate) must_reach: &'static [&'static str],

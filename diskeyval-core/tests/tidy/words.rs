@@ -1,7 +1,7 @@
 //! Rules of the design that neither the compiler, nor a manifest, nor clippy can check: words that some files must not contain.
 
 use crate::code::found;
-use crate::{ENGINE, HOST, REDIS, report, root, sources};
+use crate::{ALL, ENGINE, HOST, REDIS, report, root, sources};
 
 /// Words that must not occur in the code of some files. Comments, strings and tests are ignored.
 struct Absent {
@@ -26,6 +26,12 @@ const SUITE_PARTS: &str = "diskeyval-sim/src/conformance/";
 const PROCESSES: &str = "diskeyval-sim/src/processes/";
 
 const ABSENT: &[Absent] = &[
+    Absent {
+        within: ALL,
+        but: &[ENGINE],
+        words: &["debug_assert", "debug_assert_eq", "debug_assert_ne", "debug_assertions"],
+        why: "tests have debug assertions only in the engine (see Cargo.toml): use `assert!`",
+    },
     Absent {
         within: &[ENGINE, REDIS],
         // They name the type `Path`, and read the variables of the process for a configuration.

@@ -12,6 +12,8 @@ use diskeyval_mio::{
     Bytes, Cluster, Command, Doubt, Error, Expect, KeyRange, Node, Read, Refusal, Typed, WatchEvent,
 };
 
+use crate::repeats::repeats;
+
 /// How long anything may take on a busy machine. No test waits for it to pass.
 const AGES: Duration = Duration::from_secs(60);
 
@@ -198,7 +200,7 @@ fn a_node_goes_on_and_ends_after_the_thread_of_callbacks_has_run_it() {
 /// Even one whose request comes in the very last turn: on the thread that drives the node it would wait for itself.
 #[test]
 fn a_function_may_wait_for_the_end_that_it_is_told_of() {
-    for _ in 0..20 {
+    for _ in 0..repeats(4, 20) {
         let cluster = cluster(1);
         let (node, writer) = (cluster.node(0).clone(), cluster.node(0).clone());
         let (written, first) = mpsc::channel();

@@ -27,6 +27,8 @@ mod problems;
 mod readme;
 mod redis;
 mod released;
+#[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
+mod repeats;
 mod replicas;
 mod restore;
 mod rotation;

@@ -2,7 +2,6 @@
 
 mod adapter;
 mod api;
-mod mixed;
 #[path = "../../../diskeyval-sim/tests/product/suites.rs"]
 mod suites;
 
@@ -22,6 +21,5 @@ fn main() -> ExitCode {
             ExitCode::SUCCESS
         }),
     ];
-    // `.ci/release` runs the cases of `conformance` once more, with all kinds of nodes in each cluster.
-    suites::main(all, &[("mixed", || conformance::main(&mixed::Mixed))])
+    suites::main(all)
 }

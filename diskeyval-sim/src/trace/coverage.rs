@@ -184,8 +184,9 @@ const NAMED: &[&str] = &[
 
 impl Coverage {
     pub(crate) fn count(&mut self, name: &'static str) {
-        debug_assert!(NAMED.contains(&name), "{name:?} is not in the table");
-        *self.named.entry(name).or_default() += 1;
+        let count = self.named.entry(name).or_default();
+        assert!(*count > 0 || NAMED.contains(&name), "{name:?} is not in the table");
+        *count += 1;
     }
 
     /// Returns how many turns the nodes have taken.

@@ -16,11 +16,9 @@ const API_SHARDS: usize = 4;
 /// A name, and the `main` of a suite.
 pub(crate) type Suite = (&'static str, fn() -> ExitCode);
 
-/// Runs `suites`. Those of `by_name` run only if they are named.
-pub(crate) fn main(suites: &[Suite], by_name: &[Suite]) -> ExitCode {
+pub(crate) fn main(suites: &[Suite]) -> ExitCode {
     if let Ok(wanted) = env::var(SUITE) {
-        let (_, run) =
-            suites.iter().chain(by_name).find(|(name, _)| *name == wanted).expect("a suite of this name");
+        let (_, run) = suites.iter().find(|(name, _)| *name == wanted).expect("a suite of this name");
         return run();
     }
     let shards = |name| if name == "api" { API_SHARDS } else { 1 };

@@ -7,6 +7,7 @@ use diskeyval_sim::plan::Plan;
 
 use crate::common;
 use crate::common::{prints, refuses, scratch, word_after};
+use crate::repeats::repeats;
 
 /// A seed with options that make it fast.
 const SHORT: [&str; 5] = ["run", "--seed", "7", "--time", "2s"];
@@ -191,7 +192,8 @@ fn a_plan_that_passes_is_not_shrunk() {
 
 #[test]
 fn a_hunt_prints_its_coverage_and_a_summary() {
-    let printed = prints(0, &["hunt", "--seeds", "3..9", "--time", "2s", "--jobs", "2"]);
+    let seeds = repeats("1..6", "4..9");
+    let printed = prints(0, &["hunt", "--seeds", seeds, "--time", "2s", "--jobs", "2"]);
     for row in
         ["fault: crash", "role: candidate to leader", "word: append reaches a follower", "dial: connected"]
     {
@@ -201,7 +203,7 @@ fn a_hunt_prints_its_coverage_and_a_summary() {
         assert!(count.is_some_and(|count: u64| row == "fault: crash" || count > 0), "{row}: {printed}");
     }
     for word in [
-        "\n6 seeds in ",
+        "\n5 seeds in ",
         " simulated hours",
         " simulated seconds per second and thread",
         " requests, ",
@@ -211,6 +213,6 @@ fn a_hunt_prints_its_coverage_and_a_summary() {
     }
     assert!(printed.ends_with("no rule is violated\n"), "{printed}");
     let digest = word_after(&printed, "digest of all runs ");
-    let alone = prints(0, &["hunt", "--seeds", "3..9", "--time", "2s", "--jobs", "1"]);
+    let alone = prints(0, &["hunt", "--seeds", seeds, "--time", "2s", "--jobs", "1"]);
     assert_eq!(word_after(&alone, "digest of all runs "), digest, "threads change nothing");
 }

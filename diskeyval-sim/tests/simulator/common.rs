@@ -1,4 +1,4 @@
-//! Runs the command `sim`, and chooses how often checks are repeated.
+//! Runs the command `sim`.
 
 use std::fs;
 use std::io::Write;
@@ -54,9 +54,4 @@ pub(crate) fn scratch(name: &str) -> PathBuf {
 pub(crate) fn word_after<'t>(text: &'t str, word: &str) -> &'t str {
     let (_, rest) = text.split_once(word).unwrap_or_else(|| panic!("no {word:?} in {text}"));
     rest.split_whitespace().next().expect("a word")
-}
-
-/// Returns how often to repeat a check: `quick`, or `thorough` if `DISKEYVAL_THOROUGH` is set, as in `.ci/release`.
-pub(crate) fn repeats<T>(quick: T, thorough: T) -> T {
-    if std::env::var_os("DISKEYVAL_THOROUGH").is_some() { thorough } else { quick }
 }

@@ -11,6 +11,7 @@ use diskeyval_sim::plan::text::parse_span;
 use diskeyval_sim::run::{Ran, Wanted, run};
 
 use crate::common::{prints, scratch, told, word_after};
+use crate::repeats::repeats;
 
 fn short() -> Wishes {
     Wishes { hostile: Some(Duration::from_secs(2)), ..Wishes::default() }
@@ -23,7 +24,7 @@ fn passes(ran: &Ran) -> u128 {
 
 #[test]
 fn a_seed_is_the_same_run_twice_in_one_process() {
-    for seed in 0..20 {
+    for seed in 0..repeats(6, 20) {
         let once = run_seed(seed, &short(), Wanted::default(), &[]);
         let again = run_seed(seed, &short(), Wanted::default(), &[]);
         assert_eq!(passes(&once), passes(&again), "seed {seed}");
@@ -42,7 +43,7 @@ fn different_seeds_are_different_runs() {
 
 #[test]
 fn observing_a_run_does_not_change_it() {
-    for seed in 0..10 {
+    for seed in 0..repeats(4, 10) {
         let alone = run_seed(seed, &short(), Wanted::default(), &[]);
         let mut seen = 0u64;
         let notes: diskeyval_sim::run::Tell<'_> = Box::new(|_| seen += 1);

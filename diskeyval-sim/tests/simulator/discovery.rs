@@ -9,6 +9,7 @@ use diskeyval_sim::replicas::FIRST;
 use diskeyval_sim::run::{Ran, Wanted, run};
 
 use crate::common::{prints, scratch};
+use crate::repeats::repeats;
 
 fn parse(lines: &str) -> Result<Plan, String> {
     Plan::parse(&format!("diskeyval schedule 1\n{lines}\n")).map_err(|misread| misread.to_string())
@@ -26,7 +27,7 @@ fn count(ran: &Ran, name: &str) -> u64 {
 
 #[test]
 fn the_schedule_of_a_seed_replays_its_run() {
-    for seed in FIRST..FIRST + 3 {
+    for seed in FIRST..FIRST + repeats(1, 3) {
         let read = Plan::parse(&plan_of(seed, &Wishes::default()).to_string()).expect("a schedule");
         assert_eq!(passes(&read).digest, diskeyval_sim::replicas::run(seed, None).digest);
     }

@@ -13,7 +13,7 @@ use diskeyval_sim::hunt::{Quarry, hunt, run_seed};
 use diskeyval_sim::run::{Ran, Wanted};
 use diskeyval_sim::{History, check};
 
-use crate::common::repeats;
+use crate::repeats::repeats;
 
 /// Some seeds with default options, except that no node forces a new cluster, so that there is one history.
 static RUNS: LazyLock<Vec<Ran>> = LazyLock::new(|| {
@@ -119,8 +119,9 @@ fn the_search_needs_no_log_to_find_a_wrong_answer() {
 #[test]
 fn a_hunt_can_check_all_histories() {
     let wishes = Wishes { hostile: Some(core::time::Duration::from_secs(3)), ..Wishes::default() };
-    let seeds = repeats(8, 60);
-    let quarry = Quarry { seeds: 100..100 + seeds, wishes, jobs: 2, enough: 1, searched: 1, off: Vec::new() };
+    let (first, seeds) = repeats((1, 3), (100, 60));
+    let quarry =
+        Quarry { seeds: first..first + seeds, wishes, jobs: 2, enough: 1, searched: 1, off: Vec::new() };
     let all = hunt(&quarry, &|_| true);
     let none = hunt(&Quarry { searched: 0, ..quarry }, &|_| true);
     assert_eq!((all.failed, all.seeds), (Vec::new(), seeds));
@@ -129,9 +130,10 @@ fn a_hunt_can_check_all_histories() {
 
 #[test]
 fn a_hunt_has_the_same_result_on_one_thread_and_on_three() {
-    let seeds = repeats(6, 12);
+    // Seed 0 has further runs of all kinds, which take long.
+    let (first, seeds) = repeats((1, 5), (0, 12));
     let quarry = Quarry {
-        seeds: 0..seeds,
+        seeds: first..first + seeds,
         wishes: Wishes { hostile: Some(core::time::Duration::from_secs(3)), ..Wishes::default() },
         jobs: 1,
         enough: 1,

@@ -18,6 +18,8 @@ mod oracle;
 mod picture;
 mod planted;
 mod recordings;
+#[path = "../product/repeats.rs"]
+mod repeats;
 mod round_trips;
 mod rules;
 mod schedules;

@@ -17,6 +17,21 @@ use diskeyval_sim::observe::Time;
 use diskeyval_sim::plan::Plan;
 use diskeyval_sim::run::{Ran, Wanted, run};
 
+use crate::repeats::repeats;
+
+/// These take longer than all others together, so they run only before a release.
+const LONG: &[&str] = &[
+    "a-holder-works-through-a-stop.schedule",
+    "a-lock-after-a-stopped-clock.schedule",
+    "chains-of-three-processes.schedule",
+    "dropped-writes-across-transfers.schedule",
+    "many-scans-at-once.schedule",
+    "removed-learners-return-together.schedule",
+    "thirty-replicas-in-an-outage.schedule",
+    "unknown-entry-stays.schedule",
+    "unknown-session-is-served.schedule",
+];
+
 fn folder() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/schedules")
 }
@@ -89,7 +104,9 @@ fn every_stored_schedule_passes() {
         assert!(why, "{name}: below its first line stands what it has found, or what it exercises");
         // A schedule that needs many requests at once cannot be smaller.
         assert!(read(&name).deeds.len() <= 410, "{name}: make it small by `cargo sim shrink`");
-        replay(&name);
+        if !repeats(LONG, &[]).contains(&name.as_str()) {
+            replay(&name);
+        }
     }
 }
 
@@ -243,7 +260,7 @@ fn no_leader_is_elected_while_votes_wait_for_disks() {
 /// If the generator has changed since, these are other runs. The schedules preserve the original ones.
 #[test]
 fn seeds_that_once_failed_pass() {
-    for seed in [
+    let seeds = [
         758_805_364,
         911_018_318,
         911_010_464,
@@ -267,7 +284,8 @@ fn seeds_that_once_failed_pass() {
         24_000_140_389,
         51_000_010_049,
         52_000_001_461,
-    ] {
+    ];
+    for seed in seeds.into_iter().step_by(repeats(8, 1)) {
         let ran = run(&draw(&mut Choices::from_seed(seed), &Wishes::default()), Wanted::default());
         assert_eq!(ran.violation, None, "seed {seed}, at its whole length");
     }

@@ -16,7 +16,7 @@ use diskeyval_sim::observe::Time;
 use diskeyval_sim::plan::{Ask, Deed, Disturbance, Plan, Request, Setting, Target, Targets, What};
 use diskeyval_sim::run::{Wanted, run};
 
-use crate::common::repeats;
+use crate::repeats::repeats;
 
 /// Until this time, clients send requests, and nodes lose their disks.
 const WORK: Duration = Duration::from_millis(1_600);

@@ -11,6 +11,8 @@ mod examples;
 mod five_bugs;
 mod local_reads;
 mod no_threads;
+#[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
+mod repeats;
 mod service_calls;
 mod simulated;
 mod simulated_calls;

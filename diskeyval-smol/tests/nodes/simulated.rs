@@ -10,6 +10,8 @@ use diskeyval_sim::faults::Fault;
 use diskeyval_sim::testing::{Cluster, Test};
 use diskeyval_smol::{Error, Node};
 
+use crate::repeats::repeats;
+
 const SECOND: Duration = Duration::from_secs(1);
 
 fn with(faults: &[Fault]) -> Sim {
@@ -17,7 +19,7 @@ fn with(faults: &[Fault]) -> Sim {
         .nodes(3)
         .time(SECOND * 8)
         .faults(faults.to_vec())
-        .shrink_tries(30)
+        .shrink_tries(repeats(3, 30))
         .build()
         .expect("possible")
 }
@@ -51,7 +53,7 @@ async fn numbers_are_unique(cluster: Cluster) {
 
 #[test]
 fn a_lock_without_its_token_passes_without_faults() {
-    with(&[]).assert_clean(0..3, || Test::new(numbers_are_unique));
+    with(&[]).assert_clean(0..repeats(1, 3), || Test::new(numbers_are_unique));
 }
 
 #[test]

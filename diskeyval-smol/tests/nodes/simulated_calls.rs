@@ -9,6 +9,8 @@ use diskeyval_sim::plan::Plan;
 use diskeyval_sim::testing::{Cluster, Test};
 use diskeyval_smol::{AnyStore, Client, Command, Error, Event, Node, Notice, Read, Refusal};
 
+use crate::repeats::repeats;
+
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -118,7 +120,7 @@ fn calls_of_a_node_that_is_cut_off_return_within_their_timeouts() {
 
 #[test]
 fn no_process_starves_in_its_updates() {
-    (0..8).for_each(update_from_five_processes);
+    (0..repeats(2, 8)).for_each(update_from_five_processes);
 }
 
 fn update_from_five_processes(noise: u64) {

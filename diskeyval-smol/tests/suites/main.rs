@@ -26,5 +26,5 @@ fn main() -> ExitCode {
         ("leaks", leaks::main),
     ];
 
-    suites::main(all, &[])
+    suites::main(all)
 }

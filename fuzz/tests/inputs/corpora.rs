@@ -18,6 +18,8 @@ use diskeyval_fuzz::{TARGETS, Target};
 use diskeyval_sim::lines;
 use diskeyval_sim::plan::Plan;
 
+use crate::repeats::repeats;
+
 fn folder(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(name)
 }
@@ -31,11 +33,11 @@ fn targets() -> BTreeSet<String> {
     TARGETS.iter().map(|(name, _)| (*name).to_owned()).collect()
 }
 
-/// Runs every input that once failed, and 50 further inputs of each target. With `DISKEYVAL_THOROUGH`, as in `.ci/release`, runs all.
+/// Runs every input that once failed, and 20 further inputs of each target. With `DISKEYVAL_THOROUGH`, as in `.ci/release`, runs all.
 /// Uses all cores, since whole clusters take long. If an input fails, its file is named.
 #[test]
 fn stored_inputs_pass() {
-    let most = if std::env::var_os("DISKEYVAL_THOROUGH").is_some() { usize::MAX } else { 50 };
+    let most = repeats(20, usize::MAX);
     let files_of = |(name, run): &Target| {
         let corpus = unpack(name);
         let run = *run;

@@ -1,4 +1,6 @@
 //! Runs the targets without a fuzzer.
 
 mod corpora;
+#[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
+mod repeats;
 mod splitting;

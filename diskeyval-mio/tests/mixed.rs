@@ -1,22 +1,27 @@
 //! The suite that every adapter has to pass, with nodes of all kinds in each cluster: on a thread of mio's adapter, in a loop
 //! of the program's own, and on smol.
 
+use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use diskeyval_core::{Answer, Config, Request};
 use diskeyval_mio::Driver;
-use diskeyval_sim::conformance::{Adapter, Node};
+use diskeyval_sim::conformance::{self, Adapter, Node};
 
-use crate::adapter as on_mio;
-
-#[path = "../../../diskeyval-smol/tests/suites/adapter.rs"]
+#[path = "suites/adapter.rs"]
+mod on_mio;
+#[path = "../../diskeyval-smol/tests/suites/adapter.rs"]
 mod on_smol;
 
-pub(crate) struct Mixed;
+fn main() -> ExitCode {
+    conformance::main(&Mixed)
+}
 
-pub(crate) enum Started {
+struct Mixed;
+
+enum Started {
     Mio(on_mio::Started),
     OwnLoop(on_mio::Started, Mutex<Option<JoinHandle<()>>>),
     Smol(on_smol::Started),
