@@ -11,12 +11,8 @@ mod explore;
 mod format;
 mod generate;
 mod histories;
-mod images;
-mod job_queue;
-mod leases;
 mod oracle;
 mod picture;
-mod planted;
 mod recordings;
 #[path = "../product/repeats.rs"]
 mod repeats;

@@ -79,7 +79,7 @@ fn the_whole_run_can_be_shown_to_scale() {
 
 #[test]
 fn a_search_jumps_to_what_it_finds() {
-    let notes = violated(7, 10_000);
+    let notes = violated(7, crate::repeats::repeats(2_000, 10_000));
     let Some(drawn) = look("seven-search", "#search=nothing+passes", 7, &notes) else { return };
     let blocks = notes.iter().filter(|note| matches!(note.what, What::Block { .. })).count();
     assert_eq!(number(&drawn, "found"), blocks);

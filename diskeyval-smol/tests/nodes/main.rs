@@ -2,13 +2,11 @@
 //!
 //! They are one program, so that they are linked once and wait side by side.
 
-mod aimed_faults;
 mod axum_service;
 #[path = "../common/mod.rs"]
 mod common;
 mod dropping;
 mod examples;
-mod five_bugs;
 mod local_reads;
 mod no_threads;
 #[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
@@ -16,7 +14,6 @@ mod repeats;
 mod service_calls;
 mod simulated;
 mod simulated_calls;
-mod simulated_outcomes;
 mod simulated_processes;
 mod simulated_service;
 mod simulated_stories;

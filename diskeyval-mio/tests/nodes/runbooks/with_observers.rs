@@ -41,8 +41,11 @@ impl Fleet {
             "--host-name web-{} --redis 127.0.0.1:{redis} --allow-client reports --heartbeat-ms 200 --proposal-timeout-ms 20s",
             which + 1
         );
-        let options: Vec<&str> =
-            options.split(' ').chain(["--data", &data]).chain(more.iter().copied()).collect();
+        let options: Vec<&str> = options
+            .split(' ')
+            .chain(["--data", &data, "--compact-every", "8Mi"])
+            .chain(more.iter().copied())
+            .collect();
         let listed = if self.nodes.len() < 3 { &self.ports[..3] } else { &self.ports[..] };
         replica_of(program, &self.dir, listed, self.ports[which], &options)
     }

@@ -24,11 +24,14 @@ impl World {
             }
         }
         config.leader_priority = self.node(name).leader_priority;
-        let (mut compact_every, mut applies_later) = (None, false);
+        // Both values decide the size of segments. Those of the default size take long to fill and copy.
+        let mut compact_every = 1 << 20;
+        config.limits.max_value = 100 << 10;
+        let mut applies_later = false;
         for (option, value) in &self.options {
             match option.as_str() {
                 // Scripts may use a smaller value than the options allow.
-                "compact_every" => compact_every = Some(*value as u64),
+                "compact_every" => compact_every = *value as u64,
                 "append_window" => config.limits.append_window = *value,
                 "max_uncommitted" => config.limits.max_uncommitted = *value,
                 "log_bytes" => config.limits.log_bytes = *value,
@@ -51,7 +54,7 @@ impl World {
             config = config.persist("its disk");
         }
         let mut settings = config.validate().expect("a good configuration");
-        settings.compact_every = compact_every.unwrap_or(settings.compact_every);
+        settings.compact_every = compact_every;
         settings.applies_later = applies_later;
         settings.highest_protocol = self.node(name).highest_protocol;
         let seed = Seed::from_u64(self.starts);

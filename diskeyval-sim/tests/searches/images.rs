@@ -2,8 +2,6 @@
 
 use diskeyval_sim::images::{Wanted, enumerate, record};
 
-use crate::repeats::repeats;
-
 #[test]
 fn the_recorded_run_has_every_event() {
     let recording = record().expect("a run that ends");
@@ -24,8 +22,7 @@ fn the_recorded_run_has_every_event() {
 #[test]
 fn the_result_does_not_depend_on_the_number_of_parts() {
     let recording = record().expect("a run that ends");
-    let part =
-        |part| enumerate(&recording, Wanted { every: repeats(4999, 997), part, only: None, enough: 1 });
+    let part = |part| enumerate(&recording, Wanted { every: 997, part, only: None, enough: 1 });
     let whole = part((0, 1));
     let mut halves = part((0, 2));
     halves.add(part((1, 2)));

@@ -7,8 +7,6 @@ use diskeyval_sim::faults::Fault;
 use diskeyval_sim::plan::{Plan, Request, What};
 use diskeyval_sim::run::{Wanted, run};
 
-use crate::repeats::repeats;
-
 /// Isolates leaders whose clocks stop or run at half speed.
 fn with_wrong_clocks(seed: u64) -> Plan {
     let faults = vec![Fault::ClockRate, Fault::ClockStop, Fault::Isolate, Fault::Partition, Fault::Crash];
@@ -41,7 +39,7 @@ fn stale_reads_are_found_if_clocks_exceed_the_bound() {
 
 #[test]
 fn leases_are_not_used_without_a_clock_bound() {
-    for seed in 0..repeats(4, 60) {
+    for seed in 0..60 {
         let mut plan = by_lease(with_wrong_clocks(seed));
         plan.setting.lease = false;
         assert_eq!(run(&plan, Wanted::default()).violation, None, "seed {seed}");

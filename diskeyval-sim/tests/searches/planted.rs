@@ -18,7 +18,6 @@ use diskeyval_sim::{History, check, lines};
 
 use crate::common;
 use crate::common::sim;
-use crate::repeats::repeats;
 
 /// In how many places each kind is inserted.
 const PLACES: usize = 12;
@@ -88,7 +87,7 @@ fn each_is_found(
     let mut places = places(sound);
     assert!(places.len() >= PLACES, "there are only {} places", places.len());
     let mut choices = Choices::from_seed(1);
-    for _ in 0..repeats(4, PLACES) {
+    for _ in 0..PLACES {
         let place = places.swap_remove(choices.place(places.len()));
         let mut records = sound.clone();
         let line = plant(&mut records, place);

@@ -6,12 +6,10 @@ mod programs;
 use diskeyval_sim::Sim;
 use diskeyval_sim::testing::Test;
 
-use crate::repeats::repeats;
-
 #[test]
 fn each_bug_is_found_by_default_and_needs_its_fault() {
     let sim = Sim::builder().build().expect("possible");
-    for (fault, symptom) in programs::FAULTS.into_iter().take(repeats(2, usize::MAX)) {
+    for (fault, symptom) in programs::FAULTS {
         let test = |has_bug| Test::new(move |cluster| programs::test(cluster, fault, has_bug));
         let mut failure = sim.hunt(0..100, || test(true)).expect("seeds").failure.expect(fault);
         assert!(failure.to_string().contains(symptom), "{failure}");

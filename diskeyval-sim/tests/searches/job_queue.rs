@@ -5,8 +5,6 @@ use std::time::Duration;
 use diskeyval_sim::Sim;
 use diskeyval_sim::faults::Fault;
 
-use crate::repeats::repeats;
-
 #[path = "../../examples/job_queue/queue.rs"]
 mod queue;
 
@@ -36,17 +34,17 @@ fn the_deliberate_bug_is_found_soon_and_shrunk() {
 #[test]
 fn the_bug_needs_faults() {
     let quiet = Sim::builder().nodes(3).faults([]).time(Duration::from_secs(15)).build().expect("possible");
-    quiet.assert_clean(0..repeats(3, 10), || JobQueue::new(Completion::Careless));
+    quiet.assert_clean(0..10, || JobQueue::new(Completion::Careless));
 }
 
 #[test]
 fn the_correct_program_passes_the_same_seeds() {
-    sim().assert_clean(0..repeats(8, 100), || JobQueue::new(Completion::Fenced));
+    sim().assert_clean(0..100, || JobQueue::new(Completion::Fenced));
 }
 
 /// With all kinds of faults, and any number of nodes.
 #[test]
 fn the_correct_program_survives_all_faults() {
     let all = Sim::builder().time(Duration::from_secs(8)).build().expect("possible");
-    all.assert_clean(0..repeats(3, 12), || JobQueue::new(Completion::Fenced));
+    all.assert_clean(0..12, || JobQueue::new(Completion::Fenced));
 }

@@ -7,12 +7,10 @@ use diskeyval_sim::Sim;
 use diskeyval_sim::testing::Test;
 use service::{BUGS, Bug};
 
-use crate::repeats::repeats;
-
 #[test]
 fn each_bug_is_found_and_the_failure_lists_what_has_caused_it() {
     let sim = Sim::builder().build().expect("possible");
-    for (bug, symptom) in BUGS.into_iter().take(repeats(2, usize::MAX)) {
+    for (bug, symptom) in BUGS {
         let hunted = sim.hunt(0..100, || Test::new(|cluster| service::test(cluster, Some(bug))));
         let failure = hunted.expect("there are seeds").failure.expect(symptom).to_string();
         let cause = match bug {
@@ -29,7 +27,7 @@ fn the_correct_service_passes() {
     Sim::builder()
         .build()
         .expect("possible")
-        .assert_clean(0..repeats(1, 3), || Test::new(|cluster| service::test(cluster, None)));
+        .assert_clean(0..3, || Test::new(|cluster| service::test(cluster, None)));
 }
 
 /// As the fuzz target in the manual.
