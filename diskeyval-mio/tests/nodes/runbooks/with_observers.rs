@@ -79,7 +79,6 @@ impl Fleet {
 #[test]
 fn requests_are_slow() {
     let mut fleet = Fleet::start();
-    let mut report = connect(fleet.redis).expect("the port");
     // The pattern is compared with each byte of each key.
     let lines: String =
         (0..500).map(|number| format!("{{\"key\":\"{number::>4000}\",\"value\":\"\"}}\n")).collect();
@@ -89,6 +88,8 @@ fn requests_are_slow() {
             .status
             .success()
     );
+    // Not earlier: on a busy machine, the import can delay the quorum until the node disconnects its clients.
+    let mut report = connect(fleet.redis).expect("the port");
     assert_eq!(ask(&mut report, "CLIENT SETNAME report").expect("a reply"), "+OK");
     let mut pipelined = 1;
     until("the reader is among the slowest", || {
