@@ -24,9 +24,8 @@ impl World {
             }
         }
         config.leader_priority = self.node(name).leader_priority;
-        // Both values decide the size of segments. Those of the default size take long to fill and copy.
-        let mut compact_every = 1 << 20;
-        config.limits.max_value = 100 << 10;
+        // Segments of the default size take long to fill and copy.
+        let mut compact_every = 8 << 20;
         let mut applies_later = false;
         for (option, value) in &self.options {
             match option.as_str() {
