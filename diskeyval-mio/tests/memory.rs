@@ -113,6 +113,7 @@ impl Nodes {
 
 #[test]
 fn nodes_hold_no_more_than_the_formula() {
+    diskeyval_mio::raise_file_limit();
     let dir = tempfile::tempdir().expect("a directory");
     let nodes = Nodes::start(dir.path());
 

@@ -101,6 +101,8 @@ impl Node {
 
     /// One that may take long to start.
     pub(crate) fn of(command: &mut Command) -> Node {
+        // Each node takes three pipes, and macOS gives a process 256 descriptors.
+        diskeyval_mio::raise_file_limit();
         let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = piped.spawn().expect("it runs");
         let input = child.stdin.take();

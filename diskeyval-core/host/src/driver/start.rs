@@ -328,6 +328,7 @@ mod tests {
 
     /// Opens so many connections that nobody accepts, if the system allows as many.
     fn fill_backlog(at: SocketAddr, most: usize) -> Vec<TcpStream> {
+        crate::raise_file_limit();
         let allowed = fs::read_to_string("/proc/sys/net/core/somaxconn").expect("Linux says so");
         let fill_backlog = allowed.trim().parse().map_or(128, |allowed: usize| allowed.min(most));
         let connect = |nth| {

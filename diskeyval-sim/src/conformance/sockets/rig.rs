@@ -62,6 +62,8 @@ impl<C: Connections> Rig<C> {
         handshake: Duration,
         limits: &Limits,
     ) -> Rig<C> {
+        // The cases run side by side, and need more than the 256 descriptors that macOS gives a process.
+        diskeyval_core::host::raise_file_limit();
         let port = listener.local_addr().expect("bound").port();
         let net = C::new(listener, id(node), &ca.policy(node), handshake, limits);
         Rig { net, port, told: Vec::new() }
