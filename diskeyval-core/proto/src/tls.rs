@@ -210,6 +210,7 @@ pub fn provider() -> CryptoProvider {
     #[cfg(feature = "aws-lc-rs")]
     let provider = rustls::crypto::aws_lc_rs::default_provider();
     #[cfg(not(feature = "aws-lc-rs"))]
+    #[allow(deprecated, reason = "later versions of rustls warn that ring has no post-quantum algorithms")]
     let provider = rustls::crypto::ring::default_provider();
     provider
 }
