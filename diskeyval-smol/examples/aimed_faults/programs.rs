@@ -117,7 +117,9 @@ async fn count_requests(cluster: &Cluster, node: &Node, has_bug: bool) -> Result
 
 /// The bug: the node is ended before the last write.
 async fn shut_down(node: &Node, has_bug: bool) {
-    node.end_on_signals().expect("simulated").wait().await;
+    // Dropping the guard after the signal would end the node, too.
+    let signals = node.end_on_signals().expect("simulated");
+    signals.wait().await;
     let was_running = node.get_with("", Read::Linearizable).await.is_ok();
     if has_bug {
         node.end().await;

@@ -16,6 +16,8 @@ fn each_bug_is_found_by_default_and_needs_its_fault() {
         if fault == "crash-writer" {
             assert!(failure.to_string().contains(", after its write of `paid/8`"), "{failure}");
         }
+        let cured = sim.run_plan(&failure.plan, &mut test(false)).expect("possible");
+        assert!(cured.passed(), "the cure for {fault}: {cured}");
         // A rollout with discovery also sends signals and deploys.
         let is_of_rollout = ["terminate", "deploy"].contains(&fault);
         let is_cause = |line: String| line.contains(fault) || is_of_rollout && line.contains("discovery");
