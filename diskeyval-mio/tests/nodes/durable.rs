@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::BufReader;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 use std::{env, mem, thread};
 
 use diskeyval_sim::{check, lines};
@@ -43,13 +44,17 @@ impl Three {
 }
 
 /// Reads until there is an answer; what comes before there is a leader is refused.
+#[track_caller]
 fn value(node: &mut Node, key: &str) -> String {
-    let mut answer = String::new();
-    until("a read is answered", || {
-        answer = node.ask(format!("get {key}"));
-        !answer.starts_with("refused: ")
-    });
-    answer
+    let end = Instant::now() + PATIENCE;
+    loop {
+        let answer = node.ask(format!("get {key}"));
+        if !answer.starts_with("refused: ") {
+            return answer;
+        }
+        assert!(Instant::now() < end, "no read of {key} is answered: {answer}");
+        thread::sleep(Duration::from_millis(10));
+    }
 }
 
 fn kill_all(nodes: [Node; 3]) {
@@ -572,6 +577,13 @@ fn a_full_disk_refuses_writes_and_nothing_else_until_there_is_room() {
     }
     let mut nodes = three.start_all();
     nodes[0].set("before", "1");
+    // A follower with one segment less than the others would fall behind, and serve only local reads.
+    for which in 0..3 {
+        until("two segments and the reserve are allocated", || {
+            let files = fs::read_dir(three.data(which)).expect("a directory");
+            files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum::<u64>() >= 40 << 20
+        });
+    }
     let fillers: Vec<_> = mounts.iter().map(Mounted::fill).collect();
     let large = "x".repeat(256 << 10);
     let mut written = 0;
