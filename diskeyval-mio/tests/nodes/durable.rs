@@ -5,7 +5,6 @@ use std::fs::{self, File};
 use std::io::BufReader;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 use std::{env, mem, thread};
 
 use diskeyval_sim::{check, lines};
@@ -44,17 +43,13 @@ impl Three {
 }
 
 /// Reads until there is an answer; what comes before there is a leader is refused.
-#[track_caller]
 fn value(node: &mut Node, key: &str) -> String {
-    let end = Instant::now() + PATIENCE;
-    loop {
-        let answer = node.ask(format!("get {key}"));
-        if !answer.starts_with("refused: ") {
-            return answer;
-        }
-        assert!(Instant::now() < end, "no read of {key} is answered: {answer}");
-        thread::sleep(Duration::from_millis(10));
-    }
+    let mut answer = String::new();
+    until("a read is answered", || {
+        answer = node.ask(format!("get {key}"));
+        !answer.starts_with("refused: ")
+    });
+    answer
 }
 
 fn kill_all(nodes: [Node; 3]) {
