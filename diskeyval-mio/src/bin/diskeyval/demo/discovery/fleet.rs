@@ -39,8 +39,11 @@ const GRACE: Duration = Duration::from_secs(15);
 /// How long idle replicas calm down, and then how long they are measured.
 const IDLE: Duration = Duration::from_secs(20);
 
-/// Fifty idle replicas may use this much of a core together.
-const MAX_IDLE_CORES: f64 = 1.0 / 3.0;
+/// Fifty idle replicas may use this much of a core together: 1 % each, as the manual promises.
+const MAX_IDLE_CORES: f64 = 0.5;
+
+/// Fifty idle replicas may send so many TCP segments a second. A count does not vary with the machine, so this limit can be tight.
+const MAX_IDLE_SEGMENTS: f64 = 1_500.0;
 
 /// The unit of processor time in `/proc`.
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -155,20 +158,28 @@ fn idle(fleet: &mut Fleet, size: usize) -> Result<(), String> {
         fleet.platform.pause(IDLE)?;
         let counters = |fleet: &Fleet| {
             let ticks: Option<f64> = fleet.platform.replicas.iter().map(ticks_of).sum();
-            ticks.zip(connections()).ok_or("the counters in /proc cannot be read")
+            Some([ticks?, tcp_counter("OutSegs")?, tcp_counter("ActiveOpens")?])
         };
-        let (before, began) = (counters(fleet)?, Instant::now());
+        let (before, began) = (counters(fleet), Instant::now());
         fleet.platform.pause(IDLE)?;
-        let (after, seconds) = (counters(fleet)?, began.elapsed().as_secs_f64());
-        let cores = (after.0 - before.0) / TICKS_PER_SECOND / seconds;
-        let rate = (after.1 - before.1) / seconds / size as f64;
+        let (before, after) = before.zip(counters(fleet)).ok_or("the counters in /proc cannot be read")?;
+        let seconds = began.elapsed().as_secs_f64();
+        let [ticks, segments, connections] = [0, 1, 2].map(|place| (after[place] - before[place]) / seconds);
+        let (cores, rate) = (ticks / TICKS_PER_SECOND, connections / size as f64);
         say(format_args!(
             "    {cores:.3} cores together; {rate:.2} new connections a second for each replica"
         ));
-        if cores >= MAX_IDLE_CORES * (size as f64 / 50.0).max(1.0) || rate > 1.0 {
-            fleet
-                .failures
-                .push("idle replicas use too much processor time, or open too many connections".into());
+        say(format_args!("    {segments:.0} TCP segments a second together"));
+        let scale = (size as f64 / 50.0).max(1.0);
+        let limits = [
+            (cores, MAX_IDLE_CORES * scale, "use too much processor time"),
+            (segments, MAX_IDLE_SEGMENTS * scale, "send too many TCP segments"),
+            (rate, 1.0, "open too many connections"),
+        ];
+        for (measured, limit, fault) in limits {
+            if measured > limit {
+                fleet.failures.push(format!("idle replicas {fault}; the limit is {limit:.2}"));
+            }
         }
         Ok(())
     })
@@ -181,11 +192,11 @@ fn ticks_of(replica: &Replica) -> Option<f64> {
     stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2).map(|ticks| ticks.parse::<f64>().ok()).sum()
 }
 
-/// Returns how many TCP connections were attempted in this network namespace.
-fn connections() -> Option<f64> {
+/// Returns a TCP counter of this network namespace.
+fn tcp_counter(wanted: &str) -> Option<f64> {
     let counters = fs::read_to_string("/proc/self/net/snmp").ok()?;
     let mut tcp = counters.lines().filter(|line| line.starts_with("Tcp:")).map(|line| line.split(' '));
-    tcp.next()?.zip(tcp.next()?).find(|(name, _)| *name == "ActiveOpens")?.1.parse().ok()
+    tcp.next()?.zip(tcp.next()?).find(|(name, _)| *name == wanted)?.1.parse().ok()
 }
 
 struct Fleet {
