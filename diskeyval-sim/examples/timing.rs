@@ -11,7 +11,7 @@ use diskeyval_sim::History;
 use diskeyval_sim::history::Record;
 use diskeyval_sim::lines::{read, to_line};
 
-#[path = "../tests/simulator/generate.rs"]
+#[path = "../tests/tools/generate.rs"]
 #[allow(dead_code, reason = "the tests use the rest")]
 mod generate;
 

@@ -4,6 +4,8 @@
 #![allow(dead_code)]
 
 pub(crate) mod dev;
+pub(crate) mod redis;
+pub(crate) mod replicas;
 #[cfg(target_os = "linux")]
 pub(crate) mod terminal;
 

@@ -8,8 +8,8 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 
+use crate::common::redis::{ask, connect};
 use crate::common::{PATIENCE, Scratch, ports, run, text};
-use crate::redis::{ask, connect};
 
 /// A node in this process, with its ports.
 struct Store {

@@ -5,10 +5,10 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::process::Stdio;
 
+use crate::common::redis::{ask, connect};
 use crate::common::{
     Mounted, NAMES, Node, PATIENCE, Scratch, diskeyval, lines, ports, run, start, text, until,
 };
-use crate::redis::{ask, connect};
 
 #[test]
 fn a_node_serves_and_ends_while_nobody_reads_its_log() {

@@ -29,11 +29,8 @@ mod redis;
 mod released;
 #[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
 mod repeats;
-mod replicas;
 mod restore;
 mod rotation;
-mod runbooks;
 mod service_calls;
 mod signals;
-mod transcripts;
 mod undo;

@@ -2,8 +2,8 @@
 
 use rustix::process::Signal;
 
+use crate::common::replicas::{replica, scratch, settle};
 use crate::common::{Node, Scratch, ports, run, text, until};
-use crate::replicas::{replica, scratch, settle};
 
 #[test]
 fn a_faultless_start_and_rollout_log_no_warning() {

@@ -4,11 +4,10 @@
 mod loan;
 
 use std::collections::BTreeSet;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
-use std::time::Duration;
 use std::{fs, thread};
 
 use diskeyval_mio::{Config, KeyRange, Redis};
@@ -16,20 +15,8 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
+use crate::common::redis::{AGES, ask, connect};
 use crate::common::{Node, Scratch, ports, start, text, until};
-
-const AGES: Duration = Duration::from_secs(120);
-
-/// Sends a request whose reply has one line.
-pub(crate) fn ask(stream: &mut (impl Read + Write), request: &str) -> io::Result<String> {
-    stream.write_all(format!("{request}\r\n").as_bytes())?;
-    BufReader::new(stream).lines().next().ok_or(io::ErrorKind::UnexpectedEof)?
-}
-
-pub(crate) fn connect(port: u16) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect(("127.0.0.1", port))?;
-    stream.set_read_timeout(Some(AGES)).map(|()| stream)
-}
 
 /// Moves a value to the other of two keys, and returns how often it has moved: a number comes again if it is lost, and there is
 /// none if it is doubled.

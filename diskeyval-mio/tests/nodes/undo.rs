@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
+use crate::common::redis::{ask, connect};
 use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
-use crate::redis::{ask, connect};
 
 fn alone() -> Node {
     let mut node = Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s"]));

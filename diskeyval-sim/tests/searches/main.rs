@@ -1,6 +1,6 @@
 //! The simulator finds deliberate bugs. These searches take long, so they run only by name: `cargo test-all --test searches`.
 
-#[path = "../simulator/common.rs"]
+#[path = "../tools/common.rs"]
 #[expect(dead_code, reason = "these tests use a part")]
 mod common;
 mod images;

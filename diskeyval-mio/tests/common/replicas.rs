@@ -1,8 +1,8 @@
-//! Processes with discovery, for the tests beside this file.
+//! Processes with discovery.
 
 use std::process::Command;
 
-use crate::common::{Node, Scratch, diskeyval, run, until};
+use super::{Node, Scratch, diskeyval, run, until};
 
 /// Returns a directory with a secret.
 pub(crate) fn scratch() -> Scratch {

@@ -7,9 +7,9 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 use super::{runbook, runbook_at};
+use crate::common::redis::{ask, connect};
+use crate::common::replicas::{replica_of, scratch};
 use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
-use crate::redis::{ask, connect};
-use crate::replicas::{replica_of, scratch};
 
 const OBSERVER: usize = 10;
 

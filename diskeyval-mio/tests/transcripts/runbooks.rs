@@ -7,10 +7,10 @@ use std::process::Command;
 
 use rustix::process::Signal;
 
+use crate::common::redis::{ask, connect};
+use crate::common::replicas::{replica, scratch, settle};
 use crate::common::{Node, Scratch, ports, run, text, until};
-use crate::redis::{ask, connect};
-use crate::replicas::{replica, scratch, settle};
-use crate::transcripts::Reader;
+use crate::reader::Reader;
 
 /// Opens a section of the runbooks, with a shell at the first replica.
 fn runbook(heading: &str, dir: &Scratch) -> Reader {

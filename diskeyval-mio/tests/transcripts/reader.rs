@@ -1,75 +1,20 @@
-//! Runs every `console` block of the README and the manual, and compares the output. Each page has a shell and a new `diskeyval dev`.
-//! `runbooks.rs` sets the scene for the runbooks.
+//! Types the `console` blocks of a page into a shell, and compares the output.
 //!
 //! Revisions, terms, ports, times and sizes may differ from those on the page; `…` stands for any text.
 
 use std::collections::VecDeque;
-use std::path::{Path, PathBuf};
+use std::env;
+use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
-use std::{env, fs};
 
-use crate::common::dev::Dev;
-use crate::common::{Node, PATIENCE, diskeyval, ports};
-use crate::replicas::{replica, scratch};
+use crate::common::{Node, PATIENCE};
 
 /// Follows the output of each command.
 const END: &str = "-- end of output --";
 
-#[test]
-fn the_transcripts_of_the_manual_are_true() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let manual =
-        fs::read_dir(root.join("docs/src")).expect("the manual").map(|entry| entry.expect("an entry").path());
-    let is_page = |path: &PathBuf| {
-        path.extension().is_some_and(|ending| ending == "md")
-            && !["runbooks.md", "clients.md", "membership.md"].iter().any(|page| path.ends_with(page))
-    };
-    let mut count = 0;
-    for path in manual.filter(is_page).chain([root.join("README.md")]) {
-        let page = fs::read_to_string(&path).expect("a page");
-        if !steps(&page).is_empty() {
-            let dev = Dev::start(&[]);
-            let mut reader =
-                Reader::new(&path.to_string_lossy(), &page, dev.prepare(&mut Command::new("sh")));
-            count += reader.steps.len();
-            reader.welcome = dev.welcome.clone();
-            reader.follow_all();
-        }
-    }
-    assert!(count > 40, "only {count} commands were found");
-}
-
-#[test]
-fn a_cluster_with_a_secret_lets_a_client_in() {
-    let (dir, [port]) = (scratch(), ports());
-    let mut node = replica(&dir, &[port], port, &["--voters", "1", "--allow-client", "web"]);
-    node.set("serves", "yes");
-    let page = include_str!("../../../docs/src/clients.md").replace(":8050", &format!(":{port}"));
-    Reader::new("clients.md", &page, Command::new("sh").current_dir(dir.path())).follow_all();
-}
-
-#[test]
-fn a_fixed_member_is_added_and_removed() {
-    /// The directory of the node that the page starts. After a failure, that node would outlive its shell.
-    struct Started(String);
-
-    impl Drop for Started {
-        fn drop(&mut self) {
-            let _ = diskeyval().args(["ctl", "--data", &self.0, "shutdown"]).output();
-        }
-    }
-
-    let (dev, [port]) = (Dev::start(&[]), ports());
-    let _started = Started(format!("{}/n4", dev.dir));
-    let page = include_str!("../../../docs/src/membership.md")
-        .replace(":8054", &format!(":{port}"))
-        .replace("127.0.0.1:8051", &dev.address);
-    Reader::new("membership.md", &page, dev.prepare(&mut Command::new("sh"))).follow_all();
-}
-
 /// Returns each command with its output.
-fn steps(page: &str) -> VecDeque<(String, Vec<String>)> {
+pub(crate) fn steps(page: &str) -> VecDeque<(String, Vec<String>)> {
     let mut steps: VecDeque<(String, Vec<String>)> = VecDeque::new();
     let blocks = page.split("```console\n").skip(1).map(|rest| rest.split_once("```").expect("an end").0);
     for line in blocks.flat_map(|block| block.trim_end().lines()) {
@@ -87,7 +32,7 @@ pub(crate) struct Reader {
     shell: Node,
     steps: VecDeque<(String, Vec<String>)>,
     /// The output of `diskeyval dev`, which runs already.
-    welcome: Vec<String>,
+    pub(crate) welcome: Vec<String>,
 }
 
 impl Reader {
