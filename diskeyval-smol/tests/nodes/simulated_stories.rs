@@ -1,11 +1,10 @@
 //! A failure names its cause, in the words of the program.
 
-use std::panic::catch_unwind;
 use std::time::Duration;
 
 use diskeyval_sim::Sim;
-use diskeyval_sim::testing::{Cluster, Test};
-use diskeyval_smol::{KeyRange, Node, Op, Read};
+use diskeyval_sim::testing::Test;
+use diskeyval_smol::Node;
 
 use crate::service_calls::run;
 
@@ -44,33 +43,6 @@ fn two_locks_are_a_deadlock_only_in_opposite_orders() {
             "{story}"
         );
     }
-}
-
-#[test]
-fn a_failure_names_only_the_fault_that_it_needs() {
-    async fn reads_one_page(cluster: Cluster) {
-        cluster.on_each_node(|node: Node| async move {
-            while node.batch([Op::set("shard/a", ""), Op::set("shard/b", "")]).await.is_err() {
-                node.sleep(S).await;
-            }
-            loop {
-                if let Ok(page) = node.scan(KeyRange::prefix("shard/"), Read::Linearizable).await {
-                    assert_eq!(page.pairs.len(), 2, "a shard is missing");
-                }
-                node.sleep(S / 2).await;
-            }
-        });
-        cluster.recovered().await;
-    }
-    let panic = catch_unwind(|| {
-        Sim::builder().build().expect("possible").assert_clean(0..50, || Test::new(reads_one_page))
-    });
-    let story = panic.expect_err("it has a bug").downcast::<String>().expect("a message");
-    assert!(
-        story.contains("The failure needs `short-pages`.")
-            && story.contains("got a part of its scan from `shard/`"),
-        "{story}"
-    );
 }
 
 #[test]

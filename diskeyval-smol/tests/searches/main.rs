@@ -3,4 +3,5 @@
 
 mod aimed_faults;
 mod five_bugs;
+mod planted;
 mod simulated_outcomes;
