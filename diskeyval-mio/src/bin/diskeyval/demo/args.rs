@@ -78,7 +78,7 @@ pub(crate) struct DemoArgs {
 
     /// With `--discover`: run a service that embeds a node, with temporary directories in three zones, under writes and a contended
     /// lock. NAME is `scale` (from 3 to SIZE and back), `rollout` (by 25 %), `kill` (a rollout by SIGKILL), `zones` (each is lost
-    /// in turn) or `idle` (processor time and connections). Also needs the program `ip`
+    /// in turn) or `idle` (processor time and traffic). Also needs the program `ip`
     #[cfg(unix)]
     #[arg(long, value_name = "NAME:SIZE", requires = "discover", conflicts_with_all = ["clients", "history"], value_delimiter = ',')]
     pub(super) scenario: Vec<Scenario>,
