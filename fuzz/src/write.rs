@@ -1,6 +1,8 @@
 //! Encodes messages of every kind with arbitrary fields, as described in `docs/src/wire-format.md`, without
 //! the code that is tested.
 
+use std::ops::RangeInclusive;
+
 use arbitrary::{Result, Unstructured};
 
 /// Values from the receiver. Fields are chosen near them, so that a message is not rejected at once.
@@ -25,8 +27,14 @@ pub struct Writer<'s, 'u, 'b> {
     out: Vec<u8>,
 }
 
-/// Returns the body of a frame of any kind.
+/// Returns the body of a frame of any kind, which is sometimes spoiled.
 pub fn frame(scene: &Scene, chance: &mut Unstructured<'_>) -> Result<Vec<u8>> {
+    let out = whole_frame(scene, chance)?;
+    Writer { scene, chance, out }.spoil()
+}
+
+/// Returns the body of a frame of any kind, as it was encoded.
+pub fn whole_frame(scene: &Scene, chance: &mut Unstructured<'_>) -> Result<Vec<u8>> {
     let mut writer = Writer { scene, chance, out: Vec::new() };
     match writer.chance.int_in_range(0..=11)? {
         0 => {
@@ -46,7 +54,7 @@ pub fn frame(scene: &Scene, chance: &mut Unstructured<'_>) -> Result<Vec<u8>> {
         4 => writer.kind(4),
         5..=7 => writer.directive()?,
         8 | 9 => writer.pledge()?,
-        10 => writer.service()?,
+        10 => writer.service(0..=21)?,
         _ if writer.chance.ratio(1, 2)? => writer.client()?,
         _ if writer.chance.ratio(1, 2)? => writer.of_replicas()?,
         _ => {
@@ -54,7 +62,7 @@ pub fn frame(scene: &Scene, chance: &mut Unstructured<'_>) -> Result<Vec<u8>> {
             writer.index()?;
         }
     }
-    writer.spoil()
+    Ok(writer.out)
 }
 
 /// Returns an entry of any kind.
@@ -301,35 +309,36 @@ impl Writer<'_, '_, '_> {
         fields.into_iter().try_for_each(|field| field(self))
     }
 
-    /// A message that only replicas with discovery send.
+    /// A probe, or a message of version 5 or later. Most of these are only for replicas with discovery.
     fn of_replicas(&mut self) -> Result<()> {
-        let introduction = |writer: &mut Self| writer.option(Self::text).and_then(|()| writer.number());
         match self.chance.int_in_range(0..=6u8)? {
             0 | 1 => self.probe(),
             2 => {
                 self.kind(11);
-                introduction(self)?;
+                self.introduction()?;
                 self.list(|writer| writer.fields([Self::address, Self::number]))
             }
-            3 => {
-                self.out.extend([7, 22]);
-                introduction(self)
-            }
-            4 => {
-                self.out.extend([7, 24]);
-                self.option(Self::text)?;
-                self.fields([Self::bool; 3])?;
-                self.option(Self::cluster)
-            }
-            5 => {
-                self.out.extend([7, self.chance.int_in_range(25..=26)?]);
-                Ok(())
-            }
+            3 => self.service(22..=22),
+            4 => self.service(24..=24),
+            5 => self.service(23..=30),
             _ => {
                 self.out.extend([9, 12, 1, 5]);
                 self.fields([Self::cluster, Self::index])
             }
         }
+    }
+
+    fn introduction(&mut self) -> Result<()> {
+        self.option(Self::text)?;
+        self.number()
+    }
+
+    /// An observer in a roster.
+    fn observer(&mut self) -> Result<()> {
+        self.node()?;
+        (0..3).try_for_each(|_| self.option(Self::node))?;
+        self.address()?;
+        self.list(Self::node)
     }
 
     fn probe(&mut self) -> Result<()> {
@@ -415,15 +424,11 @@ impl Writer<'_, '_, '_> {
         }
     }
 
-    fn service(&mut self) -> Result<()> {
-        self.kind(7);
-        let kind = self.any_kind(21)?;
+    /// A service message of one of these kinds. The callers keep their ranges, since stored inputs would change their meaning.
+    fn service(&mut self, kinds: RangeInclusive<u8>) -> Result<()> {
+        let kind = self.chance.int_in_range(kinds)?;
+        self.out.extend([7, kind]);
         match kind {
-            19 => self.fields([Self::attempt, Self::attempt, Self::attempt, Self::bool]),
-            20 => self.index(),
-            21 => self.list(|writer| writer.node().and_then(|()| writer.option(Self::number))),
-            0 | 18 => Ok(()),
-            17 => self.bool(),
             1 => self.fields([Self::number, Self::attempt, Self::entry]),
             2 => {
                 self.number()?;
@@ -440,14 +445,34 @@ impl Writer<'_, '_, '_> {
             7 => self.fields([Self::number, Self::obstacle]),
             8 => self.fields([Self::number, Self::change, Self::number]),
             10 => self.fields([Self::number, Self::obstacle, Self::text]),
-            12 | 14 => self.bool(),
+            11 => self.list(Self::member),
+            12 | 14 | 17 => self.bool(),
             13 => self.fields([Self::number, Self::attempt, Self::text]),
             15 => {
                 self.option(Self::number)?;
                 self.number()
             }
             16 => self.fields([Self::number, Self::attempt, Self::number, Self::number, Self::node]),
-            _ => self.list(Self::member),
+            19 => self.fields([Self::attempt, Self::attempt, Self::attempt, Self::bool]),
+            20 => self.index(),
+            21 => self.list(|writer| writer.node().and_then(|()| writer.option(Self::number))),
+            22 => self.introduction(),
+            23 => self.node(),
+            24 => {
+                self.option(Self::text)?;
+                self.fields([Self::bool; 3])?;
+                self.option(Self::cluster)
+            }
+            29 => {
+                self.fields([Self::term, Self::number])?;
+                self.any_kind(3).map(drop)
+            }
+            30 => {
+                self.list(Self::node)?;
+                self.list(Self::observer)
+            }
+            // The others have no fields.
+            _ => Ok(()),
         }
     }
 

@@ -187,25 +187,12 @@ impl Word {
             | Frame::Welcome { .. }
             | Frame::Confirm
             | Frame::Ping
-            | Frame::Service(Service::EchoRequest | Service::Echo, _)
             | Frame::Probe(_)
             | Frame::ProbeDetails(_) => true,
             Frame::Raft(Received::Directive(Directive::Heartbeat(heartbeat), _)) => heartbeat.round == 0,
             Frame::Raft(Received::Pledge(Pledge::Confirmed { round, .. })) => *round == 0,
-            Frame::Service(
-                Service::Program { .. }
-                | Service::Lags { .. }
-                | Service::Introduction(_)
-                | Service::HostName(_)
-                | Service::Roster(_)
-                | Service::Placement(_),
-                _,
-            ) => true,
-            Frame::Goodbye { .. }
-            | Frame::Removed { .. }
-            | Frame::Raft(_)
-            | Frame::Service(..)
-            | Frame::Client(_) => false,
+            Frame::Service(service, _) => service.is_routine(),
+            Frame::Goodbye { .. } | Frame::Removed { .. } | Frame::Raft(_) | Frame::Client(_) => false,
         }
     }
 
@@ -259,31 +246,7 @@ impl Word {
                 | Service::OutOfMemory { seq, attempt, .. } => Claim::Refused { seq, attempt },
                 Service::Read { question, .. } => Claim::Read { question },
                 Service::ReadAt { question, index } => Claim::ReadAt { question, index },
-                Service::OpenSession
-                | Service::ReadRefused { .. }
-                | Service::Transfer { .. }
-                | Service::NotTransferred { .. }
-                | Service::ChangeMembers { .. }
-                | Service::Changed { .. }
-                | Service::Members { .. }
-                | Service::Room { .. }
-                | Service::Watching { .. }
-                | Service::Limits { .. }
-                | Service::Ending { .. }
-                | Service::NoSuccessor
-                | Service::Program { .. }
-                | Service::Lags { .. }
-                | Service::Introduction(_)
-                | Service::HostName(_)
-                | Service::Roster(_)
-                | Service::Placement(_)
-                | Service::Overdue
-                | Service::Progress
-                | Service::EchoRequest
-                | Service::Echo
-                | Service::Complaint(_)
-                | Service::Replicated { .. }
-                | Service::NotReconfigured { .. } => Claim::Other,
+                _ => Claim::Other,
             },
             Frame::Hello(_)
             | Frame::Welcome { .. }

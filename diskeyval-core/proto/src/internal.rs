@@ -30,6 +30,7 @@ pub use crate::mutants::Mutant;
 pub use crate::store::superblock::node_of_superblock;
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub use crate::tls::provider;
+pub use crate::transport::SERVICE_MESSAGES;
 pub use crate::types::config::{MIN_MEMORY, options, without_cluster};
 pub use crate::types::{
     Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Hosts, Kept, Latencies,

@@ -20,6 +20,7 @@ mod link;
 mod probes;
 mod provisional_peers;
 mod renewal;
+mod service;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -57,11 +58,11 @@ pub(crate) use frame::FrameDecoder;
 pub(crate) use frame::LENGTH as FRAME_LENGTH;
 use link::{Link, Phase};
 use provisional_peers::KnownMembers;
+pub use service::SERVICE_MESSAGES;
+pub(crate) use service::{Complaint, Service, Urgency, WriteRejection};
 pub(crate) use views::PeerView;
 use wire::VERSIONS;
-pub(crate) use wire::{
-    Complaint, Frame, Hello, Service, Urgency, WriteRejection, write_client, write_goodbye, write_ping,
-};
+pub(crate) use wire::{Frame, Hello, write_client, write_goodbye, write_ping};
 
 /// The first pause between two dials to the same peer. It doubles up to [`MAX_BACK_OFF`].
 const MIN_BACK_OFF: Duration = Duration::from_millis(25);

@@ -195,7 +195,7 @@ fn every_permission_in_the_manual_has_a_test() {
 fn no_message_names_its_sender() {
     // Other types may have the same names, so the files with messages are searched first.
     for (files, expected) in [
-        (&["transport/wire.rs", "raft/message.rs"], wire::IN_MESSAGES),
+        (&["transport/wire.rs", "transport/service.rs", "raft/message.rs"][..], wire::IN_MESSAGES),
         (&["types/entry.rs", "types/membership.rs"], wire::IN_ENTRIES),
     ] {
         let is_wire = |path: &str| files.iter().any(|file| path.ends_with(file));

@@ -4,3 +4,4 @@ mod corpora;
 #[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
 mod repeats;
 mod splitting;
+mod writer;

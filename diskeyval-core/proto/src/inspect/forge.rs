@@ -10,7 +10,8 @@ use alloc::vec::Vec;
 use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::raft::{Append, Directive, Heartbeat, Outgoing, Pledge, SnapshotChunk, VoteRequest};
-use crate::transport::wire::{self, Hello, Service, VERSIONS};
+use crate::transport::wire::{self, Hello, VERSIONS};
+use crate::transport::{Service, WriteRejection};
 use crate::types::{
     ClusterId, Command, Entry, EntryId, Incarnation, Index, MemberChange, NodeId, Payload, Settings,
     StorageKind, Term, Write,
@@ -181,11 +182,7 @@ pub fn read_at(question: u64, index: Index) -> Bytes {
 /// Returns the rejection of a write, which may have been appended.
 pub fn refused(seq: u64, attempt: u32) -> Bytes {
     bytes(|out| {
-        wire::write_service(
-            out,
-            Service::Refused { seq, attempt, why: wire::WriteRejection::Overloaded },
-            &[],
-        )
+        wire::write_service(out, Service::Refused { seq, attempt, why: WriteRejection::Overloaded }, &[])
     })
 }
 

@@ -5,7 +5,8 @@ use core::cmp::Ordering;
 
 use super::damaged::DAMAGED;
 use super::link::{Partner, Phase, check_hello};
-use super::wire::{self, Frame, Hello, Service};
+use super::service::Service;
+use super::wire::{self, Frame, Hello};
 use super::{ClientMessage, Delivery, Dial, MAX_BACK_OFF, PeerState, Transport};
 use crate::fleet::names::Authenticity;
 use crate::identity::Identity;

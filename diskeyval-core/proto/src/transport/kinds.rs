@@ -1,57 +1,50 @@
 //! The kinds of messages, by name and number. Flight recordings contain the numbers, so new kinds are added at the end.
 
-use super::{Frame, Service};
+use super::Frame;
+use super::service::TABLE;
 use crate::raft::{Directive, Pledge, Received};
 
+/// The kinds that no service message has. The others are in the table of those messages.
+const OTHER_KINDS: &[(usize, &str)] = &[
+    (0, "hello"),
+    (1, "welcome"),
+    (2, "confirm"),
+    (3, "goodbye"),
+    (5, "append"),
+    (6, "commit"),
+    (7, "heartbeat"),
+    (8, "timeout-now"),
+    (9, "pre-vote-request"),
+    (10, "vote-request"),
+    (11, "pre-vote"),
+    (12, "vote"),
+    (13, "appended"),
+    (14, "conflict"),
+    (15, "confirmed"),
+    (22, "snapshot"),
+    (23, "received"),
+    (26, "offer"),
+    (31, "removed"),
+    (34, "client"),
+    (38, "probe"),
+];
+
+/// The number of kinds.
+const COUNT: usize = 46;
+
 impl Frame {
-    pub(crate) const KINDS: &'static [&'static str] = &[
-        "hello",
-        "welcome",
-        "confirm",
-        "goodbye",
-        "ping",
-        "append",
-        "commit",
-        "heartbeat",
-        "timeout-now",
-        "pre-vote-request",
-        "vote-request",
-        "pre-vote",
-        "vote",
-        "appended",
-        "conflict",
-        "confirmed",
-        "open-session",
-        "write",
-        "refused",
-        "read-index",
-        "read-at",
-        "read-refused",
-        "snapshot",
-        "received",
-        "transfer",
-        "not-transferred",
-        "offer",
-        "change-members",
-        "members-changed",
-        "members-not-changed",
-        "members",
-        "removed",
-        "room",
-        "too-new",
-        "client",
-        "watching",
-        "limits",
-        "out-of-memory",
-        "probe",
-        "ending",
-        "no-successor",
-        "program",
-        "replicated",
-        "lags",
-        "probe-details",
-        "introduction",
-    ];
+    /// The names of all kinds, by their numbers.
+    pub(crate) const KINDS: &'static [&'static str] = &{
+        let mut names = [""; COUNT];
+        let mut at = 0;
+        while at < TABLE.len() + OTHER_KINDS.len() {
+            let (number, name) =
+                if at < TABLE.len() { TABLE[at].kind } else { OTHER_KINDS[at - TABLE.len()] };
+            names[number] = name;
+            at += 1;
+        }
+        names
+    };
 
     /// Returns the position of its kind in [`Frame::KINDS`].
     pub(crate) fn kind(&self) -> usize {
@@ -83,33 +76,30 @@ impl Frame {
                 Pledge::Confirmed { .. } => 15,
                 Pledge::Received { .. } => 23,
             },
-            Frame::Service(service, _) => match service {
-                Service::OpenSession => 16,
-                Service::Write { .. } => 17,
-                Service::Refused { .. } => 18,
-                Service::Read { .. } => 19,
-                Service::ReadAt { .. } => 20,
-                Service::ReadRefused { .. } => 21,
-                Service::Transfer { .. } => 24,
-                Service::NotTransferred { .. } => 25,
-                Service::ChangeMembers { .. } => 27,
-                Service::Changed { .. } => 28,
-                Service::NotReconfigured { .. } => 29,
-                Service::Members { .. } => 30,
-                Service::Room { .. } => 32,
-                Service::TooNew { .. } => 33,
-                Service::Watching { .. } => 35,
-                Service::Limits { .. } => 36,
-                Service::OutOfMemory { .. } => 37,
-                Service::Ending { .. } | Service::Overdue | Service::Progress => 39,
-                Service::NoSuccessor => 40,
-                Service::Program { .. } => 41,
-                Service::Replicated { .. } => 42,
-                Service::Lags { .. } | Service::Complaint(_) => 43,
-                Service::EchoRequest | Service::Echo => 4,
-                Service::Introduction(_) | Service::HostName(_) | Service::Roster(_) => 45,
-                Service::Placement(_) => 44,
-            },
+            Frame::Service(service, _) => service.row().kind.0,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn released_kinds_keep_their_numbers() {
+        let released = "hello welcome confirm goodbye ping append commit heartbeat timeout-now pre-vote-request vote-request \
+             pre-vote vote appended conflict confirmed open-session write refused read-index read-at read-refused \
+             snapshot received transfer not-transferred offer change-members members-changed members-not-changed \
+             members removed room too-new client watching limits out-of-memory probe ending no-successor program \
+             replicated lags probe-details introduction";
+        assert!(Frame::KINDS.join(" ").starts_with(released), "{:?}", Frame::KINDS);
+    }
+
+    #[test]
+    fn each_number_has_one_name() {
+        for (number, name) in TABLE.iter().map(|row| &row.kind).chain(OTHER_KINDS) {
+            assert_eq!(Frame::KINDS[*number], *name);
+        }
+        assert!(!Frame::KINDS.contains(&""));
     }
 }

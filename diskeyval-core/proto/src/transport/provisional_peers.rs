@@ -9,7 +9,8 @@ use alloc::collections::BTreeMap;
 
 use super::dials::Dials;
 use super::link::{Link, Phase};
-use super::wire::{Hello, Service};
+use super::service::Service;
+use super::wire::Hello;
 use super::{Dial, MIN_BACK_OFF, Peer, PeerState, Transport};
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{

@@ -9,22 +9,17 @@ use alloc::vec::Vec;
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
-use crate::bounded::bounded;
-use crate::fleet::replicas::{Introduction, Placement, Probe, ProbeDetails};
-use crate::raft::{Directive, Outgoing, Pledge, Received, ReconfigureError, SnapshotChunk, TransferError};
+use crate::fleet::replicas::{Probe, ProbeDetails};
+use crate::raft::{Directive, Outgoing, Pledge, Received, SnapshotChunk};
 use crate::transport::client_wire::ClientMessage;
 use crate::transport::frame;
+use crate::transport::service::Service;
 use crate::types::entry::{read_batch, write_batch, write_head};
-use crate::types::{
-    Address, ClusterId, EntryId, Incarnation, Index, MAX_KNOWN, Member, MemberChange, NodeId, Roster,
-    StorageKind, Term,
-};
+use crate::types::{Address, ClusterId, EntryId, Incarnation, Index, NodeId, StorageKind};
 
-/// The lowest and highest supported protocol version. Version 2 added [`Service::Room`], and version 3 the log entries of
-/// level 2, [`Service::TooNew`] and [`Service::Watching`]. Version 4 added [`Service::Limits`], [`Service::OutOfMemory`],
-/// [`Service::Ending`], [`Service::NoSuccessor`], [`Service::Program`], [`Service::Replicated`], [`Service::Lags`],
-/// probes, and the log entries of level 3. Version 5 added [`Service::Introduction`], the details of probes, and observers.
-/// Version 6 added [`Service::Placement`], also in probes, [`Service::Overdue`], [`Service::Progress`], echoes, complaints and rosters.
+/// The lowest and highest supported protocol version. The table of [`Service`] has the version of each of its messages. Besides,
+/// version 3 added the log entries of level 2, version 4 probes and the entries of level 3, version 5 the details of probes and
+/// observers, and version 6 the placement in probes.
 pub(crate) const VERSIONS: (u16, u16) = (1, 6);
 
 /// The longest reason in a goodbye, in bytes.
@@ -91,177 +86,6 @@ pub(crate) struct Hello {
     /// while it is zero.
     #[serde(skip)]
     pub(crate) renewals: u32,
-}
-
-/// Messages between nodes besides consensus: requests to the leader, answers, and notifications.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) enum Service {
-    /// Open a session for me. The log entry is the answer.
-    OpenSession,
-    /// Append the write in the payload to the log. The log entry or `Refused` is the answer.
-    Write { seq: u64, attempt: u32 },
-    /// This attempt was not appended to the log.
-    Refused { seq: u64, attempt: u32, why: WriteRejection },
-    /// Send me a read index: one that reflects every write acknowledged before now. With `by_lease`, a
-    /// valid lease is enough.
-    Read { question: u64, by_lease: bool },
-    /// You can read once you have applied this index.
-    ReadAt { question: u64, index: Index },
-    /// I am not the leader.
-    ReadRefused { question: u64 },
-    /// Transfer leadership to this member, or to the most up-to-date one. The next election or
-    /// `NotTransferred` is the answer.
-    Transfer { question: u64, to: Option<NodeId> },
-    /// The transfer was refused or has failed.
-    NotTransferred { question: u64, why: TransferError },
-    /// Change the members within this number of milliseconds. `Changed` or `NotReconfigured` is the answer.
-    ChangeMembers { question: u64, change: MemberChange, within: u64 },
-    /// The members are as requested, by this entry at the latest.
-    Changed { question: u64, at: Index },
-    /// The change was refused or has failed.
-    NotReconfigured { question: u64, why: ReconfigureError, detail: String },
-    /// These are the members that you may want to contact, because you are not admitted.
-    Members {
-        #[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")]
-        known: Vec<Member>,
-    },
-    /// My disk is full, or has room again. Requires version 2.
-    Room { is_full: bool },
-    /// This attempt was not appended to the log, because not all members understand such a write yet. Requires version 3.
-    TooNew { seq: u64, attempt: u32, why: String },
-    /// Programs of mine watch for changes, or no longer: tell me at once what is committed. Requires version 3.
-    Watching { is_watching: bool },
-    /// My quota and my `logBytes`. No quota: I am starting, and the quota that you know still holds. Requires version 4.
-    Limits { quota: Option<u64>, log_bytes: u64 },
-    /// This attempt was not appended to the log, because of the quota of this member. Requires version 4.
-    OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
-    /// I am about to stop: replace me. With `leaves`, remove me even without a successor. Requires version 4.
-    Ending { leaves: bool },
-    /// Nobody can take your place, so do not wait for your removal. Only versions 4 and 5 heed this.
-    NoSuccessor,
-    /// The version of my program, and whether I answer reads by a lease. If not, replace me at once when this link breaks. Requires
-    /// version 4.
-    Program { version: [u16; 3], uses_lease_reads: bool },
-    /// Every member holds the entries up to this one, so a memory-only node need not keep them. Requires version 4.
-    Replicated { up_to: Index },
-    /// These members have not caught up, and lack so many committed entries, if I know that. Requires version 4.
-    Lags {
-        #[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")]
-        lags: Vec<(NodeId, Option<u64>)>,
-    },
-    /// My zone and my uptime. Only with discovery. Requires version 5.
-    Introduction(Introduction),
-    /// The name of my host, for people. It follows the introduction. Requires version 5.
-    HostName(String),
-    /// Where my data is. It follows the introduction, and the details of a probe. Requires version 6.
-    Placement(Placement),
-    /// I am ending, and have waited for half of my time. Requires version 6.
-    Overdue,
-    /// From a leader: a successor has made progress. To a leader: I have written more of a snapshot. Requires version 6.
-    Progress,
-    /// Answer at once with `Echo`. Requires version 6.
-    EchoRequest,
-    /// Requires version 6.
-    Echo,
-    /// My leader is much slower than a majority without it. Requires version 6.
-    Complaint(Complaint),
-    /// My secrets and my observers, after each change. Requires version 6.
-    Roster(Roster),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Complaint {
-    pub(crate) term: Term,
-    pub(crate) round_trip_ms: u64,
-    pub(crate) urgency: Urgency,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) enum Urgency {
-    /// The leader has changed lately, so the voter still waits.
-    Patient,
-    /// The leader should yield.
-    Due,
-    /// Also a preferred leader should yield.
-    CallsFail,
-}
-
-impl Service {
-    /// Returns the first protocol version that has this message.
-    pub(crate) fn version(&self) -> u16 {
-        match self {
-            Service::Introduction(_) | Service::HostName(_) => 5,
-            Service::Placement(_)
-            | Service::Overdue
-            | Service::Progress
-            | Service::EchoRequest
-            | Service::Echo
-            | Service::Roster(_)
-            | Service::Complaint(_) => 6,
-            Service::Limits { .. }
-            | Service::OutOfMemory { .. }
-            | Service::Ending { .. }
-            | Service::NoSuccessor
-            | Service::Program { .. }
-            | Service::Lags { .. }
-            | Service::Replicated { .. } => 4,
-            Service::TooNew { .. } | Service::Watching { .. } => 3,
-            Service::Room { .. } => 2,
-            _ => 1,
-        }
-    }
-
-    /// Returns `true` for requests to a leader, and `false` for answers and notifications.
-    pub(crate) fn is_asked_of_a_leader(&self) -> bool {
-        match self {
-            Service::OpenSession
-            | Service::Write { .. }
-            | Service::Read { .. }
-            | Service::Transfer { .. }
-            | Service::ChangeMembers { .. } => true,
-            Service::Refused { .. }
-            | Service::ReadAt { .. }
-            | Service::ReadRefused { .. }
-            | Service::NotTransferred { .. }
-            | Service::Changed { .. }
-            | Service::NotReconfigured { .. }
-            | Service::Members { .. }
-            | Service::Room { .. }
-            | Service::Watching { .. }
-            | Service::Limits { .. }
-            | Service::OutOfMemory { .. }
-            | Service::Ending { .. }
-            | Service::NoSuccessor
-            | Service::Program { .. }
-            | Service::Lags { .. }
-            | Service::Replicated { .. }
-            | Service::Introduction(_)
-            | Service::HostName(_)
-            | Service::Placement(_)
-            | Service::Overdue
-            | Service::Progress
-            | Service::EchoRequest
-            | Service::Echo
-            | Service::Complaint(_)
-            | Service::Roster(_)
-            | Service::TooNew { .. } => false,
-        }
-    }
-}
-
-/// Why a leader rejected a write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) enum WriteRejection {
-    /// The node does not lead, or is transferring leadership.
-    NotLeader,
-    /// There are too many uncommitted entries.
-    Overloaded,
-    /// The log is full.
-    LogFull,
-    /// No honest node sends such a write.
-    Invalid,
-    /// The leader's disk is full.
-    DiskFull,
 }
 
 /// A decoded frame.
@@ -443,8 +267,10 @@ fn write_frame(out: &mut BytesMut, head: &Head, payload: &[u8]) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fleet::replicas::{Introduction, Placement};
     use crate::raft::Append;
-    use crate::types::{Entry, Payload};
+    use crate::transport::{Complaint, Urgency, WriteRejection};
+    use crate::types::{Entry, Payload, Roster, Term};
     use proptest::prelude::*;
 
     fn body(write: impl FnOnce(&mut BytesMut)) -> Bytes {
