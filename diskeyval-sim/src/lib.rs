@@ -5,8 +5,6 @@
 #![warn(missing_docs)]
 
 // Each folder uses only those above it.
-mod checker;
-
 #[cfg(any(feature = "testing", feature = "processes"))]
 mod schedule;
 
@@ -34,21 +32,22 @@ mod search;
 #[cfg(feature = "testing")]
 mod api;
 
-#[cfg(feature = "processes")]
-#[doc(hidden)]
-pub mod processes;
-
-#[cfg(feature = "conformance")]
-pub mod conformance;
-
 #[cfg(feature = "testing")]
 #[doc(hidden)]
 pub use api::replicas;
 #[cfg(feature = "proptest")]
 pub use api::strategies;
-pub use checker::history::History;
-pub use checker::report::{Report, check};
-pub use checker::{history, linear, lines, report};
+pub use diskeyval_checker::history::History;
+pub use diskeyval_checker::report::{Report, check};
+pub use diskeyval_checker::{history, linear, lines, report};
+#[cfg(feature = "processes")]
+#[doc(hidden)]
+pub use diskeyval_conformance::processes;
+#[cfg(feature = "conformance")]
+#[doc(hidden)]
+pub use diskeyval_conformance::{api_methods, tests_of};
+#[cfg(feature = "conformance")]
+pub use diskeyval_conformance::{conformance, disk_tests, socket_tests};
 #[cfg(any(feature = "testing", feature = "processes"))]
 pub use schedule::choice;
 #[cfg(feature = "timeline")]

@@ -30,11 +30,21 @@ const MAY_DEPEND_ON: &[(&str, &[&str], &str)] = &[
         "the Redis server has no sockets, files or threads",
     ),
     ("diskeyval-core", &["diskeyval-host", "diskeyval-proto"], "the facade only re-exports"),
+    (
+        "diskeyval-sim/checker",
+        &["serde", "serde_json"],
+        "it judges the histories of any store, so an edit of the engine leaves it alone",
+    ),
 ];
 
 /// For each package: crates that it must not depend on, unless a feature asks for them.
 const MUST_NOT_DEPEND_ON: &[(&str, &[&str], &str)] = &[
     ("diskeyval-core/host", &["smol", "tokio"], "both adapters use this crate"),
+    (
+        "diskeyval-sim/conformance",
+        &["diskeyval-mio", "diskeyval-sim", "diskeyval-smol"],
+        "the suite simulates nothing, and serves any adapter",
+    ),
     ("diskeyval-mio", &["diskeyval-smol", "smol", "tokio"], "only the command uses the other adapter"),
     ("diskeyval-smol", &["diskeyval-mio", "mio", "tokio"], "its sockets are those of smol"),
 ];
@@ -158,22 +168,11 @@ pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants"];
 const SIM: &str = "diskeyval-sim/src/";
 
 /// The folders of the simulator. Each may name only those before it.
-const SIM_ORDER: &[&str] = &[
-    "checker",
-    "schedule",
-    "trace",
-    "env",
-    "rules",
-    "workload",
-    "cluster",
-    "scenario",
-    "search",
-    "api",
-    "processes",
-];
+const SIM_ORDER: &[&str] =
+    &["schedule", "trace", "env", "rules", "workload", "cluster", "scenario", "search", "api"];
 
 /// The rest of its library and its command, which may name all folders.
-const SIM_REST: &[&str] = &["conformance", "bin/", "lib.rs"];
+const SIM_REST: &[&str] = &["bin/", "lib.rs"];
 
 #[test]
 fn crates_follow_the_dependency_map() {
@@ -221,7 +220,7 @@ fn the_folders_of_the_simulator_keep_their_order() {
             for name in strangers(code, &SIM_ORDER[..place], folder) {
                 broken.push(format!("{path} names `crate::{name}`, which is no folder before `{folder}`"));
             }
-            // The types at the top of the crate are those of `api` and `checker`.
+            // The types at the top of the crate are those of `api` and of the checker.
             if *folder != "api"
                 && code.split("crate::").skip(1).any(|rest| rest.starts_with(char::is_uppercase))
             {

@@ -25,6 +25,8 @@ const ALL: &[&str] = &[
     HOST,
     "diskeyval-core/src/",
     "diskeyval-mio/src/",
+    "diskeyval-sim/checker/src/",
+    "diskeyval-sim/conformance/src/",
     "diskeyval-sim/src/",
     "diskeyval-smol/src/",
     "fuzz/src/",
@@ -124,6 +126,8 @@ fn copied_files_and_lists_are_identical() {
         "diskeyval-core/redis",
         "diskeyval-mio",
         "diskeyval-sim",
+        "diskeyval-sim/checker",
+        "diskeyval-sim/conformance",
         "diskeyval-smol",
     ] {
         assert_eq!(read("LICENSE"), read(&format!("{package}/LICENSE")), "a package carries the licence");

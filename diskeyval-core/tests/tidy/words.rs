@@ -15,15 +15,11 @@ struct Absent {
 }
 
 const RAFT: &[&str] = &["diskeyval-core/proto/src/raft/"];
-const SIM: &[&str] = &["diskeyval-sim/src/"];
+/// Without the conformance suite, which simulates nothing: it uses processes, sockets, files and a clock.
+const SIM: &[&str] = &["diskeyval-sim/checker/src/", "diskeyval-sim/src/"];
+const SIM_AND_SUITE: &[&str] = &["diskeyval-sim/"];
 /// The command of the simulator, which measures, prints and reads files, but does not influence a run.
 const SIM_COMMAND: &str = "diskeyval-sim/src/bin/";
-/// The conformance suite for adapters, which simulates nothing: it uses processes, sockets, files and a
-/// clock.
-const SUITE: &str = "diskeyval-sim/src/conformance.rs";
-const SUITE_PARTS: &str = "diskeyval-sim/src/conformance/";
-/// Clusters of real processes, for the conformance suite and the demo.
-const PROCESSES: &str = "diskeyval-sim/src/processes/";
 
 const ABSENT: &[Absent] = &[
     Absent {
@@ -155,27 +151,27 @@ const ABSENT: &[Absent] = &[
         why: "this adapter never blocks its executor",
     },
     Absent {
-        within: SIM,
+        within: SIM_AND_SUITE,
         // This uses hash tables with a fixed hasher, whose order means nothing.
-        but: &["diskeyval-sim/src/checker/linear/search.rs"],
+        but: &["diskeyval-sim/checker/src/linear/search.rs"],
         words: &["HashMap", "HashSet", "RandomState", "DefaultHasher"],
         why: "an order that differs from run to run would make replays differ",
     },
     Absent {
-        within: SIM,
+        within: SIM_AND_SUITE,
         but: &[SIM_COMMAND],
         words: &["f32", "f64"],
         why: "floats are not the same on every machine",
     },
     Absent {
         within: SIM,
-        but: &[SIM_COMMAND, SUITE, SUITE_PARTS, PROCESSES, "diskeyval-sim/src/api/builder/progress.rs"],
+        but: &[SIM_COMMAND, "diskeyval-sim/src/api/builder/progress.rs"],
         words: &["std::process", "std::env", "std::fs", "std::net", "stdin", "stdout", "stderr"],
         why: "the library has no access to the operating system",
     },
     Absent {
         within: SIM,
-        but: &[SIM_COMMAND, SUITE, SUITE_PARTS, PROCESSES],
+        but: &[SIM_COMMAND],
         words: &["std::time", "SystemTime", "elapsed"],
         why: "a run uses only simulated time; `core::time` has durations",
     },
@@ -188,9 +184,6 @@ const ABSENT: &[Absent] = &[
             "diskeyval-sim/src/search/explore/search.rs",
             // Its thread runs only while that of the simulator waits.
             "diskeyval-sim/src/workload/tasks/blocking.rs",
-            SUITE,
-            SUITE_PARTS,
-            PROCESSES,
         ],
         words: &["std::thread", "mpsc", "Mutex", "RwLock", "Condvar"],
         why: "one thread with one event queue, since several would race",

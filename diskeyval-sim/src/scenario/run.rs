@@ -20,11 +20,11 @@ mod small_volumes;
 use core::fmt;
 use core::time::Duration;
 
+use diskeyval_checker::history::History;
 use diskeyval_core::{
     Answer, Command, Engine, Explanation, NodeId, Outcome, Read, Request, RoleName, explain,
 };
 
-use crate::checker::history::History;
 use crate::cluster::{DRIFT, State, Watchers, World, limits_of, node_id};
 use crate::rules::invariants::Invariants;
 use crate::schedule::plan::extra::ExtraSetting;
@@ -140,7 +140,7 @@ pub(crate) fn run_observed(plan: &Plan, watchers: Watchers<'_>, with_history: bo
     ran.most_in_flight = clients.most_in_flight;
     ran.history = clients.history.map(History::from_iter);
     if let (None, Some(history)) = (&ran.violation, &ran.history) {
-        let report = crate::checker::report::check(history);
+        let report = diskeyval_checker::report::check(history);
         let found = report
             .violations()
             .next()

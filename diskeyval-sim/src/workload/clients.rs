@@ -5,12 +5,12 @@ use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
+use diskeyval_checker::history::{self, Action, Operation, Record};
 use diskeyval_core::{
     Answer, Batch, Change, Command, Error, Event, Expect, KeyRange, LeaseId, Op, Outcome, Position, Read,
     Request, Scan, Ticket, Versioned, Watched,
 };
 
-use crate::checker::history::{self, Action, Operation, Record};
 use crate::schedule::plan::{self, Ask, BATCHED_KEYS};
 use crate::schedule::steps::Variants;
 use crate::trace::notes::name;

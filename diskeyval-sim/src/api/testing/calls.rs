@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use diskeyval_checker::history::{Action, Operation, Outcome, Record};
 use diskeyval_core::inspect::operation::{self, Effect, Needs, operations};
 use diskeyval_core::text::escape;
 use diskeyval_core::{Answer, Batch, Command, Error, Expect, Expiry, Outcome as Written, Request, Ticket};
 
 use crate::History;
-use crate::checker::history::{Action, Operation, Outcome, Record};
 use crate::trace::observe::Time;
 use crate::workload::tasks::{CallLog, Place};
 

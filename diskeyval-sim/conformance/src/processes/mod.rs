@@ -18,7 +18,7 @@ mod proxy;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use child::Child;
-#[cfg(feature = "conformance")]
+#[cfg(feature = "suite")]
 pub(crate) use layout::reservations;
 pub use layout::{Layout, free_address, release};
 pub use parent::{Request, answer, report, requests};

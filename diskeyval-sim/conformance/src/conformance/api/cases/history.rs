@@ -10,9 +10,9 @@ use diskeyval_core::{Error, Event, Expect, Read};
 use super::super::AGES;
 use super::super::calls::{Events, Node};
 use super::super::fixture::Fixture;
-use crate::checker::history::{Action, Event as Told, History, Operation, Outcome, Record};
-use crate::checker::report::check;
 use crate::processes::lock;
+use diskeyval_checker::history::{Action, Event as Told, History, Operation, Outcome, Record};
+use diskeyval_checker::report::check;
 
 const CLIENTS: u64 = 9;
 const OPERATIONS: u64 = 150;

@@ -13,8 +13,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Index, Origin};
-use crate::checker::history::{Effect, Event, Operation, OrAbsent, Quoted};
-use crate::checker::report::{Rule, Violation};
+use crate::history::{Effect, Event, Operation, OrAbsent, Quoted};
+use crate::report::{Rule, Violation};
 
 /// Returns the violations.
 pub(crate) fn check(index: &Index<'_>) -> Vec<Violation> {

@@ -1,4 +1,4 @@
-//! Recorded histories and their checker, which do not depend on the core.
+#![doc = include_str!("../README.md")]
 
 mod checks;
 pub mod history;

@@ -5,7 +5,7 @@
 //! for each key. So each key is checked by itself, as a register that is absent at first. An operation with
 //! an unknown outcome may take effect at any time after its call, or never. A refused one has no effect.
 
-use crate::checker::history::Operation;
+use crate::history::Operation;
 
 mod search;
 mod step;

@@ -91,7 +91,7 @@ impl Block {
 static BLOCKS: Mutex<Vec<Block>> = Mutex::new(Vec::new());
 
 /// Returns the number of file descriptors that reserve ports. They stay open until the process ends.
-#[cfg(feature = "conformance")]
+#[cfg(feature = "suite")]
 pub(crate) fn reservations() -> usize {
     lock(&BLOCKS).len()
 }

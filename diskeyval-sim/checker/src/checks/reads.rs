@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Index, Origin};
-use crate::checker::history::{Effect, Quoted};
-use crate::checker::report::{Rule, Violation};
+use crate::history::{Effect, Quoted};
+use crate::report::{Rule, Violation};
 
 /// Returns the violations, and the operations whose observations are already explained by them.
 pub(crate) fn check(index: &Index<'_>) -> (Vec<Violation>, BTreeSet<usize>) {

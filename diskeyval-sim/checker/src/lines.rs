@@ -25,7 +25,7 @@ use std::io::{self, BufRead, Read};
 use serde::de::{self, Deserializer, Visitor};
 use serde::{Deserialize, Serialize};
 
-use crate::checker::history::{Action, Event, History, Operation, Outcome, Record};
+use crate::history::{Action, Event, History, Operation, Outcome, Record};
 
 /// The longest line that is accepted, in bytes.
 pub const MAX_LINE: usize = 16 << 20;
@@ -291,7 +291,7 @@ impl Fields {
             "event" => self.event().map(Record::Event),
             "set" | "get" | "delete" | "cas" => self.operation().map(Record::Operation),
             other => {
-                let other = crate::checker::history::Quoted(other);
+                let other = crate::history::Quoted(other);
                 Err(format!("`op` is {other}; it must be \"set\", \"get\", \"delete\", \"cas\" or \"event\""))
             }
         }
@@ -394,7 +394,7 @@ impl Ended {
             "fail" => Ok(Outcome::Refused),
             "unknown" => Ok(Outcome::Unknown),
             other => {
-                let other = crate::checker::history::Quoted(other);
+                let other = crate::history::Quoted(other);
                 Err(format!("`outcome` is {other}; it must be \"ok\", \"fail\" or \"unknown\""))
             }
         }

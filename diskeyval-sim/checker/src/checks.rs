@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::checker::history::{Effect, Event, History, Operation};
-use crate::checker::report::{Evidence, Rule, Violation};
+use crate::history::{Effect, Event, History, Operation};
+use crate::report::{Evidence, Rule, Violation};
 
 mod events;
 mod reads;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::checker::history::{Action, Effect, Operation, Outcome};
+use crate::history::{Action, Effect, Operation, Outcome};
 
 /// The content of the register: a number for each value that occurs.
 pub(crate) type Value = u32;

@@ -3,9 +3,9 @@
 use core::fmt;
 use std::collections::BTreeMap;
 
-use crate::checker::checks::{Index, check_events, check_reads};
-use crate::checker::history::{Event, History, Numbered, Operation, Outcome, Quoted, Record};
-use crate::checker::linear::{self, Budget, Step, Values, Verdict, Window};
+use crate::checks::{Index, check_events, check_reads};
+use crate::history::{Event, History, Numbered, Operation, Outcome, Quoted, Record};
+use crate::linear::{self, Budget, Step, Values, Verdict, Window};
 
 /// Checks a history.
 pub fn check(history: &History) -> Report {

@@ -9,7 +9,7 @@
 //! # use std::process::ExitCode;
 //! # use std::time::Duration;
 //! # use diskeyval_core::{Answer, Config, NodeId, Request, Tls};
-//! # use diskeyval_sim::conformance::{Adapter, Node, certificates};
+//! # use diskeyval_conformance::conformance::{Adapter, Node, certificates};
 //! # struct Mine;
 //! # struct MyNode;
 //! # impl Adapter for Mine {

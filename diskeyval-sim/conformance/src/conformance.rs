@@ -14,7 +14,7 @@
 //! ```no_run
 //! # use std::time::Duration;
 //! # use diskeyval_core::{Answer, Config, Request};
-//! # use diskeyval_sim::conformance::{self, Adapter, Node};
+//! # use diskeyval_conformance::conformance::{self, Adapter, Node};
 //! struct Mine;
 //! # struct MyNode;
 //!
@@ -42,7 +42,7 @@
 //! Each node is a process, so that it can be killed without warning. Between any two nodes there is a proxy
 //! that can cut, stall and split their connection.
 //!
-//! This part of the crate simulates nothing: it uses real time, threads, sockets and files. `-- --list`
+//! The suite simulates nothing: it uses real time, threads, sockets and files. `-- --list`
 //! prints the cases; every adapter has to pass all of them.
 
 pub mod api;
