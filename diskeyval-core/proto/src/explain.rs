@@ -13,10 +13,10 @@ mod scene;
 pub(crate) mod tests;
 mod words;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::small::{SmallMap, SmallSort};
 use crate::types::{Index, NodeId, RoleName, Standing, Status, Term};
 pub use finding::Finding;
 use scene::{Scene, Share, has_links, is_at_work};
@@ -92,7 +92,7 @@ fn removed(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
 
 /// Returns the leader of the latest term that has one, unless a majority is in later terms.
 fn find_leader<'s>(scene: &Scene<'s>, findings: &mut Vec<Finding>) -> Option<(&'s NodeId, Term)> {
-    let mut leaders: BTreeMap<Term, Vec<&'s NodeId>> = BTreeMap::new();
+    let mut leaders: SmallMap<Term, Vec<&'s NodeId>> = SmallMap::new();
     for view in scene.views.iter().filter(|view| leads(view)) {
         leaders.entry(view.term).or_default().push(&view.node_id);
     }
@@ -118,7 +118,7 @@ fn leads(view: &Status) -> bool {
 
 /// Reports different states after the same entry.
 fn diverged(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
-    let mut states: BTreeMap<Index, BTreeMap<u128, Vec<NodeId>>> = BTreeMap::new();
+    let mut states: SmallMap<Index, SmallMap<u128, Vec<NodeId>>> = SmallMap::new();
     // A status from a flight recording has no hash.
     for view in scene.views.iter().filter(|view| view.cluster_id.is_some() && view.state_hash != 0) {
         let same = states.entry(view.last_applied).or_default().entry(view.state_hash).or_default();
@@ -126,7 +126,7 @@ fn diverged(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     }
     for (at, states) in states.into_iter().filter(|(_, states)| states.len() > 1) {
         let mut states: Vec<Vec<NodeId>> = states.into_values().collect();
-        states.sort();
+        states.small_sort();
         findings.push(Finding::Diverged { at, states });
     }
 }
@@ -231,7 +231,7 @@ fn former(scene: &Scene<'_>, now: Option<(&NodeId, Term)>, latest: Term, finding
 /// Reports candidates and pre-candidates.
 fn stand(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     for asks in [RoleName::PreCandidate, RoleName::Candidate] {
-        let mut terms: BTreeMap<Term, Vec<NodeId>> = BTreeMap::new();
+        let mut terms: SmallMap<Term, Vec<NodeId>> = SmallMap::new();
         for view in scene.views.iter().filter(|view| is_at_work(view) && view.role == asks) {
             terms.entry(view.term).or_default().push(view.node_id.clone());
         }

@@ -1,4 +1,4 @@
-//! What `diskeyval-host` and `diskeyval-redis` need of the engine, and programs do not.
+//! What `diskeyval-host`, `diskeyval-redis` and the simulator need of the engine, and programs do not.
 //!
 //! `diskeyval-core` does not re-export this module, so anything here can change in any release. Private methods and fields of
 //! public types are reached through extension traits: a method with `#[doc(hidden)]` would be public in `diskeyval-core`, too.
@@ -27,6 +27,7 @@ use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
 pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage, is_lock_key};
 pub use crate::mutants::Mutant;
+pub use crate::small::{SmallMap, SmallSet, SmallSort};
 pub use crate::store::superblock::node_of_superblock;
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub use crate::tls::provider;

@@ -30,6 +30,7 @@ pub mod record;
 mod requests;
 #[cfg(test)]
 mod script;
+mod small;
 mod snapshot;
 pub mod storage;
 mod store;

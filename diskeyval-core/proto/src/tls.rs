@@ -14,7 +14,6 @@
 //!
 //! [`Request::RenewLinks`]: crate::Request::RenewLinks
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
@@ -36,6 +35,7 @@ use rustls::{
 };
 
 use crate::identity::{Identity, IdentityError, of_certificate};
+use crate::small::SmallMap;
 use crate::types::{Certificates, ConfigError, NodeId, Tls};
 
 mod explain;
@@ -185,7 +185,7 @@ impl Policy {
         now: u64,
         shown: impl IntoIterator<Item = Option<&'c [CertificateDer<'c>]>>,
     ) -> Certificates {
-        let mut peers: BTreeMap<NodeId, u64> = BTreeMap::new();
+        let mut peers: SmallMap<NodeId, u64> = SmallMap::new();
         for chain in shown {
             let Some(certificate) = chain.and_then(<[_]>::first) else { continue };
             if let (Ok(Identity::Node(id)), Some(end)) = (of_certificate(certificate), not_after(certificate))

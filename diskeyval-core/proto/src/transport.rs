@@ -41,6 +41,7 @@ use crate::io::{Effect, Event, Origin};
 use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::raft::{Outgoing, Received};
+use crate::small::{SmallMap, SmallSort};
 use crate::types::{
     Address, CloseReason, ClusterId, ConnId, Deadline, DialError, DialId, EntryId, Incarnation, Index,
     Instant, Limits, MAX_KNOWN, Membership, Metrics, NodeId, Settings,
@@ -83,7 +84,7 @@ struct Timeouts {
 pub(crate) struct Transport {
     hello: Hello,
     members: KnownMembers,
-    peers: BTreeMap<NodeId, Peer>,
+    peers: SmallMap<NodeId, Peer>,
     links: BTreeMap<ConnId, Link>,
     pub(crate) clients: ClientLinks,
     /// What probes have found, if this node uses discovery.
@@ -684,7 +685,7 @@ pub(crate) fn initial_members(settings: &Settings) -> Option<u64> {
     let mut ids: Vec<&str> = settings.peers.iter().map(|(id, _)| id.as_str()).collect();
     // With discovery the list is empty, as it is for no other node.
     ids.extend(settings.discovery.is_none().then(|| settings.node_id.as_str()));
-    ids.sort_unstable();
+    ids.small_sort();
     let mut hash = Xxh3::new();
     for id in ids {
         hash.update(id.as_bytes());

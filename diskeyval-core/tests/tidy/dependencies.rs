@@ -53,6 +53,8 @@ const MUST_NOT_DEPEND_ON: &[(&str, &[&str], &str)] = &[
 /// Tests may use everything. Parts that are not listed here are in [`MAY_NAME_ALL`].
 const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ("mutants.rs", &[], "every part may use it, so it depends on none"),
+    ("small.rs", &[], "containers of anything"),
+    ("small/", &[], "containers of anything"),
     ("prng.rs", &[], "a generator, nothing else"),
     ("bounded.rs", &[], "lists of anything"),
     ("text.rs", &[], "bytes, and how they look"),
@@ -162,8 +164,8 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
 /// These may use everything: the engine connects all parts, and `inspect` reads all of them.
 const MAY_NAME_ALL: &[&str] = &["engine", "inspect"];
 
-/// Everything may use these. Outside the tests of the simulator, they contain no code.
-pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants"];
+/// Everything may use these: the mutants, which have no code outside the tests of the simulator, and plain containers.
+pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants", "small"];
 
 const SIM: &str = "diskeyval-sim/src/";
 

@@ -5,12 +5,12 @@ mod cluster;
 
 use core::future::Future;
 use core::time::Duration;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use diskeyval_core::host::NodeInfo;
 use diskeyval_core::{Answer, Event, Limits, NodeId, Ticket};
 use diskeyval_host::simulation::Context;
+use diskeyval_proto::internal::SmallMap;
 
 use crate::Sim;
 use crate::trace::observe::Violation;
@@ -46,9 +46,9 @@ pub struct Test {
     processes: Processes,
     body: JoinHandle<()>,
     /// The version of the services in the process of each node that is up.
-    versions: BTreeMap<usize, usize>,
+    versions: SmallMap<usize, usize>,
     /// What runs in the process of each remote client.
-    clients: BTreeMap<u64, Service>,
+    clients: SmallMap<u64, Service>,
     /// A call waits for a leader, and its timer is set.
     is_looking: bool,
     sleeps: Sleeps,

@@ -4,11 +4,11 @@
 //! a new node, with the next number. So a replica is one node after the other.
 
 use core::time::Duration;
-use std::collections::BTreeMap;
 
 use diskeyval_core::inspect::Members;
 use diskeyval_core::{Address, Incarnation, Index, NodeId, Request};
 use diskeyval_host::simulation::{Signalled, node_of_superblock};
+use diskeyval_proto::internal::SmallMap;
 
 use super::load::Load;
 use super::process_runs::Death;
@@ -39,7 +39,7 @@ pub(crate) struct Fleet {
     /// How many connections all nodes have begun.
     pub(crate) dials: Unhashed<u64>,
     /// While this is set: for each node, the most bytes that another one has sent it at once.
-    pub(crate) largest_sends: Unhashed<Option<BTreeMap<usize, usize>>>,
+    pub(crate) largest_sends: Unhashed<Option<SmallMap<usize, usize>>>,
 }
 
 #[derive(Clone, Hash)]

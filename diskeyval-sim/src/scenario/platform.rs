@@ -13,11 +13,11 @@ mod scenarios;
 mod votes;
 
 use core::time::Duration;
-use std::collections::BTreeSet;
 
 use diskeyval_core::host::Handle;
 use diskeyval_core::{Engine, NodeId, Part, Request, Status};
 use diskeyval_host::simulation;
+use diskeyval_proto::internal::SmallSet;
 
 use super::run::{RECONNECT, finish_replicas};
 use crate::cluster::{Environment, World};
@@ -79,7 +79,7 @@ pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Vio
     }
 }
 
-fn members(status: &Status, is_wanted: impl Fn(Part) -> bool) -> BTreeSet<&NodeId> {
+fn members(status: &Status, is_wanted: impl Fn(Part) -> bool) -> SmallSet<&NodeId> {
     status.members.iter().filter(|member| is_wanted(member.part)).map(|member| &member.node_id).collect()
 }
 

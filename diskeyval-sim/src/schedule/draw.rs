@@ -14,6 +14,8 @@ mod scenarios;
 use core::ops::Range;
 use core::time::Duration;
 
+use diskeyval_proto::internal::SmallSort;
+
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::BATCHED_KEYS;
@@ -88,7 +90,7 @@ fn draw_deeds(choices: &mut Choices<'_>, wishes: &Wishes, setting: Setting, mut 
     draw_outside_clients(choices, wishes, &setting, &mut deeds);
     moments::draw(wishes, &setting, &mut deeds);
     deeds.retain(|deed| deed.at < setting.hostile);
-    deeds.sort_by_key(|deed| deed.at);
+    deeds.small_sort_by_key(|deed| deed.at);
     Plan { setting, deeds }
 }
 

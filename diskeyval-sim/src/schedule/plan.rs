@@ -9,7 +9,8 @@ pub(crate) mod extra;
 pub mod text;
 
 use core::time::Duration;
-use std::collections::BTreeSet;
+
+use diskeyval_proto::internal::SmallSet;
 
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
@@ -81,7 +82,7 @@ impl Plan {
             What::Ask(ask) => Some(ask.client),
             What::Disturb(_) => None,
         });
-        let clients: BTreeSet<u64> = asks.filter(|client| *client >= OUTSIDE).collect();
+        let clients: SmallSet<u64> = asks.filter(|client| *client >= OUTSIDE).collect();
         clients.into_iter().collect()
     }
 

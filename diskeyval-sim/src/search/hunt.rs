@@ -6,6 +6,8 @@ use std::sync::Mutex;
 
 use xxhash_rust::xxh3::xxh3_128;
 
+use diskeyval_proto::internal::SmallSort;
+
 use crate::scenario::run::{Ran, Wanted, run_without};
 use crate::schedule::draw::{FIRST_UNDER_LOAD, WITH_DISCOVERY, Wishes, plan_of};
 use crate::trace::coverage::Coverage;
@@ -98,7 +100,7 @@ pub fn hunt(quarry: &Quarry, go_on: &(dyn Fn(&Bag) -> bool + Sync)) -> Bag {
         }
     });
     let (_, mut bag) = shared.into_inner().expect("no thread panics");
-    bag.failed.sort_by_key(|(seed, _)| *seed);
+    bag.failed.small_sort_by_key(|(seed, _)| *seed);
     bag
 }
 

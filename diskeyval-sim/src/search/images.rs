@@ -20,6 +20,7 @@ use core::ops::ControlFlow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use diskeyval_core::{DiskOp, FileName, Incarnation, Settings};
+use diskeyval_proto::internal::SmallSort;
 use xxhash_rust::xxh3::xxh3_128;
 
 use crash::{Crash, How, crashes};
@@ -102,7 +103,7 @@ impl Tally {
         }
         self.rotten += other.rotten;
         self.failed.extend(other.failed);
-        self.failed.sort_by_key(|failed| failed.image);
+        self.failed.small_sort_by_key(|failed| failed.image);
         self.digest = self.digest.wrapping_add(other.digest);
     }
 }

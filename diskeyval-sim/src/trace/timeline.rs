@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 
 use diskeyval_core::record::{FlightRecording, Note, Requests};
 use diskeyval_core::{Explanation, NodeId, RoleName, Status, Term, explain};
+use diskeyval_proto::internal::SmallSort;
 
 pub use incidents::{Cause, Incident};
 use join::Joined;
@@ -171,7 +172,7 @@ fn elections(joined: &Joined, incidents: &[Incident]) -> Vec<Election> {
     });
     let orders: Vec<(i64, usize)> = orders.collect();
     let mut found: Vec<_> = first.into_iter().collect();
-    found.sort_by_key(|((term, _), at)| (*at, *term));
+    found.small_sort_by_key(|((term, _), at)| (*at, *term));
     let (mut elections, aftermath) =
         (Vec::<Election>::new(), span(joined.election_timeout.saturating_mul(AFTERMATH)));
     for ((term, leader), at) in found {
@@ -208,7 +209,7 @@ fn slowest(joined: &Joined, incidents: &[Incident]) -> Vec<Slow> {
             },
         )
         .collect();
-    all.sort_by_key(|(.., requests)| core::cmp::Reverse(requests.took()));
+    all.small_sort_by_key(|(.., requests)| core::cmp::Reverse(requests.took()));
     let mut slowest: Vec<Slow> = Vec::new();
     for (node, end, requests) in all {
         let (at, end, node) =

@@ -16,20 +16,21 @@ use crate::schedule::steps::Variants;
 use crate::trace::notes::name;
 use crate::trace::observe::Time;
 use crate::workload::program::{BUDGET, Hands, Program};
+use diskeyval_proto::internal::SmallMap;
 
 /// The clients, and what each has seen.
 #[derive(Clone, Default)]
 pub(crate) struct Clients {
     values: u64,
     /// The last value that each client has seen of each key.
-    seen: BTreeMap<(u64, u64), Versioned>,
+    seen: SmallMap<(u64, u64), Versioned>,
     /// Where the watches of each client continue, for each range.
-    positions: BTreeMap<(u64, String), Position>,
+    positions: SmallMap<(u64, String), Position>,
     pending: BTreeMap<Ticket, Pending>,
     /// The leases of each node, by the numbers that they were requested with.
-    leases: BTreeMap<(usize, u64), LeaseId>,
+    leases: SmallMap<(usize, u64), LeaseId>,
     /// Scans of each client with a next page that it has not read yet.
-    scans: BTreeMap<u64, VecDeque<Scan>>,
+    scans: SmallMap<u64, VecDeque<Scan>>,
     /// How many times each node was started.
     lives: Vec<u32>,
     /// How many times each node has skipped events in its current process run.

@@ -15,6 +15,7 @@ use std::rc::Rc;
 
 use diskeyval_core::host::Lock;
 use diskeyval_core::{Answer, Ticket};
+use diskeyval_proto::internal::SmallMap;
 
 use crate::schedule::draw::FIRST_WITH_PROGRAMS;
 use crate::schedule::plan::Plan;
@@ -53,7 +54,7 @@ struct Book {
     /// The number of values that were made.
     values: u64,
     /// How often each program has completed a round since a majority is undisturbed.
-    rounds: BTreeMap<&'static str, u32>,
+    rounds: SmallMap<&'static str, u32>,
     is_calm: bool,
     violation: Option<Violation>,
 }

@@ -3,11 +3,12 @@
 mod lines;
 mod locks;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use diskeyval_core::text::escape;
 use diskeyval_core::{Answer, Error, Instant, Request, Ticket};
 use diskeyval_host::is_lock_key;
+use diskeyval_proto::internal::{SmallMap, SmallSet, SmallSort};
 
 use super::program::OWN_TICKETS;
 use super::tasks::{Place, changed_keys, is_write};
@@ -22,7 +23,7 @@ const LISTED: usize = 8;
 pub(crate) struct Story {
     /// The requests of the program that have no answer yet.
     calls: BTreeMap<Ticket, (Place, Request)>,
-    last_writes: BTreeMap<Place, Request>,
+    last_writes: SmallMap<Place, Request>,
     locks: Locks,
     faults: Lines,
     deaths: Lines,
@@ -47,7 +48,7 @@ fn lock_name(queue: &[u8]) -> String {
 fn call_name(request: &Request) -> Option<String> {
     Some(match request {
         Request::Write(_) | Request::Batch(_) => {
-            let keys: BTreeSet<String> =
+            let keys: SmallSet<String> =
                 changed_keys(request).iter().take(3).map(|(key, _)| format!("`{}`", escape(key))).collect();
             if keys.is_empty() {
                 "a batch of checks".into()
@@ -85,7 +86,7 @@ impl Story {
         let (mut lines, text) = (Vec::new(), &mut violation.what);
         let kinds = [self.faults, self.deaths, self.losses, self.outcomes, self.refusals];
         let left_out: usize = kinds.into_iter().map(|kind| kind.choose(text, &mut lines)).sum();
-        lines.sort_by_key(|(at, _)| *at);
+        lines.small_sort_by_key(|(at, _)| *at);
         if !lines.is_empty() {
             *text += &format!("\nThat was at {}. Before that:", seconds(now));
         }
@@ -106,13 +107,13 @@ impl Story {
     }
 
     fn describe_waits(&self) -> Vec<String> {
-        let mut waits = BTreeMap::<String, BTreeSet<String>>::new();
+        let mut waits = SmallMap::<String, SmallSet<String>>::new();
         for (place, request) in self.calls.values() {
             call_name(request)
                 .into_iter()
                 .for_each(|call| _ = waits.entry(call).or_default().insert(place.to_string()));
         }
-        let line = |(call, places): (String, BTreeSet<String>)| {
+        let line = |(call, places): (String, SmallSet<String>)| {
             let each = if places.len() > 1 { "each of " } else { "" };
             format!("{each}{} waits for {call}", Vec::from_iter(places).join(", "))
         };

@@ -12,7 +12,6 @@ mod task;
 use core::fmt;
 use core::time::Duration;
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -20,6 +19,7 @@ use bytes::Bytes;
 use diskeyval_core::inspect::operation::{Effect, operations};
 use diskeyval_core::{Answer, Expiry, Request, Ticket};
 use diskeyval_host::simulation::Context;
+use diskeyval_proto::internal::SmallMap;
 
 use crate::trace::notes::name;
 use crate::trace::observe::{Time, Violation};
@@ -126,7 +126,7 @@ pub(crate) struct Executor {
 /// The processes that are up.
 #[derive(Default)]
 pub(crate) struct Processes {
-    all: BTreeMap<Place, Process>,
+    all: SmallMap<Place, Process>,
     executor: Rc<Executor>,
     /// What is left of supervised processes. No destructor of theirs runs before these are dropped.
     remains: Vec<Remains>,
@@ -134,7 +134,7 @@ pub(crate) struct Processes {
 
 impl Processes {
     pub(crate) fn new(executor: Rc<Executor>) -> Processes {
-        Processes { all: BTreeMap::new(), executor, remains: Vec::new() }
+        Processes { all: SmallMap::new(), executor, remains: Vec::new() }
     }
 
     /// Starts a process without tasks, in the place of the former one.

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::{Age, Hosts, OpExt, StatusExt};
 use diskeyval_proto::{Error, Expect, KeyRange, LeaseId, Op, Scan, Status, Versioned};
 use serde::Serialize;
@@ -31,7 +32,9 @@ fn places(node: &impl Operate, prefix: &[u8]) -> Result<Vec<Place>, Error> {
         }));
         next = page.next;
     }
-    places.sort_by(|one, other| (&one.name, one.found.revision).cmp(&(&other.name, other.found.revision)));
+    places.small_sort_by(|one, other| {
+        (&one.name, one.found.revision).cmp(&(&other.name, other.found.revision))
+    });
     Ok(places)
 }
 

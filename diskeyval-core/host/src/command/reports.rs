@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::{Caller, Hosts, Latencies, StatusExt};
 use diskeyval_proto::{Error, View};
 use serde_json::{Value, json};
@@ -41,7 +42,7 @@ pub(super) fn clients(node: &dyn Operate, _: &Arguments, _: Awaited<'_>) -> Resu
     let mut status = node.status()?;
     let (hosts, mut callers) = (Hosts::of(&status), std::mem::take(status.callers_mut()));
     callers.retain(|caller| !caller.tally.is_empty());
-    callers.sort_by_key(|caller| Reverse((caller.tally.bytes, caller.tally.weight())));
+    callers.small_sort_by_key(|caller| Reverse((caller.tally.bytes, caller.tally.weight())));
     let rows = callers.iter().map(|Caller { kind, name, tally }| {
         let key = text::name(tally.last_key());
         json!({

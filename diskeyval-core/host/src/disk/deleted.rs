@@ -4,6 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
+use diskeyval_proto::internal::SmallSort;
+
 use crate::driver::clock::since_1970;
 
 const KEPT: Duration = Duration::from_secs(24 * 3600);
@@ -32,7 +34,7 @@ impl Deleted {
             .filter(|entry| entry.file_name().to_str().is_some_and(is_copy))
             .map(|entry| entry.path())
             .collect();
-        paths.sort_by(|one, other| other.cmp(one));
+        paths.small_sort_by(|one, other| other.cmp(one));
         paths
     }
 

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::record::{Alarm, FlightRecorder, FlightRecording, FullRecorder, Recorder, pack, utc};
 use diskeyval_proto::{Config, Effect, Engine, Input, Instant, NodeId, Seed, Settings};
 use tracing::{info, warn};
@@ -372,7 +373,7 @@ fn save_flight_file(directory: &Path, recording: &FlightRecording) -> io::Result
     file.write_all(&recording.to_bytes())
         .and_then(|()| file.sync_all())
         .inspect_err(|_| _ = fs::remove_file(&path))?;
-    existing.sort();
+    existing.small_sort();
     existing
         .iter()
         .rev()

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io, thread};
 
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::node_of_superblock;
 use diskeyval_proto::{Address, Config, Discovery, FileName, NodeId, Request};
 
@@ -100,7 +101,7 @@ fn resolve_all(
         found.extend(reached_at.map(|ip| SocketAddr::new(ip, own.port())));
     }
     let mut addresses: Vec<_> = found.iter().filter_map(address_of).collect();
-    addresses.sort();
+    addresses.small_sort();
     addresses.dedup();
     (addresses, trouble)
 }

@@ -14,6 +14,7 @@ use super::connection::Open;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
 use crate::prng::Prng;
+use crate::small::SmallSort;
 use crate::types::{Address, CloseReason, ConnId, DialId, Instant, Member, NodeId, Refusal};
 
 /// The time to connect to a node, with the TLS handshake. It has as long again to say welcome.
@@ -108,7 +109,7 @@ impl Nodes {
     /// Replaces the given addresses, if there are others.
     pub(super) fn give(&mut self, mut addresses: Vec<Address>) {
         addresses.truncate(MOST_NODES / 2);
-        addresses.sort();
+        addresses.small_sort();
         addresses.dedup();
         if addresses.is_empty() {
             return;

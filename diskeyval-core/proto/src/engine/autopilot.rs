@@ -7,7 +7,6 @@ mod members;
 mod obstacles;
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -22,6 +21,7 @@ use crate::fleet::handover::{CatchUps, Notice};
 use crate::fleet::ranking::Profile;
 use crate::fleet::replicas::{Introduction, Pace, Placement};
 use crate::mutants::{Mutant, is};
+use crate::small::SmallMap;
 use crate::transport::Service;
 use crate::types::{
     Address, Discovery, Instant, NodeId, SILENT_GRACE_FACTOR, Seat, Settings, StorageKind, is_machine,
@@ -47,11 +47,11 @@ pub(super) struct Autopilot {
     pub(super) is_one_address: bool,
     observations: Observations,
     /// What members have said about themselves, and when.
-    introductions: BTreeMap<NodeId, (Introduction, Instant)>,
+    introductions: SmallMap<NodeId, (Introduction, Instant)>,
     /// The hosts of those replicas. A name stays while its member is silent, which is when people need it.
-    host_names: BTreeMap<NodeId, String>,
+    host_names: SmallMap<NodeId, String>,
     /// The linked members that are ending.
-    departures: BTreeMap<NodeId, Notice>,
+    departures: SmallMap<NodeId, Notice>,
     catch_ups: CatchUps,
     /// The disk operations of this node up to the last check.
     disk_ops: u64,
@@ -74,9 +74,9 @@ impl Autopilot {
                 |discovery| matches!(&discovery.names[..], [one] if one.host().parse::<IpAddr>().is_ok()),
             ),
             observations: Observations::default(),
-            introductions: BTreeMap::new(),
-            host_names: BTreeMap::new(),
-            departures: BTreeMap::new(),
+            introductions: SmallMap::new(),
+            host_names: SmallMap::new(),
+            departures: SmallMap::new(),
             handover: None,
             catch_ups: CatchUps::default(),
             disk_ops: 0,

@@ -1,13 +1,13 @@
 //! What members tell each other for their status: the version of each program, and the lags that the leader sees. A member that lags
 //! sends its observers away.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::raft::Raft;
+use crate::small::SmallMap;
 use crate::transport::{Service, Transport};
 use crate::types::{Instant, NodeId, Term};
 
@@ -34,7 +34,7 @@ type Lags = Vec<(NodeId, Option<u64>)>;
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct PeerFacts {
     /// The versions of linked members.
-    versions: BTreeMap<NodeId, [u16; 3]>,
+    versions: SmallMap<NodeId, [u16; 3]>,
     /// The last report of a leader, this node included, with its term. A cluster whose members keep up has no reports.
     lags: (Term, Lags),
     look_at: Instant,

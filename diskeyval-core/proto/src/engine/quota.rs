@@ -9,7 +9,6 @@
 //! 4. A node that starts with more data than these rules allow for its default quota has worked without that quota so far, and
 //!    takes a higher one. The steps are fixed, so a restart does not raise the quota again.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use core::time::Duration;
@@ -18,6 +17,7 @@ use crate::io::Event;
 use crate::kv::{Growth, Machine};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
+use crate::small::SmallMap;
 use crate::transport::{Service, Transport};
 use crate::types::{Content, EntryId, Incarnation, Instant, Level, Limits, MemberStatus, NodeId, Refusal};
 
@@ -27,7 +27,7 @@ pub(super) struct Quota {
     /// The quota in force while memory is short (`memory.rs`).
     lowered: Option<usize>,
     log_bytes: usize,
-    peers: BTreeMap<NodeId, Reported>,
+    peers: SmallMap<NodeId, Reported>,
     /// The least quota of a member, and that member.
     least: Option<(usize, NodeId)>,
     /// The membership that `least` is for. `None`: it has to be found again.
@@ -64,7 +64,7 @@ impl Quota {
             own,
             lowered: None,
             log_bytes: limits.log_bytes,
-            peers: BTreeMap::new(),
+            peers: SmallMap::new(),
             least: None,
             checked: None,
         }

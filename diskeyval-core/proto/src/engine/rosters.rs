@@ -1,11 +1,11 @@
 //! Lets each member list all replicas, and notice a rotation of the secret that stands still.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::own::Own;
+use crate::small::SmallMap;
 use crate::transport::{Service, Transport};
 use crate::types::{Description, Instant, MemberStatus, NodeId, Roster};
 
@@ -18,7 +18,7 @@ const STANDSTILL: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Rosters {
     own: Roster,
-    of_linked: BTreeMap<NodeId, Roster>,
+    of_linked: SmallMap<NodeId, Roster>,
     report_at: Instant,
     rotation: Rotation,
 }
@@ -71,7 +71,7 @@ impl Rosters {
     pub(super) fn observers(&self) -> Vec<MemberStatus> {
         let all =
             self.of_linked.values().chain([&self.own]).flat_map(|roster| roster.observers.iter().cloned());
-        all.collect::<BTreeMap<NodeId, Description>>()
+        all.collect::<SmallMap<NodeId, Description>>()
             .into_iter()
             .map(|(id, one)| one.into_observer(id))
             .collect()
@@ -86,13 +86,13 @@ impl Rosters {
 /// replicas that come and go cannot hide a standstill.
 #[derive(Clone, Debug, Default, Hash)]
 struct Rotation {
-    fewest_users: BTreeMap<Vec<String>, usize>,
+    fewest_users: SmallMap<Vec<String>, usize>,
     progressed_at: Instant,
 }
 
 impl Rotation {
     fn note<'l>(&mut self, lists: impl Iterator<Item = &'l Vec<String>>, now: Instant) {
-        let mut users: BTreeMap<&Vec<String>, usize> = BTreeMap::new();
+        let mut users: SmallMap<&Vec<String>, usize> = SmallMap::new();
         lists.filter(|list| !list.is_empty()).for_each(|list| *users.entry(list).or_default() += 1);
         if !users.keys().copied().eq(self.fewest_users.keys()) {
             self.fewest_users = users.into_iter().map(|(list, count)| (list.clone(), count)).collect();

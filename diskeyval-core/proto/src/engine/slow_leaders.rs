@@ -10,7 +10,6 @@
 
 mod round_trips;
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -18,6 +17,7 @@ use core::time::Duration;
 
 use super::parts::{Facts, Parts};
 use crate::mutants::{Mutant, is};
+use crate::small::SmallMap;
 use crate::transport::{Complaint, Service, Urgency};
 use crate::types::{Instant, NodeId, Term};
 use round_trips::{QUIET, RoundTrips};
@@ -39,7 +39,7 @@ pub(super) struct SlowLeaders {
     /// When the next round is due. Only a follower needs a timer for that.
     round_at: Option<Instant>,
     /// The last complaint of each voter, this node included, and when it has arrived.
-    complaints: BTreeMap<NodeId, (Complaint, Instant)>,
+    complaints: SmallMap<NodeId, (Complaint, Instant)>,
     /// The leader has to yield, and this is the time of the next step.
     yields_at: Option<Instant>,
     /// The last leader of which a majority has complained, a complaint, and its time.

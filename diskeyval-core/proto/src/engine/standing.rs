@@ -7,6 +7,7 @@ use super::Engine;
 use super::lifecycle::Phase;
 use crate::bootstrap::BootstrapStatus;
 use crate::client::Uplink;
+use crate::small::SmallSort;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
 use crate::types::{
@@ -221,7 +222,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
         }
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();
-    members.sort_by(|left, right| left.node_id.cmp(&right.node_id));
+    members.small_sort_by(|left, right| left.node_id.cmp(&right.node_id));
     match engine.observer.uplink().filter(|_| !engine.facts().is_named()) {
         Some(uplink) => {
             as_observed(engine, members, uplink.node(), reported.map_or(&[], |status| &status.members))

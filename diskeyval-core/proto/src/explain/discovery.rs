@@ -1,11 +1,11 @@
 //! Findings about a cluster with discovery.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Finding;
 use super::scene::{self, Scene, is_at_work, serves};
+use crate::small::SmallMap;
 use crate::types::{DiscoveryStatus, NodeId, Part, Standing, Status};
 
 fn discovering<'s>(scene: &Scene<'s>) -> impl Iterator<Item = (&'s Status, &'s DiscoveryStatus)> {
@@ -53,7 +53,7 @@ pub(super) fn voters(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     }
 
     let members = serving().flat_map(|view| &view.members).filter(|member| member.part != Part::Stranger);
-    let mut zones: BTreeMap<&String, Vec<NodeId>> =
+    let mut zones: SmallMap<&String, Vec<NodeId>> =
         members.filter_map(|member| Some((member.zone.as_ref()?, Vec::new()))).collect();
     // A single voter cannot be spread.
     if zones.len() < 2 || count < 2 {

@@ -10,6 +10,7 @@ use core::slice;
 use super::scene::{self, Scene, has_links, serves};
 use super::words::and;
 use super::{Explanation, Finding, explain, quota};
+use crate::small::SmallSort;
 use crate::types::{Hosts, MemberStatus, NodeId, Part, RoleName, SlowDisks, Standing, Status};
 
 /// Something that an operator should look into.
@@ -112,7 +113,7 @@ pub fn problems(status: &Status) -> Vec<Problem> {
         status.sick_members.iter().map(|(id, text)| Problem::new(ProblemKind::Machine, id, text.clone())),
     );
     problems.extend(unfinished_rotation(status));
-    problems.sort_by_key(|problem| problem.kind);
+    problems.small_sort_by_key(|problem| problem.kind);
     if !problems.is_empty() {
         let hosts = Hosts::of(status);
         problems.iter_mut().for_each(|problem| problem.text = hosts.add_to(&problem.text));

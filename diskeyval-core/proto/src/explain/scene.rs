@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Finding;
+use crate::small::SmallSort;
 use crate::types::{ClusterId, Incarnation, MemberStatus, NodeId, Part, Standing, Status};
 
 /// Text for a member that is not connected and has no known connection error.
@@ -93,7 +94,7 @@ impl<'s> Scene<'s> {
         let mut findings = Vec::new();
         let mut all: Vec<&Status> = statuses.iter().collect();
         // The debug text comes last in the key, so that the given order never matters.
-        all.sort_by_cached_key(|view| {
+        all.small_sort_by_cached_key(|view| {
             (view.node_id.clone(), view.incarnation, progress(view), format!("{view:?}"))
         });
         let views = of_one_cluster(all, &mut findings);
@@ -105,7 +106,7 @@ impl<'s> Scene<'s> {
         });
         let voters = source.iter().flat_map(|view| &view.members).filter(|member| member.part.votes());
         let mut members: Vec<&MemberStatus> = voters.collect();
-        members.sort_by(|one, other| one.node_id.cmp(&other.node_id));
+        members.small_sort_by(|one, other| one.node_id.cmp(&other.node_id));
         members.dedup_by(|one, other| one.node_id == other.node_id);
         let views = one_for_each(views, &members, &mut findings);
         let founded = views.iter().any(|view| view.cluster_id.is_some());
@@ -231,7 +232,7 @@ fn of_one_cluster<'s>(all: Vec<&'s Status>, findings: &mut Vec<Finding>) -> Vec<
             None => clusters.push((cluster, alloc::vec![view.node_id.clone()])),
         }
     }
-    clusters.sort_by(|one, other| other.1.len().cmp(&one.1.len()).then_with(|| one.0.cmp(&other.0)));
+    clusters.small_sort_by(|one, other| other.1.len().cmp(&one.1.len()).then_with(|| one.0.cmp(&other.0)));
     if clusters.len() < 2 {
         return all;
     }

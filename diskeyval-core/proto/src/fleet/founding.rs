@@ -15,7 +15,6 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -23,6 +22,7 @@ use core::time::Duration;
 
 use super::replicas::{Probe, Replica, ReplicaState, Replicas};
 use crate::mutants::{Mutant, is};
+use crate::small::SmallMap;
 use crate::types::{Address, Instant, NodeId, Seat};
 
 /// An empty memory-only replica forgets a cluster of which no address has shown a trace for so long. Names are cached for as long.
@@ -103,11 +103,11 @@ impl Founding<'_> {
     }
 
     /// Returns the replicas by their ids, if all are blank.
-    fn blank_replicas(&self) -> Result<BTreeMap<&NodeId, (&Address, &Replica)>, String> {
+    fn blank_replicas(&self) -> Result<SmallMap<&NodeId, (&Address, &Replica)>, String> {
         if let Some(trouble) = &self.replicas.trouble {
             return Err(trouble.clone());
         }
-        let mut found = BTreeMap::new();
+        let mut found = SmallMap::new();
         for (address, target) in &self.replicas.targets {
             let replica = match &target.answer {
                 Ok(replica) => replica,

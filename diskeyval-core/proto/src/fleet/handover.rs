@@ -15,6 +15,7 @@ use core::time::Duration;
 
 use super::ranking::{Health, Observed, Roles, has_majority, is_among};
 use crate::mutants::{Mutant, is};
+use crate::small::SmallSort;
 use crate::types::Instant;
 pub(crate) use progress::{CatchUps, Sighting};
 
@@ -130,7 +131,7 @@ impl Roles {
     pub(super) fn with_ending_voters<'r>(&'r self, mut next: Vec<&'r Observed>) -> Vec<&'r Observed> {
         let mut ending: Vec<&Observed> =
             self.present_voters().filter(|voter| voter.departure.is_some() && voter.is_going()).collect();
-        ending.sort_by_key(|voter| {
+        ending.small_sort_by_key(|voter| {
             (voter.health > Health::Lagging, voter.profile.is_temporary, !voter.is_leader)
         });
         // Voters that all stop together keep their votes, also surplus ones.

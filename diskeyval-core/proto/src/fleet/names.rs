@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 
 use super::replicas::{MAX_ADDRESSES, Replica, Replicas, Target};
 use crate::mutants::{Mutant, is};
+use crate::small::SmallSort;
 use crate::types::{Address, Incarnation, Instant, NodeId};
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -79,7 +80,7 @@ impl Replicas {
     /// Takes the addresses that the directory has.
     pub(crate) fn set_stored(&mut self, mut addresses: Vec<Address>, now: Instant) {
         addresses.retain(|address| !self.targets.contains_key(address));
-        addresses.sort();
+        addresses.small_sort();
         addresses.dedup();
         (self.names.stored, self.names.opened_at) = (addresses, now);
     }

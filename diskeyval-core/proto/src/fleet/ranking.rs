@@ -21,6 +21,7 @@ use core::time::Duration;
 
 use super::handover::Departure;
 use crate::mutants::{Mutant, is, mutate};
+use crate::small::SmallSort;
 use crate::types::{Address, MAX_LEARNERS, Member, MemberChange, NodeId};
 
 /// What the leader sees of a member, from the best to the worst.
@@ -220,7 +221,7 @@ impl Roles {
         let voters = || self.present_voters();
         let mut failed: Vec<&Observed> =
             voters().filter(|voter| voter.is_going() && voter.departure.is_none()).collect();
-        failed.sort_by_key(|voter| Reverse(voter.health));
+        failed.small_sort_by_key(|voter| Reverse(voter.health));
         let mut next: Vec<&Observed> = voters().filter(|voter| !voter.is_going()).collect();
         let mut promoted: Vec<&str> = Vec::new();
         for _ in 0..self.voters.saturating_sub(next.len()).max(failed.len()) {

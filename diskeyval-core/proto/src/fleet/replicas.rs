@@ -7,7 +7,6 @@ mod pace;
 #[cfg(test)]
 pub(super) mod tests;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -17,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::names::Names;
 use crate::bounded::bounded;
 use crate::mutants::{Mutant, is};
+use crate::small::{SmallMap, SmallSet};
 use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, StorageKind, millis};
 pub(crate) use pace::Pace;
 pub(crate) use pace::order;
@@ -189,7 +189,7 @@ impl Target {
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Replicas {
-    pub(crate) targets: BTreeMap<Address, Target>,
+    pub(crate) targets: SmallMap<Address, Target>,
     /// Why the list of addresses may be incomplete.
     pub(crate) trouble: Option<String>,
     pub(super) is_resolved: bool,
@@ -226,7 +226,7 @@ impl Replicas {
         rpc_timeout: Duration,
     ) -> Replicas {
         Replicas {
-            targets: BTreeMap::new(),
+            targets: SmallMap::new(),
             trouble: Some("the name was not resolved yet".into()),
             is_resolved: false,
             disturbed_at: Instant::ZERO,
@@ -251,7 +251,7 @@ impl Replicas {
     pub(crate) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
         self.started_at.get_or_insert(now);
         self.is_resolved = true;
-        let listed: BTreeSet<&Address> = addresses.iter().collect();
+        let listed: SmallSet<&Address> = addresses.iter().collect();
         let has_failed = trouble.is_some() && listed.is_empty();
         self.names.stored.retain(|address| !listed.contains(address));
         let is_omitted = |address: &Address, target: &Target| {
@@ -340,7 +340,7 @@ impl Replicas {
     fn expire(&mut self, now: Instant) {
         // A probe of a replica that runs can take this long.
         let kept_for = self.grace.max(self.interval + self.rpc_timeout);
-        for (_, target) in self.targets.extract_if(.., |_, target| target.age(now) > kept_for) {
+        for target in self.targets.remove_if(|_, target| target.age(now) > kept_for) {
             self.disturbed_at = self.disturbed_at.max(target.seen_at);
         }
     }

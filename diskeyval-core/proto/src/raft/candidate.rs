@@ -1,11 +1,10 @@
 //! Pre-votes and elections.
 
-use alloc::collections::BTreeSet;
-
 use super::Transition;
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
 use crate::raft::message::{Pledge, VoteRequest};
+use crate::small::SmallSet;
 use crate::types::{Configuration, Incarnation, NodeId, Term};
 
 #[derive(Clone, Debug, Hash)]
@@ -14,7 +13,7 @@ pub(super) struct Candidate {
     term: Term,
     pre: bool,
     handed_over: bool,
-    granted: BTreeSet<NodeId>,
+    granted: SmallSet<NodeId>,
 }
 
 impl Candidate {
@@ -32,7 +31,7 @@ impl Candidate {
     /// Creates a pre-vote for which no node was asked yet.
     pub(super) fn for_pre_vote(common: &mut Common) -> Candidate {
         common.metrics.pre_votes_started += 1;
-        Candidate { term: common.term.next(), pre: true, handed_over: false, granted: BTreeSet::new() }
+        Candidate { term: common.term.next(), pre: true, handed_over: false, granted: SmallSet::new() }
     }
 
     /// Asks the other members, and counts this node's own pre-vote.
@@ -47,7 +46,7 @@ impl Candidate {
         common.enter_next_term_as_candidate();
         common.election.election_at = common.election.election_at.max(common.now + common.settings.heartbeat);
         let mut candidate =
-            Candidate { term: common.term, pre: false, handed_over, granted: BTreeSet::new() };
+            Candidate { term: common.term, pre: false, handed_over, granted: SmallSet::new() };
         candidate.ask_all(common);
         candidate
     }

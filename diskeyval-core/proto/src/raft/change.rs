@@ -24,6 +24,7 @@ use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::message::Directive;
 use crate::raft::read_index::Requester;
+use crate::small::SmallSort;
 use crate::types::{
     Configuration, Index, Instant, MAX_LEARNERS, MAX_MEMBERS, Member, MemberChange, Membership, NodeId,
     Payload, Seat,
@@ -351,7 +352,7 @@ impl Leader {
         members: &Membership,
         mut voters: Vec<NodeId>,
     ) -> Result<Step, ReconfigureError> {
-        voters.sort();
+        voters.small_sort();
         if voters.iter().eq(members.seats.iter().map(|seat| &seat.id)) {
             return Ok(Step::Done);
         }
@@ -408,7 +409,7 @@ fn with_change(members: &Membership, demoted: &[NodeId]) -> Membership {
     let stays = |seat: &&Seat| demoted.contains(&seat.id) && members.seat(&seat.id).is_none();
     let room = MAX_LEARNERS.saturating_sub(next.learners.len());
     next.learners.extend(members.outgoing.iter().filter(stays).take(room).cloned());
-    next.learners.sort_by(|left, right| left.id.cmp(&right.id));
+    next.learners.small_sort_by(|left, right| left.id.cmp(&right.id));
     next
 }
 
@@ -418,7 +419,7 @@ fn without_change(members: &Membership, added_learners: &[NodeId]) -> Membership
     let is_learner = |seat: &&Seat| former.seat(&seat.id).is_none() && !added_learners.contains(&seat.id);
     let again: Vec<Seat> = members.seats.iter().filter(is_learner).cloned().collect();
     former.learners.extend(again);
-    former.learners.sort_by(|left, right| left.id.cmp(&right.id));
+    former.learners.small_sort_by(|left, right| left.id.cmp(&right.id));
     former
 }
 
@@ -428,7 +429,7 @@ fn with_learners(members: &Membership, new: &[&Member]) -> Result<Membership, Re
     let seat =
         |member: &&Member| Seat { id: member.node.clone(), bound: None, address: member.address.clone() };
     next.learners.extend(new.iter().map(seat));
-    next.learners.sort_by(|left, right| left.id.cmp(&right.id));
+    next.learners.small_sort_by(|left, right| left.id.cmp(&right.id));
     if next.learners.len() > MAX_LEARNERS { Err(ReconfigureError::TooMany(MAX_LEARNERS)) } else { Ok(next) }
 }
 

@@ -1,6 +1,6 @@
 //! The data that all roles share: term and vote, log, configuration, and outgoing messages.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -17,6 +17,7 @@ use crate::raft::settings::RaftSettings;
 use crate::raft::snapshot::{Base, SnapshotMessage};
 use crate::raft::state_hash::Checkpoints;
 use crate::raft::transfer::{Preference, TransferError};
+use crate::small::{SmallMap, SmallSet, SmallSort};
 pub(super) use crate::store::Record;
 use crate::store::gate::{Durable, Gate, Receipt};
 use crate::store::{Opening, Recalled, Store};
@@ -82,7 +83,7 @@ pub(super) struct KnownMembers {
     /// The addresses of the other initial members, from the options.
     pub(super) listed: Vec<(NodeId, Address)>,
     /// The addresses that the members report themselves, including this node.
-    pub(super) announced: BTreeMap<NodeId, Address>,
+    pub(super) announced: SmallMap<NodeId, Address>,
     pub(super) may_bootstrap: bool,
     own_role: OwnRole,
 }
@@ -115,17 +116,17 @@ pub(super) struct ElectionTimer {
 #[derive(Clone, Debug, Hash)]
 pub(super) struct LinkedPeers {
     /// The incarnation at the other end of each link.
-    pub(super) links: BTreeMap<NodeId, Incarnation>,
+    pub(super) links: SmallMap<NodeId, Incarnation>,
     /// Linked members that have damaged files and do not take part.
-    pub(super) damaged: BTreeSet<NodeId>,
+    pub(super) damaged: SmallSet<NodeId>,
     /// Linked members whose disks are full.
-    pub(super) full: BTreeSet<NodeId>,
+    pub(super) full: SmallSet<NodeId>,
     /// Linked members whose programs watch for changes.
-    pub(super) watching: BTreeSet<NodeId>,
+    pub(super) watching: SmallSet<NodeId>,
     /// Linked members that have declared that they use no lease reads.
-    pub(super) without_lease_reads: BTreeSet<NodeId>,
+    pub(super) without_lease_reads: SmallSet<NodeId>,
     /// The protocol version at the last link to each peer.
-    pub(super) versions: BTreeMap<NodeId, u16>,
+    pub(super) versions: SmallMap<NodeId, u16>,
 }
 
 /// The results of requests to this node.
@@ -168,7 +169,7 @@ impl Common {
         let mut initial: Vec<NodeId> = settings.peers.iter().map(|(id, _)| id.clone()).collect();
         // With discovery, nobody votes by name.
         initial.extend(settings.discovery.is_none().then(|| settings.node_id.clone()));
-        initial.sort();
+        initial.small_sort();
         let mut common = Common {
             id: settings.node_id.clone(),
             own,
@@ -207,12 +208,12 @@ impl Common {
                 found_no_leader: false,
             },
             peers: LinkedPeers {
-                links: BTreeMap::new(),
-                damaged: BTreeSet::new(),
-                full: BTreeSet::new(),
-                watching: BTreeSet::new(),
-                without_lease_reads: BTreeSet::new(),
-                versions: BTreeMap::new(),
+                links: SmallMap::new(),
+                damaged: SmallSet::new(),
+                full: SmallSet::new(),
+                watching: SmallSet::new(),
+                without_lease_reads: SmallSet::new(),
+                versions: SmallMap::new(),
             },
             outbox: Outbox { acknowledge: None, outgoing: VecDeque::new(), snapshots: Vec::new() },
             asked: Asked {

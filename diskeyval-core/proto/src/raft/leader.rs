@@ -3,7 +3,6 @@
 //! Other parts of the leader are in `check_quorum.rs`, `seats.rs` (admission of members), `change.rs`
 //! (change of voters) and `transfer.rs` (leadership transfer).
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crate::mutants::{Mutant, is, mutate, want_small_batches};
@@ -23,6 +22,7 @@ use crate::raft::read_index::{Requester, Rounds};
 use crate::raft::snapshot::SnapshotMessage;
 use crate::raft::state_hash::Comparison;
 use crate::raft::transfer::{Transfer, TransferError};
+use crate::small::SmallMap;
 use crate::types::entry::{MAX_BATCH_ENTRIES, that_fit_a_batch};
 use crate::types::{
     CloseReason, ClusterId, Configuration, Deadline, Entry, EntryId, Genesis, Incarnation, Index, Instant,
@@ -32,7 +32,7 @@ use crate::types::{
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Leader {
     /// Members that are or were linked in this term.
-    pub(super) followers: BTreeMap<NodeId, Follower>,
+    pub(super) followers: SmallMap<NodeId, Follower>,
     /// The last durable entry of the own log.
     pub(super) own_matched: Index,
     /// The last entry for which that was already promised.
@@ -44,7 +44,7 @@ pub(super) struct Leader {
     pub(super) committed_at_beat: Index,
     pub(super) began: Instant,
     /// The last contact with admitted incarnations that another process with the same node id has replaced.
-    pub(super) replaced_last_contact: BTreeMap<NodeId, Instant>,
+    pub(super) replaced_last_contact: SmallMap<NodeId, Instant>,
     pub(super) known_quorum: Option<KnownQuorum>,
     pub(super) rounds: Rounds,
     pub(super) chains: Chains,
@@ -63,7 +63,7 @@ pub(super) struct Leader {
     /// The last time that a follower stored something new, or had nothing left to store.
     pub(super) moved_at: Instant,
     /// Followers that lost entries they had acknowledged. Their processes no longer count in this term.
-    pub(super) lost_entries: BTreeMap<NodeId, Progress>,
+    pub(super) lost_entries: SmallMap<NodeId, Progress>,
 }
 
 /// A linked or formerly linked process of a member: its admitted incarnation, or another one that waits for
@@ -81,14 +81,14 @@ impl Leader {
         common.leader = Some(common.id.clone());
         common.election.steps_aside = false;
         let mut leader = Leader {
-            followers: BTreeMap::new(),
+            followers: SmallMap::new(),
             own_matched: Index(0),
             own_pledged: Index(0),
             first: common.log.last().index.next(),
             heartbeat_at: common.now + common.settings.heartbeat,
             committed_at_beat: common.commit,
             began: common.now,
-            replaced_last_contact: BTreeMap::new(),
+            replaced_last_contact: SmallMap::new(),
             known_quorum: None,
             rounds: Rounds::default(),
             chains: Chains::default(),
@@ -101,7 +101,7 @@ impl Leader {
             seats_in_order: None,
             stable_since: common.now,
             moved_at: common.now,
-            lost_entries: BTreeMap::new(),
+            lost_entries: SmallMap::new(),
         };
         let opening = if common.log.is_bootstrapped() {
             Payload::Noop

@@ -3,10 +3,11 @@
 //! The leader chooses an index, every follower reports its hash at that index, and the leader sends the
 //! result to all. A node that differs from an agreeing majority halts. If no majority agrees, all halt.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 
 use crate::kv::Checkpoint;
 use crate::raft::message::HashVerdict;
+use crate::small::SmallMap;
 use crate::types::{Fault, Index, NodeId};
 
 /// The number of hashes that are kept.
@@ -48,7 +49,7 @@ impl Checkpoints {
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Comparison {
     /// The compared index, and the reported hashes.
-    open: Option<(Index, BTreeMap<NodeId, u128>)>,
+    open: Option<(Index, SmallMap<NodeId, u128>)>,
     /// The number of heartbeats since it was started.
     age: u32,
     pub(super) verdict: Option<HashVerdict>,
@@ -71,8 +72,9 @@ impl Comparison {
         }
         let done = self.verdict.map_or(Index(0), |verdict| verdict.at);
         self.age = 0;
-        self.open =
-            own.filter(|own| own.at > done).map(|own| (own.at, BTreeMap::from([(id.clone(), own.hash)])));
+        self.open = own
+            .filter(|own| own.at > done)
+            .map(|own| (own.at, SmallMap::from_iter([(id.clone(), own.hash)])));
     }
 
     /// Handles the report of an admitted member. `members` is the number of voters. Returns the result if
@@ -86,7 +88,7 @@ impl Comparison {
     ) -> Option<HashVerdict> {
         let (open, reports) = self.open.as_mut().filter(|(open, _)| *open == at)?;
         reports.insert(from.clone(), hash);
-        let mut tally: BTreeMap<u128, usize> = BTreeMap::new();
+        let mut tally: SmallMap<u128, usize> = SmallMap::new();
         for hash in reports.values() {
             *tally.entry(*hash).or_default() += 1;
         }

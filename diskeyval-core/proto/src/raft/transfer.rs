@@ -10,7 +10,6 @@
 //!    leader, and its links to preferred members, have been stable for ten election timeouts, and ten more
 //!    for each failed attempt.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -20,6 +19,7 @@ use crate::raft::leader::Leader;
 use crate::raft::message::Directive;
 use crate::raft::read_index::Requester;
 use crate::raft::{Raft, Role, Transition};
+use crate::small::SmallMap;
 use crate::types::{Instant, NodeId};
 
 /// The number of stable election timeouts before a transfer to a preferred leader.
@@ -66,13 +66,13 @@ pub(super) struct Preference {
     /// This node's own priority.
     pub(super) own: u8,
     /// The priorities of nodes that are or were linked.
-    pub(super) others: BTreeMap<NodeId, u8>,
+    pub(super) others: SmallMap<NodeId, u8>,
     /// The member that leadership was transferred to, until it is seen as leader.
     tried: Option<NodeId>,
     /// The number of failed attempts in a row.
     failures: u32,
     /// The members that were slow leaders, and until when they are not preferred.
-    passed_over: BTreeMap<NodeId, Instant>,
+    passed_over: SmallMap<NodeId, Instant>,
 }
 
 impl Preference {

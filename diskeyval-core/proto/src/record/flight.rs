@@ -26,6 +26,7 @@ use crate::identity::Identity;
 use crate::io::{Answer, Effect, Event, Input};
 use crate::prng::Seed;
 use crate::raft::{Directive, Pledge, Received};
+use crate::small::SmallMap;
 use crate::transport::{ClientMessage, ClientTag, Failure, Frame};
 use crate::types::{Instant, NodeId, RoleName, Settings, Status, Term};
 
@@ -72,7 +73,7 @@ pub struct FlightRecorder {
     run: Run,
     peers: Vec<NodeId>,
     /// The hosts of this node and of `peers`.
-    hosts: alloc::collections::BTreeMap<NodeId, String>,
+    hosts: SmallMap<NodeId, String>,
     streams: Streams<Remote>,
     rings: Rings,
     pending: PendingRequests,

@@ -12,6 +12,7 @@ use x509_cert::der::DateTime;
 
 use super::file::{Format, Unpacker};
 use super::{BadRecording, Note, pack, put, ring};
+use crate::small::SmallSort;
 use crate::types::NodeId;
 
 /// The largest valid time: 4,000 years, in microseconds. Below it, readers can add times without an overflow.
@@ -171,7 +172,7 @@ impl FlightRecording {
             Note::Ended(_) => 3,
             _ => 2,
         };
-        notes.sort_by_key(|(at, note)| (*at, rank(note)));
+        notes.small_sort_by_key(|(at, note)| (*at, rank(note)));
         notes
     }
 

@@ -3,7 +3,7 @@
 //! Durability is derived from the disk operations, not from what the node claims: the state at the beginning of an fsync counts as
 //! durable once that fsync has ended. So the rules may miss a fault, but never accuse a correct node.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -15,6 +15,7 @@ use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{DiskOp, Effect, Input};
 use crate::raft::{Directive, Pledge, Raft, Received};
+use crate::small::SmallMap;
 use crate::transport::Frame;
 use crate::types::{
     ClusterId, Configuration, EntryId, Index, Instant, NodeId, OpId, RoleName, Seat, Settings, StorageKind,
@@ -81,12 +82,12 @@ struct Observed {
     /// Its latest vote that was sent.
     voted: Option<(Term, NodeId)>,
     /// For each peer: the latest term of its vote for this node, and its latest acknowledgement.
-    votes: BTreeMap<NodeId, Term>,
-    acknowledged: BTreeMap<NodeId, (Term, Index)>,
+    votes: SmallMap<NodeId, Term>,
+    acknowledged: SmallMap<NodeId, (Term, Index)>,
     /// The highest commit index that a leader has sent.
     leader_commit: Index,
     /// For each peer: the term of a request for a vote that must be refused, and why.
-    outdated_candidates: BTreeMap<NodeId, (Term, EntryId, EntryId)>,
+    outdated_candidates: SmallMap<NodeId, (Term, EntryId, EntryId)>,
 }
 
 #[derive(Clone, Debug)]
@@ -256,10 +257,10 @@ impl Observed {
             durable: (state.term, state.vote.clone(), state.last.index),
             syncs: VecDeque::new(),
             voted: None,
-            votes: BTreeMap::new(),
-            acknowledged: BTreeMap::new(),
+            votes: SmallMap::new(),
+            acknowledged: SmallMap::new(),
             leader_commit: state.commit,
-            outdated_candidates: BTreeMap::new(),
+            outdated_candidates: SmallMap::new(),
             state,
         }
     }

@@ -6,19 +6,19 @@
 //! 2. The log that a follower has not acknowledged stays while the follower answers, unless its lag keeps growing.
 //! 3. Neither fills the log: near `logBytes`, the follower that lags most loses its entries.
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use super::outgoing::Transfers;
 use crate::mutants::{Mutant, is};
 use crate::raft::{Raft, Replication};
+use crate::small::SmallMap;
 use crate::types::{Index, Instant, NodeId, Settings};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct CatchUps {
     /// The followers for which entries stay, with the size of the log at which each is given up. `None`: the follower is
     /// receiving a snapshot.
-    followers: BTreeMap<NodeId, Option<usize>>,
+    followers: SmallMap<NodeId, Option<usize>>,
     /// The size of the log at which any follower is given up. It leaves room for writes.
     most: usize,
     /// The bytes that can be in flight to a follower.
@@ -32,7 +32,7 @@ impl CatchUps {
         let limits = &settings.limits;
         let nearly_full = (limits.log_bytes / 8 * 7).saturating_sub(limits.largest_write());
         CatchUps {
-            followers: BTreeMap::new(),
+            followers: SmallMap::new(),
             most: nearly_full.max(limits.log_bytes / 2),
             window: limits.append_window,
             patience: settings.rpc_timeout * 4,

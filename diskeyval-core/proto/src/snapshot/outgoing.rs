@@ -6,7 +6,7 @@
 //! leader starts a new transfer with an empty chunk, to ask how much the follower has, and continues from
 //! there.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -16,6 +16,7 @@ use super::freeze;
 use crate::kv::{Corrupted, Encoder, Machine};
 use crate::mutants::{Mutant, is};
 use crate::raft::{Raft, Replication, SnapshotChunk};
+use crate::small::SmallMap;
 use crate::types::{
     ClusterId, EntryId, Fault, Incarnation, Index, Instant, MAX_BATCH, NodeId, Settings, Term,
 };
@@ -36,7 +37,7 @@ pub(super) struct Transfers {
     retry: Duration,
     /// How long a frozen state is kept for a follower without a link.
     patience: Duration,
-    outgoing: BTreeMap<NodeId, Outgoing>,
+    outgoing: SmallMap<NodeId, Outgoing>,
     /// The last transfer id of this process run.
     last_transfer_id: u64,
 }
@@ -68,7 +69,7 @@ impl Transfers {
             window: settings.limits.append_window / chunk,
             retry: settings.election_timeout,
             patience: settings.rpc_timeout * 4,
-            outgoing: BTreeMap::new(),
+            outgoing: SmallMap::new(),
             last_transfer_id: 0,
         }
     }

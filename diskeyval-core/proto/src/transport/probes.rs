@@ -14,6 +14,7 @@ use crate::fleet::replicas::{
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
+use crate::small::SmallSort;
 use crate::types::{
     Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, SILENT_GRACE_FACTOR,
     Settings, StorageKind,
@@ -48,7 +49,7 @@ impl Transport {
     pub(crate) fn discovered(&mut self, mut addresses: Vec<Address>, trouble: Option<String>) {
         if let Some(replicas) = &mut self.replicas {
             // If not all fit, those that are left out are spread over the list, and hardly all members are among them.
-            addresses.sort_by_cached_key(|address| order(address, self.hello.boot));
+            addresses.small_sort_by_cached_key(|address| order(address, self.hello.boot));
             replicas.list(addresses, trouble, self.now);
             self.idle = None;
         }

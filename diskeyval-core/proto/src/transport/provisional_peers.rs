@@ -5,14 +5,13 @@
 //! Consensus decides whether to accept its messages, and its requests are not served. All other non-members
 //! are refused; those that were removed are notified.
 
-use alloc::collections::BTreeMap;
-
 use super::dials::Dials;
 use super::link::{Link, Phase};
 use super::service::Service;
 use super::wire::Hello;
 use super::{Dial, MIN_BACK_OFF, Peer, PeerState, Transport};
 use crate::mutants::{Mutant, is, mutate};
+use crate::small::SmallMap;
 use crate::types::{
     Address, CloseReason, ConnId, EntryId, Index, Instant, MAX_KNOWN, Member, Membership, NodeId,
 };
@@ -24,7 +23,7 @@ const MAX_PROVISIONAL: usize = MAX_KNOWN;
 #[derive(Clone, Debug, Hash)]
 pub(super) struct KnownMembers {
     /// The initial members and their configured addresses; with discovery, the addresses at which probes have found nodes.
-    pub(super) listed: BTreeMap<NodeId, Address>,
+    pub(super) listed: SmallMap<NodeId, Address>,
     /// The latest membership in the log, applied or not, and its entry. The entry is reset when a
     /// membership is applied, since the members that left in between are no longer known.
     pub(super) latest: Option<(EntryId, Membership)>,

@@ -8,6 +8,7 @@ use diskeyval_host::command::request::Request;
 use diskeyval_host::command::{Call, Operate, update_line};
 use diskeyval_host::{client_name, io_error_text, read_pem};
 use diskeyval_mio::{Client, ClientConfig, KeyRange, WatchEvent};
+use diskeyval_proto::internal::SmallSort;
 
 use crate::args::ClientArgs;
 use crate::commands::{self, InProcess, Source};
@@ -98,7 +99,7 @@ fn only_client(dir: &Path) -> Result<String, Failure> {
     let mut names: Vec<String> = files
         .filter_map(|file| Some(file.strip_prefix("client-")?.strip_suffix("-key.pem")?.to_owned()))
         .collect();
-    names.sort();
+    names.small_sort();
     match &names[..] {
         [name] => Ok(name.clone()),
         [] => Err(bad("there is no certificate of a client: `diskeyval certs --client NAME` makes one")),

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use diskeyval_host::io_error_text;
 use diskeyval_mio::FlightRecording;
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_sim::timeline::Timeline;
 
 use crate::exit::Failure;
@@ -151,7 +152,7 @@ pub(crate) fn files(paths: &[PathBuf], ending: &str) -> Result<Vec<PathBuf>, Fai
                 path.display()
             )));
         }
-        found.sort();
+        found.small_sort();
         files.append(&mut found);
     }
     Ok(files)

@@ -9,7 +9,8 @@
 
 use core::cell::Cell;
 use core::time::Duration;
-use std::collections::BTreeSet;
+
+use diskeyval_proto::internal::SmallSet;
 
 use super::{Calls, Outcome, Sim, progress};
 use crate::rules::invariants::RULES;
@@ -78,7 +79,7 @@ fn kind_of(deed: &Deed, plan: &Plan) -> Option<&'static str> {
 }
 
 fn kinds_of(plan: &Plan) -> Vec<&'static str> {
-    Vec::from_iter(plan.deeds.iter().filter_map(|deed| kind_of(deed, plan)).collect::<BTreeSet<_>>())
+    Vec::from_iter(plan.deeds.iter().filter_map(|deed| kind_of(deed, plan)).collect::<SmallSet<_>>())
 }
 
 /// Returns the rule, and the place of a panic.

@@ -1,9 +1,10 @@
 //! V7: no process dials, wakes or asks a full disk again and again without a pause.
 
 use core::time::Duration;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use diskeyval_core::{Instant, NodeId, Timer};
+use diskeyval_proto::internal::SmallMap;
 
 use super::Checked;
 use crate::trace::notes::name;
@@ -26,7 +27,7 @@ const REFUSALS_WITHIN: Duration = Duration::from_secs(1);
 pub(crate) struct Pace {
     nodes: Vec<Node>,
     /// The wake-ups of the clients outside the cluster.
-    clients: BTreeMap<u64, Recent>,
+    clients: SmallMap<u64, Recent>,
 }
 
 #[derive(Clone, Default, Hash)]

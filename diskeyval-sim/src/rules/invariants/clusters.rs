@@ -1,9 +1,8 @@
 //! Tracks several clusters: the one that was bootstrapped, one for each node that was forced to start a
 //! new cluster, and one for each set of replicas that founds its own. Each has its own log, leaders and clients.
 
-use std::collections::BTreeMap;
-
 use diskeyval_core::{ClusterId, EntryId, NodeId, Record};
+use diskeyval_proto::internal::SmallMap;
 
 use super::clients::Clients;
 use super::facts::{Facts, LEAP};
@@ -28,9 +27,9 @@ pub(super) struct Clusters {
     /// The cluster of each node as long as it has not forced a new one.
     home: Vec<usize>,
     /// The same for clients outside, unless it is the first cluster.
-    of_clients: BTreeMap<u64, usize>,
+    of_clients: SmallMap<u64, usize>,
     /// The same for each node when it last welcomed a client, unless it was the first cluster.
-    at_welcome: BTreeMap<(usize, u64), usize>,
+    at_welcome: SmallMap<(usize, u64), usize>,
     /// The nodes that were asked to force a new cluster.
     was_asked: Vec<bool>,
 }
@@ -43,8 +42,8 @@ impl Clusters {
             clusters: vec![Cluster { facts, clients, cluster: None }],
             of: vec![0; nodes],
             home: vec![0; nodes],
-            of_clients: BTreeMap::new(),
-            at_welcome: BTreeMap::new(),
+            of_clients: SmallMap::new(),
+            at_welcome: SmallMap::new(),
             was_asked: vec![false; nodes],
         }
     }

@@ -4,6 +4,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use diskeyval_core::{Answer, Instant, LeaseId, Request, Ticket};
+use diskeyval_proto::internal::SmallMap;
 
 use super::clients::Clients;
 use super::findings::Findings;
@@ -20,7 +21,7 @@ pub(super) struct Expiry {
     has_even_clocks: bool,
     nodes: Vec<Node>,
     /// The leases of clients outside the cluster.
-    clients: BTreeMap<u64, Leases>,
+    clients: SmallMap<u64, Leases>,
 }
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -42,7 +43,7 @@ struct Leases {
 impl Expiry {
     pub(super) fn new(nodes: usize, election_timeout: Duration, has_even_clocks: bool) -> Expiry {
         let nodes = vec![Node::default(); nodes];
-        let clients = BTreeMap::new();
+        let clients = SmallMap::new();
         Expiry { counted: Duration::ZERO, most: election_timeout, has_even_clocks, nodes, clients }
     }
 

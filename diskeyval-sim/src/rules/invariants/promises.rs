@@ -8,6 +8,7 @@ use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 
 use diskeyval_core::inspect::Claim;
+use diskeyval_proto::internal::SmallSet;
 
 use super::findings::Findings;
 use crate::trace::notes::name;
@@ -17,7 +18,7 @@ use crate::trace::observe::{Time, Turn};
 pub(crate) struct Promises {
     lease: Duration,
     /// The nodes that use no lease reads.
-    pub(super) without_leases: BTreeSet<usize>,
+    pub(super) without_leases: SmallSet<usize>,
     /// When a leader first sent a round of its term.
     asked: BTreeMap<(usize, u64, u64), Time>,
     /// Candidates that were told by their leader to start an election in this term. For them, no node has to
@@ -32,7 +33,7 @@ impl Promises {
     pub(crate) fn new(nodes: usize, lease: Duration) -> Promises {
         Promises {
             lease,
-            without_leases: BTreeSet::new(),
+            without_leases: SmallSet::new(),
             asked: BTreeMap::new(),
             handed_over: BTreeSet::new(),
             promised: vec![None; nodes],

@@ -5,6 +5,7 @@ use core::time::Duration;
 use diskeyval_core::host::Handle;
 use diskeyval_core::{Part, Request};
 use diskeyval_host::simulation;
+use diskeyval_proto::internal::SmallSort;
 
 use super::{Checked, MS, Platform, SECOND, members};
 use crate::schedule::steps::{HANDOVER, VOTERS};
@@ -108,7 +109,7 @@ fn below_the_voters(platform: &mut Platform<'_, '_>) -> Checked {
 fn with_a_hiccup(platform: &mut Platform<'_, '_>) -> Checked {
     let all = platform.found(platform.replicas(VOTERS + 2))?;
     let (mut all, voters) = (platform.shuffled(all), platform.in_role(Part::Voter));
-    all.sort_by_key(|replica| voters.contains(replica));
+    all.small_sort_by_key(|replica| voters.contains(replica));
     platform.world.cue_steps();
     let span = SECOND + platform.span(SECOND * 2);
     all.iter().for_each(|replica| platform.cut(*replica, span));

@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use diskeyval_core::Part;
+use diskeyval_proto::internal::SmallSort;
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::schedule::events::{Events, Hidden, Start, Survivors};
@@ -33,7 +34,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     }
     let (voters, learners) = (platform.in_role(Part::Voter), platform.in_role(Part::Learner));
     if events.survivors.1 == Survivors::Outermost {
-        all.sort_by_key(|replica| (voters.contains(replica), learners.contains(replica)));
+        all.small_sort_by_key(|replica| (voters.contains(replica), learners.contains(replica)));
     }
     let ending = platform.shuffled(all.split_off(events.survivors.0));
     platform.world.cue_steps();

@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use diskeyval_core::{Answer, Engine, Part, Request, Ticket};
+use diskeyval_proto::internal::SmallSort;
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::{Environment, World};
@@ -94,7 +95,7 @@ pub(super) fn large_fleet(platform: &mut Platform<'_, '_>) -> Checked {
             if kind == 4 {
                 // The replicas that stay are observers, as far as there are some.
                 let inside = platform.mended_members(0).unwrap_or_default();
-                old.sort_by_key(|replica| inside.contains(replica));
+                old.small_sort_by_key(|replica| inside.contains(replica));
             }
             platform.end_all(&old[VOTERS..], &Request::Stop)?;
             platform.delete_all(&old[VOTERS..]);

@@ -1,8 +1,7 @@
 //! What can happen to an observer, to its member and to its disk, in a drawn order (A9).
 
-use std::collections::BTreeMap;
-
 use diskeyval_core::{Answer, Part, Request};
+use diskeyval_proto::internal::SmallMap;
 
 use super::fleets::OWN_LEASE;
 use super::votes::LARGE;
@@ -86,7 +85,7 @@ impl Platform<'_, '_> {
     ) -> Checked {
         self.write_ballast(observers[0], 1)?;
         self.run_for(SECOND * 2)?;
-        *self.world.fleet.largest_sends = Some(BTreeMap::new());
+        *self.world.fleet.largest_sends = Some(SmallMap::new());
         event(self)?;
         self.mend(0)?;
         self.run_for(SECOND)?;

@@ -4,6 +4,7 @@
 use core::time::Duration;
 
 use diskeyval_core::{Part, Request};
+use diskeyval_proto::internal::SmallSort;
 
 use super::fleets::Rollout;
 use super::{Checked, MS, Platform, SECOND, clones, endings, events, fleets, mishaps, names, votes};
@@ -273,7 +274,7 @@ fn scaling(platform: &mut Platform<'_, '_>) -> Checked {
     if kind == 1 && platform.choices.chance(1, 2) {
         // The replicas that stay are those that have found no room.
         let members = platform.mended_members(0).unwrap_or_default();
-        all.sort_by_key(|replica| members.contains(replica));
+        all.small_sort_by_key(|replica| members.contains(replica));
     }
     if scales_to_zero {
         platform.world.conduct.replicas.expect_writes_from(None);

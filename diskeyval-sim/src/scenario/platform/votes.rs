@@ -1,8 +1,7 @@
 //! A7: the votes go to replicas that are proven and fit, and spread over the zones.
 
-use std::collections::BTreeSet;
-
 use diskeyval_core::{Engine, Part, Request};
+use diskeyval_proto::internal::SmallSet;
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::Environment;
@@ -13,7 +12,7 @@ use crate::trace::observe::Violation;
 pub(super) const LARGE: usize = 20 << 10;
 
 impl Platform<'_, '_> {
-    pub(super) fn zones_of(&self, replicas: &[usize]) -> BTreeSet<usize> {
+    pub(super) fn zones_of(&self, replicas: &[usize]) -> SmallSet<usize> {
         replicas.iter().filter_map(|replica| self.world.zone_of(*replica)).collect()
     }
 

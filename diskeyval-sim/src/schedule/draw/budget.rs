@@ -4,7 +4,8 @@
 //! the same time if its runs are short.
 
 use core::time::Duration;
-use std::collections::BTreeMap;
+
+use diskeyval_proto::internal::SmallMap;
 
 use crate::schedule::plan::{OUTSIDE, Plan, Request, What};
 
@@ -39,7 +40,7 @@ pub(super) fn shorten(plan: &mut Plan) {
 
 /// Lets a holder of many leases end one instead of asking for another.
 pub(super) fn limit_leases(plan: &mut Plan) {
-    let mut held: BTreeMap<u64, u32> = BTreeMap::new();
+    let mut held: SmallMap<u64, u32> = SmallMap::new();
     for deed in &mut plan.deeds {
         let What::Ask(ask) = &mut deed.what else { continue };
         let leases = held.entry(if ask.client < OUTSIDE { ask.node as u64 } else { ask.client }).or_default();

@@ -2,6 +2,8 @@
 
 use core::time::Duration;
 
+use diskeyval_proto::internal::SmallSort;
+
 use super::{Wishes, draw, replicas};
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
@@ -97,7 +99,7 @@ fn add_rare_outcome(choices: &mut Choices<'_>, plan: &mut Plan, fault: ExtraFaul
         // What a program does at its start needs these outcomes, too.
         let [at, lasting] = [*choices.pick(&[0, third]), 2 * third].map(Duration::from_millis);
         plan.deeds.push(fault.deed(at, Target::Leader, lasting));
-        plan.deeds.sort_by_key(|deed| deed.at);
+        plan.deeds.small_sort_by_key(|deed| deed.at);
     }
 }
 
@@ -154,7 +156,7 @@ fn disturb_program(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan, 
         let at = Duration::from_millis(choices.below(millis));
         plan.deeds.push(ExtraFault::Deploy {}.deed(at, Target::Node(node), Duration::from_millis(200)));
     }
-    plan.deeds.sort_by_key(|deed| deed.at);
+    plan.deeds.small_sort_by_key(|deed| deed.at);
 }
 
 /// Makes one pause or cut long, in half of all runs, and no fault too long.
@@ -189,5 +191,5 @@ fn aim_faults(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan) {
         let beyond = plan.setting.election_timeout * 4 + Duration::from_millis(choices.below(2_000));
         plan.deeds.extend(allows(wishes, needs).then(|| fault.deed(at, Target::Leader, beyond)));
     }
-    plan.deeds.sort_by_key(|deed| deed.at);
+    plan.deeds.small_sort_by_key(|deed| deed.at);
 }

@@ -4,6 +4,8 @@
 
 use core::time::Duration;
 
+use diskeyval_proto::internal::SmallSort;
+
 use super::{
     CLOCKS, Wishes, draw_asks, draw_batches, draw_expiry, draw_fault, draw_fault_kinds, draw_outside_clients,
     draw_target, draw_watches, programs,
@@ -101,7 +103,7 @@ fn draw_scenario(choices: &mut Choices<'_>, wishes: &Wishes, scenario: Scenario)
         deeds.insert(0, ExtraSetting::Platform { zones, temporary }.deed());
     }
     deeds.insert(0, ExtraSetting::Discovery { scenario, replicas, haste, after }.deed());
-    deeds.sort_by_key(|deed| deed.at);
+    deeds.small_sort_by_key(|deed| deed.at);
     (Plan { setting, deeds }, has_programs.then(|| wishes.clone()))
 }
 

@@ -12,6 +12,8 @@
 use core::fmt::{self, Write as _};
 use core::time::Duration;
 
+use diskeyval_proto::internal::SmallSort;
+
 use super::extra::{Extra, ExtraFault, ExtraSetting};
 use super::{
     Ask, Deed, Disturbance, EXACT, HOLDS, Plan, Request, Reshape, Rest, Setting, TIMES_OUT, Target, Targets,
@@ -252,7 +254,7 @@ impl Plan {
         // The number of nodes is not checked yet.
         let all = 0..plan.setting.nodes.min(diskeyval_core::MAX_MEMBERS);
         plan.setting.core = core.unwrap_or_else(|| all.collect());
-        plan.deeds.sort_by_key(|deed| deed.at);
+        plan.deeds.small_sort_by_key(|deed| deed.at);
         let whole = |why| Misread { line: 0, why };
         plan.check().map_err(whole)?;
         Ok(plan)

@@ -4,6 +4,8 @@ use core::time::Duration;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use diskeyval_proto::internal::SmallSort;
+
 use super::state::{Buffer, State};
 use super::{Bounds, Counts, End, Explored, Scope, moves};
 use crate::scenario::run::finish;
@@ -88,7 +90,7 @@ impl Search<'_> {
         };
         let mut plan = self.scope.plan.clone();
         plan.deeds.append(&mut walker.path);
-        plan.deeds.sort_by_key(|deed| deed.at);
+        plan.deeds.small_sort_by_key(|deed| deed.at);
         let end = &mut self.shared().end;
         if !matches!(end, Some(End::Violated(..))) {
             *end = Some(End::Violated(Box::new(plan), violation));

@@ -6,6 +6,7 @@ use core::ops::ControlFlow;
 use std::collections::BTreeMap;
 
 use diskeyval_core::{Event, Fault, FileName, Settings, StorageFault};
+use diskeyval_proto::internal::SmallSort;
 use xxhash_rust::xxh3::xxh3_128;
 
 pub use super::bed::{Bed, beds};
@@ -119,7 +120,7 @@ impl Tally {
             *self.kinds.entry(kind).or_default() += count;
         }
         self.failed.extend(other.failed);
-        self.failed.sort_by_key(|failed| failed.case);
+        self.failed.small_sort_by_key(|failed| failed.case);
         self.digest = self.digest.wrapping_add(other.digest);
     }
 }

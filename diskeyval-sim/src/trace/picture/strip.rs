@@ -1,7 +1,8 @@
 //! The strip above a picture: a row for each node, with its roles and faults from left to right.
 
 use core::time::Duration;
-use std::collections::{BTreeMap, BTreeSet};
+
+use diskeyval_proto::internal::{SmallMap, SmallSet};
 
 use super::escape::html;
 use crate::trace::notes::{Note, What, name};
@@ -64,14 +65,14 @@ struct Lane {
     role: Option<String>,
     is_down: bool,
     is_paused: bool,
-    blocked: BTreeSet<(usize, usize)>,
+    blocked: SmallSet<(usize, usize)>,
     /// When each bar of a role begins, and each bar of a fault.
     layers: [Vec<(Duration, Option<String>)>; 2],
 }
 
 /// Returns the strip of a simulated run.
 pub(super) fn of_run(notes: &[Note]) -> String {
-    let mut lanes = BTreeMap::<usize, Lane>::new();
+    let mut lanes = SmallMap::<usize, Lane>::new();
     for note in notes {
         let mut change = |node: usize, change: &dyn Fn(&mut Lane)| {
             let lane = lanes.entry(node).or_default();

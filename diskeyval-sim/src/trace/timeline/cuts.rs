@@ -1,9 +1,8 @@
 //! Finds faults of the network: messages that were lost or late, and links that were down, while both nodes ran.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use diskeyval_core::NodeId;
 use diskeyval_core::record::Note;
+use diskeyval_proto::internal::{SmallMap, SmallSet, SmallSort};
 
 use super::incidents::{Cause, Incident, covers_most};
 use super::join::{Fate, Joined, Passage};
@@ -36,7 +35,7 @@ pub(super) fn find(joined: &Joined, known: &[Incident]) -> Vec<Incident> {
     };
     let mut signs: Vec<Sign> = late_messages(joined).into_iter().chain(links_down(joined)).collect();
     signs.retain(|sign| sign.to - sign.from >= timeout / 2 && !is_explained(sign));
-    signs.sort_by_key(|sign| sign.from);
+    signs.small_sort_by_key(|sign| sign.from);
 
     // Signs at the same time are one fault.
     let mut groups: Vec<(i64, Vec<Sign>)> = Vec::new();
@@ -62,7 +61,7 @@ pub(super) fn find(joined: &Joined, known: &[Incident]) -> Vec<Incident> {
 
 fn late_messages(joined: &Joined) -> Vec<Sign> {
     // When the next message in each direction arrived.
-    let mut next: BTreeMap<[usize; 2], i64> = BTreeMap::new();
+    let mut next: SmallMap<[usize; 2], i64> = SmallMap::new();
     let mut signs = Vec::new();
     for Passage { from, to, message, sent, fate } in joined.passages.iter().rev() {
         let nodes = [*from, *to];
@@ -88,8 +87,8 @@ fn late_messages(joined: &Joined) -> Vec<Sign> {
 fn links_down(joined: &Joined) -> Vec<Sign> {
     let mut signs = Vec::new();
     for run in &joined.runs {
-        let mut down: BTreeMap<usize, i64> = BTreeMap::new();
-        let mut up = BTreeSet::new();
+        let mut down: SmallMap<usize, i64> = SmallMap::new();
+        let mut up = SmallSet::new();
         let mut sign = |peer, from, to| signs.push(Sign { from, to, nodes: [run.node, peer], is_link: true });
         for (at, note) in &run.notes {
             let linked: Vec<&NodeId> = match note {
@@ -122,11 +121,11 @@ fn links_down(joined: &Joined) -> Vec<Sign> {
 
 /// Returns the node that has signs with the most others; of two, the one whose messages were missed.
 fn most_affected(signs: &[Sign]) -> Option<usize> {
-    let pairs: BTreeSet<[usize; 2]> =
+    let pairs: SmallSet<[usize; 2]> =
         signs.iter().flat_map(|sign| [sign.nodes, [sign.nodes[1], sign.nodes[0]]]).collect();
     let others = |node: usize| pairs.iter().filter(|pair| pair[0] == node).count();
     let missed = |node: usize| signs.iter().filter(|sign| !sign.is_link && sign.nodes[0] == node).count();
-    let nodes: BTreeSet<usize> = pairs.iter().map(|pair| pair[0]).collect();
+    let nodes: SmallSet<usize> = pairs.iter().map(|pair| pair[0]).collect();
     nodes.into_iter().max_by_key(|node| (others(*node), missed(*node)))
 }
 
@@ -136,7 +135,7 @@ fn describe(joined: &Joined, node: usize, signs: &[Sign]) -> Option<Incident> {
     if is_single_loss || to - from < joined.election_timeout {
         return None;
     }
-    let others: BTreeSet<usize> =
+    let others: SmallSet<usize> =
         signs.iter().flat_map(|sign| sign.nodes).filter(|other| *other != node).collect();
     // A direction works if no message of it was missed, and one passed well within the time in which others were.
     let missed = || signs.iter().filter(|sign| !sign.is_link);

@@ -5,6 +5,7 @@ use core::time::Duration;
 
 use diskeyval_core::record::{Note, Verdict};
 use diskeyval_core::{CloseReason, NodeId, RoleName, Standing};
+use diskeyval_proto::internal::SmallSort;
 
 use super::join::{Joined, Run};
 use super::tables::Short;
@@ -156,7 +157,7 @@ pub(super) fn find(joined: &Joined) -> Vec<Incident> {
     for incident in found.iter_mut().filter(|incident| !incident.cause.is_down()) {
         incident.lag = lag(joined, incident);
     }
-    found.sort_by_key(|incident| (incident.from, incident.nodes.clone()));
+    found.small_sort_by_key(|incident| (incident.from, incident.nodes.clone()));
     found
 }
 

@@ -5,10 +5,9 @@
 //!    clocks. Runs that exchanged none are placed by the time of day.
 //! 3. Clocks drift, so a run is moved forward wherever it would receive a message before that was sent.
 
-use std::collections::BTreeMap;
-
 use diskeyval_core::NodeId;
 use diskeyval_core::record::{FlightRecording, Message, Note};
+use diskeyval_proto::internal::{SmallMap, SmallSort};
 
 /// All notes.
 #[derive(Debug, Default)]
@@ -80,7 +79,7 @@ impl Joined {
         let nodes =
             recordings.iter().flat_map(|recording| recording.peers().iter().chain([&recording.run().node]));
         let mut names: Vec<NodeId> = nodes.cloned().collect();
-        names.sort();
+        names.small_sort();
         names.dedup();
         let mut runs: Vec<Run> = recordings.iter().map(|recording| Run::of(recording, &names)).collect();
         let ends = match_messages(&runs);
@@ -92,7 +91,7 @@ impl Joined {
         let timeouts = recordings.iter().map(|recording| recording.run().election_timeout.cast_signed());
         let election_timeout = timeouts.max().unwrap_or(0);
         let passages = passages(&runs, &ends, election_timeout / 2);
-        runs.sort_by_key(|run| (run.from, run.node));
+        runs.small_sort_by_key(|run| (run.from, run.node));
         let (end, since_1970) =
             (runs.iter().map(|run| run.to).max(), runs.first().map(|run| run.to_time_of_day));
         let (end, since_1970) = (end.unwrap_or(0), since_1970.unwrap_or(0));
@@ -111,7 +110,9 @@ fn merged(recordings: Vec<FlightRecording>) -> Vec<FlightRecording> {
         let other = runs.iter_mut().try_fold(recording, |recording, run| run.merge(recording).err());
         runs.extend(other);
     }
-    runs.sort_by_key(|recording| (recording.run().node.clone(), recording.taken().1, recording.run().id));
+    runs.small_sort_by_key(|recording| {
+        (recording.run().node.clone(), recording.taken().1, recording.run().id)
+    });
     runs
 }
 
@@ -184,7 +185,7 @@ fn match_messages(runs: &[Run]) -> Vec<Vec<OtherEnd>> {
 /// Moves each run to the clock of the first one. Returns how often only the time of day could tell.
 fn align(runs: &mut [Run], ends: &[Vec<OtherEnd>]) -> usize {
     // The time of arrival less that of sending, each by its own clock.
-    let mut delays: BTreeMap<(usize, usize), Vec<i64>> = BTreeMap::new();
+    let mut delays: SmallMap<(usize, usize), Vec<i64>> = SmallMap::new();
     for (from, run) in runs.iter().enumerate() {
         for ((sent, note), end) in run.notes.iter().zip(&ends[from]) {
             if let (Note::Sent(_), OtherEnd::At((to, place))) = (note, end) {
@@ -197,7 +198,7 @@ fn align(runs: &mut [Run], ends: &[Vec<OtherEnd>]) -> usize {
         let nth = delays.len() / 100;
         *delays.select_nth_unstable(nth).1
     };
-    let least: BTreeMap<(usize, usize), i64> =
+    let least: SmallMap<(usize, usize), i64> =
         delays.into_iter().map(|(runs, delays)| (runs, quick(delays))).collect();
     // How far the clock of the second run is ahead, with how uncertain that is.
     let ahead = |one: usize, other: usize| match (least.get(&(one, other)), least.get(&(other, one))) {
@@ -206,7 +207,7 @@ fn align(runs: &mut [Run], ends: &[Vec<OtherEnd>]) -> usize {
         (None, Some(back)) => Some((i64::MAX, -back)),
         (None, None) => None,
     };
-    let (mut shifts, mut by_time_of_day) = (BTreeMap::from_iter((!runs.is_empty()).then_some((0, 0))), 0);
+    let (mut shifts, mut by_time_of_day) = (SmallMap::from_iter((!runs.is_empty()).then_some((0, 0))), 0);
     while let Some(first) = (0..runs.len()).find(|run| !shifts.contains_key(run)) {
         let open = (first..runs.len()).filter(|run| !shifts.contains_key(run));
         let pairs = open.flat_map(|run| shifts.iter().map(move |(placed, shift)| (run, *placed, *shift)));
@@ -277,6 +278,6 @@ fn passages(runs: &[Run], ends: &[Vec<OtherEnd>], patience: i64) -> Vec<Passage>
             passages.push(Passage { from, to, message: *message, sent, fate });
         }
     }
-    passages.sort_by_key(|passage| passage.sent);
+    passages.small_sort_by_key(|passage| passage.sent);
     passages
 }

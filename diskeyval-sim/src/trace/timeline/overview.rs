@@ -5,6 +5,7 @@ use core::time::Duration;
 
 use diskeyval_core::record::Note;
 use diskeyval_core::{NodeId, RoleName};
+use diskeyval_proto::internal::SmallSort;
 
 use super::incidents::{Cause, Incident};
 use super::leaderless::Leaderless;
@@ -53,7 +54,7 @@ impl Timeline {
     fn describe_leaderless(&self, period: &Leaderless<'_>) -> String {
         let mut faults: Vec<&Incident> =
             self.incidents.iter().filter(|fault| is_during(fault, period)).collect();
-        faults.sort_by_key(|fault| Reverse(fault.lasted()));
+        faults.small_sort_by_key(|fault| Reverse(fault.lasted()));
         let is_killed = |name: &NodeId| {
             faults.iter().any(|fault| fault.cause == Cause::Killed && fault.nodes[0] == *name)
         };

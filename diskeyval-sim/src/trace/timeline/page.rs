@@ -4,6 +4,7 @@ use core::time::Duration;
 
 use diskeyval_core::RoleName;
 use diskeyval_core::record::Note as Recorded;
+use diskeyval_proto::internal::SmallSort;
 
 use super::incidents::{Cause, Incident};
 use super::join::{Fate, Passage, Run};
@@ -93,13 +94,13 @@ impl Timeline {
                 moments[next.saturating_sub(1)..].iter().take(2).map(|moment| moment.abs_diff(at)).min();
             around.filter(|_| !is_vote)
         };
-        details.sort_by_cached_key(distance);
+        details.small_sort_by_cached_key(distance);
         let mut left_out = details.split_off(details.len().min(MOST_DETAILS));
         // The picture says where something is missing.
         let mut kept: Vec<i64> =
             details.iter().filter(|item| distance(item).is_some()).map(|item| item[0].0).collect();
         kept.sort_unstable();
-        left_out.sort_by_key(|item| item[0].0);
+        left_out.small_sort_by_key(|item| item[0].0);
         let gap = |item: &Item| kept.partition_point(|at| *at <= item[0].0);
         for items in left_out.chunk_by(|one, other| gap(one) == gap(other)) {
             drawn.push((
@@ -109,9 +110,9 @@ impl Timeline {
         }
 
         // By their first notes, so that a message is sent before it arrives.
-        details.sort_by_key(|item| item[0].0);
+        details.small_sort_by_key(|item| item[0].0);
         let mut all: Item = details.into_iter().flatten().chain(drawn).collect();
-        all.sort_by_key(|(at, what)| (*at, !matches!(what, What::Start { .. })));
+        all.small_sort_by_key(|(at, what)| (*at, !matches!(what, What::Start { .. })));
         let note = |(at, what)| Note { at: Time(0) + span(at), what };
         (all.into_iter().map(note).collect(), left_out.len())
     }

@@ -5,12 +5,12 @@ use core::sync::atomic::{AtomicU64, Ordering};
 use core::task::{Poll, Waker};
 use core::time::Duration;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use diskeyval_core::Instant;
 use diskeyval_core::host::{Handle, SimulatedRedis};
+use diskeyval_proto::internal::SmallMap;
 
 /// The time of day at the start of a process.
 const FIRST_DATE: Duration = Duration::from_secs(1_800_000_000);
@@ -27,7 +27,7 @@ struct State {
     server: SimulatedRedis,
     /// The time of day at which the monotonic clock was zero.
     date: Duration,
-    inboxes: BTreeMap<u64, Inbox>,
+    inboxes: SmallMap<u64, Inbox>,
     last_client: u64,
     /// Wakes the task that runs the server.
     waker: Option<Waker>,
@@ -49,7 +49,7 @@ impl Port {
             Instant::ZERO + Duration::from_millis(millis)
         };
         let server = SimulatedRedis::with_script_clock(handle.clone(), FIRST_DATE, clock);
-        let state = State { server, date: FIRST_DATE, inboxes: BTreeMap::new(), last_client: 0, waker: None };
+        let state = State { server, date: FIRST_DATE, inboxes: SmallMap::new(), last_client: 0, waker: None };
         Port { handle: handle.clone(), state: Rc::new(RefCell::new(state)), script_step }
     }
 

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use diskeyval_proto::internal::SmallSort;
+
 use crate::trace::observe::Time;
 
 /// A story has so many of the first lines, of the last lines, and of those about a key that the failure names.
@@ -23,10 +25,10 @@ impl Lines {
             failure.split(|letter: char| letter.is_whitespace() || "`\"',".contains(letter)).collect();
         let is_named = |text: &str| text.split('`').skip(1).step_by(2).any(|key| words.contains(&key));
         let mut lines = Vec::from_iter(self.0);
-        lines.sort_by_key(|(_, (_, last, _))| core::cmp::Reverse(*last));
+        lines.small_sort_by_key(|(_, (_, last, _))| core::cmp::Reverse(*last));
         let mut listed: Vec<_> = lines.extract_if(.., |(text, _)| is_named(text)).take(LISTED).collect();
         listed.extend(lines.drain(..lines.len().min(LISTED)));
-        lines.sort_by_key(|(_, (first, ..))| *first);
+        lines.small_sort_by_key(|(_, (first, ..))| *first);
         listed.extend(lines.drain(..lines.len().min(LISTED)));
         chosen.extend(listed.into_iter().map(|(text, (first, last, count))| match count {
             1 => (first, text),

@@ -1,10 +1,10 @@
 //! Follows who holds each lock and lease, and who waits.
 
 use core::time::Duration;
-use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use diskeyval_core::Ticket;
+use diskeyval_proto::internal::SmallSet;
 
 use super::{lock_name, seconds};
 use crate::trace::observe::Time;
@@ -149,7 +149,7 @@ impl Locks {
     /// Returns a line for each lock, after one for a cycle of waits.
     pub(super) fn describe(&self, now: Time) -> Vec<String> {
         let of_lock = |holder: &Lease| {
-            let waiters: BTreeSet<String> =
+            let waiters: SmallSet<String> =
                 self.waiters(holder).map(|waiter| waiter.place.to_string()).collect();
             let waiting = if waiters.is_empty() {
                 String::new()

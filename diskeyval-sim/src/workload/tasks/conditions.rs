@@ -1,9 +1,9 @@
 //! The faults under which the tasks of a program run at the moment.
 
 use core::time::Duration;
-use std::collections::{BTreeMap, BTreeSet};
 
 use diskeyval_host::simulation::Rare;
+use diskeyval_proto::internal::{SmallMap, SmallSet};
 
 use super::Place;
 use crate::trace::observe::Time;
@@ -21,15 +21,15 @@ pub(crate) struct Conditions {
     pub(crate) slow_tasks: Option<(Time, Duration)>,
     pub(crate) drops_requests: Option<Time>,
     /// By how many seconds a time of day is ahead.
-    pub(crate) wrong_times: BTreeMap<Place, (Time, i64)>,
+    pub(crate) wrong_times: SmallMap<Place, (Time, i64)>,
     pub(crate) has_versions: bool,
     /// The nodes that start with the second version of the program.
-    pub(crate) deployed: BTreeSet<usize>,
-    pub(crate) hangs: BTreeMap<Place, Time>,
-    pub(crate) rare: BTreeMap<Rare, Time>,
+    pub(crate) deployed: SmallSet<usize>,
+    pub(crate) hangs: SmallMap<Place, Time>,
+    pub(crate) rare: SmallMap<Rare, Time>,
     /// The processes that outlive their nodes.
-    pub(crate) ended_by_main: BTreeSet<Place>,
-    pub(crate) signalled: BTreeSet<Place>,
+    pub(crate) ended_by_main: SmallSet<Place>,
+    pub(crate) signalled: SmallSet<Place>,
     /// When a program has last ended its node although nobody had asked for that.
     pub(crate) ended_unasked: Option<Time>,
     pub(crate) sleeps: Option<Sleeps>,

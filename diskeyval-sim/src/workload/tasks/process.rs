@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use diskeyval_core::host::Handle;
 use diskeyval_core::{Answer, Instant, Refusal, Request, Ticket};
 use diskeyval_host::simulation::{Admission, Call, Context};
+use diskeyval_proto::internal::{SmallMap, SmallSort};
 
 use super::rare::{self, Failure};
 use super::runtime::Runtime;
@@ -51,7 +52,7 @@ pub(crate) struct Process {
     /// The requests without an answer, and whether each is a write that a task waits for.
     calls: BTreeMap<Ticket, (Call, bool)>,
     /// The time to live of each lease, and how many steps the program has taken with it.
-    leases: BTreeMap<u64, (Duration, u32)>,
+    leases: SmallMap<u64, (Duration, u32)>,
 }
 
 impl Process {
@@ -72,7 +73,7 @@ impl Process {
             wakes_at: None,
             is_scheduled: false,
             calls: BTreeMap::new(),
-            leases: BTreeMap::new(),
+            leases: SmallMap::new(),
         }
     }
 
@@ -167,7 +168,7 @@ impl Process {
         system.rare.extend(conditions.rare.iter().filter(|(_, end)| now < **end).map(|(rare, _)| *rare));
         system.longest_delay = conditions.longest_delay(now);
         if !system.longest_delay.is_zero() && self.place != Place::Outside {
-            self.tasks.sort_by_cached_key(|_| system.random());
+            self.tasks.small_sort_by_cached_key(|_| system.random());
         }
         let is_dropping = conditions.drops_requests.is_some_and(|end| now < end);
         self.executor.dropping.replace(is_dropping.then(|| self.context.clone()));

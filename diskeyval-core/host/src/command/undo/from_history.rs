@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::{Age, Lifetime, StatusExt, ViewExt, is_lock_key};
 use diskeyval_proto::{Cause, Error, Expect, KeyRange, Update, View};
 
@@ -31,7 +32,7 @@ impl Undo<'_> {
         }
         let mut plan: Vec<Step> =
             updates.into_values().filter_map(|updates| self.decide(&view, &updates)).collect();
-        plan.sort_by_key(|step| step.revision);
+        plan.small_sort_by_key(|step| step.revision);
         if let Some(first) = plan.first() {
             self.list_earlier_batches(&view, first.revision)?;
         }

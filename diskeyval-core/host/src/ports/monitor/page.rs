@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::{Hosts, StatusExt};
 use diskeyval_proto::{CertificateStatus, MemberStatus, Metrics, Part, Standing, Status};
 
@@ -24,7 +25,7 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
     let observes =
         if status.standing == Standing::Observer { ", an observer: it serves through a member" } else { "" };
     let mut members: Vec<&MemberStatus> = status.replicas().collect();
-    members.sort_by_key(|one| {
+    members.small_sort_by_key(|one| {
         (
             status.leader.as_ref() != Some(&one.node_id),
             !one.part.votes(),

@@ -1,6 +1,5 @@
 //! What a leader observes of the members and of the replicas that wait, for the decisions of `fleet/ranking.rs`.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -13,6 +12,7 @@ use crate::fleet::ranking::{Choice, Health, Newcomer, Observed, Profile, Roles};
 use crate::fleet::replicas::{Pace, Replica, Replicas};
 use crate::mutants::{Mutant, is};
 use crate::raft::Requester;
+use crate::small::SmallMap;
 use crate::transport::Service;
 use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, Term};
 
@@ -27,7 +27,7 @@ const NEAR: u32 = 4;
 pub(super) struct Observations {
     term: Term,
     began: Instant,
-    members: BTreeMap<NodeId, Signs>,
+    members: SmallMap<NodeId, Signs>,
     /// The entry of the members, and since when this leader has seen it.
     calm: (EntryId, Instant),
 }

@@ -4,12 +4,12 @@
 //! complains when slow rounds have outweighed the others by a window of time. An echo waits for the bytes before it and for a turn of
 //! the peer, but for no disk.
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::mutants::{Mutant, is};
+use crate::small::SmallMap;
 use crate::transport::Urgency;
 use crate::types::{Configuration, Instant, NodeId, millis};
 
@@ -26,7 +26,7 @@ pub(super) const QUIET: Duration = Duration::from_secs(3600);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct RoundTrips {
-    peers: BTreeMap<NodeId, Peer>,
+    peers: SmallMap<NodeId, Peer>,
     judged_at: Instant,
     /// The last round trip to the leader.
     last: Duration,

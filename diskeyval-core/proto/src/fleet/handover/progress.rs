@@ -3,9 +3,9 @@
 //! A member catches up in rounds: each ends when it has what the leader had at the beginning. Everything that it receives or stores in
 //! its first rounds is progress. Once copies have broken off several times, a member has to get further than any before.
 
-use alloc::collections::BTreeMap;
 use core::time::Duration;
 
+use crate::small::SmallMap;
 use crate::types::{Index, Instant, NodeId};
 
 const MAX_ROUNDS: u8 = 10;
@@ -34,7 +34,7 @@ struct CatchUp {
 /// How members catch up while others end.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct CatchUps {
-    members: BTreeMap<NodeId, CatchUp>,
+    members: SmallMap<NodeId, CatchUp>,
     setbacks: usize,
     /// How far a copy had come that broke off.
     furthest: (Index, u64),
@@ -45,16 +45,14 @@ impl CatchUps {
     /// than `moment` does not count, since every member has those.
     pub(crate) fn advance(
         &mut self,
-        seen: BTreeMap<NodeId, Sighting>,
+        seen: SmallMap<NodeId, Sighting>,
         last: Index,
         now: Instant,
         moment: Duration,
     ) -> bool {
-        let broken = self
-            .members
-            .extract_if(.., |id, known| seen.get(id).is_none_or(|it| it.stored < known.seen.stored));
-        for (_, known) in
-            broken.filter(|(_, known)| !known.seen.is_ready && now.since(known.ready_at) >= moment)
+        let broken =
+            self.members.remove_if(|id, known| seen.get(id).is_none_or(|it| it.stored < known.seen.stored));
+        for known in broken.iter().filter(|known| !known.seen.is_ready && now.since(known.ready_at) >= moment)
         {
             self.setbacks = self.setbacks.max(known.setbacks + 1);
             self.furthest = self.furthest.max(known.seen.stored);
@@ -94,7 +92,12 @@ mod tests {
             let [id, entry, bytes, reports] = at(*step);
             let seen = Sighting { is_ready: false, stored: (Index(entry.into()), bytes.into()), reports };
             let id = NodeId::new(&alloc::format!("n{id}")).expect("a name");
-            all.advance([(id, seen)].into(), Index(u64::from(*step) + 5), Instant::ZERO, Duration::ZERO)
+            all.advance(
+                SmallMap::from_iter([(id, seen)]),
+                Index(u64::from(*step) + 5),
+                Instant::ZERO,
+                Duration::ZERO,
+            )
         };
         (0..1000).filter(moves).max()
     }

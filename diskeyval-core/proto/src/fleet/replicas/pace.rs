@@ -9,6 +9,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{Replica, Replicas, Target};
 use crate::mutants::{Mutant, is};
+use crate::small::SmallSort;
 use crate::types::{Address, ClusterId, DialId, Instant, NodeId};
 
 /// A node that starts looks for a cluster at so many addresses at once. One that stays silent counts for half an interval.
@@ -136,7 +137,7 @@ impl Replicas {
             .iter()
             .filter(|(_, target)| (!target.is_known || is_wanted(target)) && target.pending.is_none())
             .collect();
-        free.sort_by_cached_key(|(address, target)| (target.probed_at, order(address, boot)));
+        free.small_sort_by_cached_key(|(address, target)| (target.probed_at, order(address, boot)));
 
         // Links end, and probes time out, without a word to this schedule.
         let (mut due, mut next_at, mut has_turned) = (Vec::new(), now + self.interval, false);

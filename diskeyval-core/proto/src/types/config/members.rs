@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::{Address, Config, MAX_MEMBERS, Peer};
+use crate::small::SmallSort;
 use crate::types::{ConfigError, NodeId};
 
 /// Other members with their addresses, sorted by id.
@@ -71,7 +72,7 @@ impl Config {
         if listed.len() + 1 > MAX_MEMBERS {
             return Err(ConfigError::TooManyMembers { given: listed.len() + 1, limit: MAX_MEMBERS });
         }
-        listed.sort();
+        listed.small_sort();
         Ok((own, listed))
     }
 }

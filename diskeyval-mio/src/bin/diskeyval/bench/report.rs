@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::{self, Write as _};
 
+use diskeyval_proto::internal::SmallSort;
+
 use super::row::{Row, median};
 use crate::exit::Failure;
 
@@ -133,7 +135,7 @@ impl Report {
                 });
             }
         }
-        ratios.sort_by(|a, b| (a.metric != "ops", &a.name).cmp(&(b.metric != "ops", &b.name)));
+        ratios.small_sort_by(|a, b| (a.metric != "ops", &a.name).cmp(&(b.metric != "ops", &b.name)));
         ratios
     }
 }

@@ -1,5 +1,6 @@
 //! One figure per line, as JSON. All programs that are compared use this format.
 
+use diskeyval_proto::internal::SmallSort;
 use serde::{Deserialize, Serialize};
 
 /// The name of the blocking adapter in the results.
@@ -55,7 +56,7 @@ impl Row {
 
 /// Returns the median.
 pub(super) fn median(mut values: Vec<f64>) -> Option<f64> {
-    values.sort_by(f64::total_cmp);
+    values.small_sort_by(f64::total_cmp);
     let middle = values.len() / 2;
     match values.len() {
         0 => None,

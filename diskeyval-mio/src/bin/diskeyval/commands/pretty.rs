@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use diskeyval_host::command::{Call, text};
+use diskeyval_proto::internal::SmallSort;
 use serde_json::Value;
 
 use crate::table::{age, count, shown, size, table};
@@ -69,7 +70,7 @@ fn usage(usage: &Value) -> String {
 /// Shows those first that block others, and then those that move the most bytes.
 fn clients(callers: &Value) -> String {
     let mut callers: Vec<&Value> = items(callers).iter().collect();
-    callers.sort_by_key(|one| {
+    callers.small_sort_by_key(|one| {
         Reverse((number(&one["blockingMicros"]), number(&one["bytes"]) + number(&one["readBytes"])))
     });
     let row = |one: &Value| {
@@ -191,7 +192,7 @@ fn secrets(status: &Value) -> Option<String> {
 fn replicas<'v>(members: &'v Value, status: &'v Value) -> Vec<&'v Value> {
     let members = items(members).iter().filter(|one| !is_listed_observer(one, status));
     let mut all: Vec<&Value> = members.chain(items(&status["observers"])).collect();
-    all.sort_by_key(|one| {
+    all.small_sort_by_key(|one| {
         // So `web-9` comes before `web-10`.
         let host = one["hostName"].as_str().map(|host| (host.len(), host));
         (one["nodeId"] != status["leader"], one["part"] == "stranger", one["part"] == "learner", host)

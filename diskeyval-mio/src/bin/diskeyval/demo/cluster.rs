@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use diskeyval_mio::certs::{Authority, CertsError, Issued};
 use diskeyval_mio::{ClientAccess, NodeId, Redis, Tls};
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_sim::history::Record;
 use diskeyval_sim::processes::{Child, Layout, Proxies, free_address};
 use serde::de::DeserializeOwned;
@@ -229,7 +230,7 @@ impl Cluster {
             std::mem::take(&mut notes.records)
         });
         let mut records: Vec<Record> = parts.into_iter().flatten().collect();
-        records.sort_by_key(|record| match record {
+        records.small_sort_by_key(|record| match record {
             Record::Operation(operation) => operation.call,
             Record::Event(event) => event.at,
         });
@@ -354,7 +355,7 @@ impl Cluster {
         loop {
             let what = "the nodes to report what they have applied";
             let mut states: Vec<(u64, String)> = self.ask(&self.living(), &Order::Applied, what)?;
-            states.sort();
+            states.small_sort();
             states.dedup();
             match &states[..] {
                 [_] => return Ok(()),

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use diskeyval_mio::FileName;
+use diskeyval_proto::internal::SmallSort;
 
 /// The file that a running node locks.
 const LOCK: &str = "lock";
@@ -54,7 +55,7 @@ impl Folder {
                 dir.display()
             ));
         }
-        folder.files.sort();
+        folder.files.small_sort();
         Ok(folder)
     }
 }

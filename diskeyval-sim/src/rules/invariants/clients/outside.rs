@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use diskeyval_core::{Answer, Error, Read, Refusal, Request, Ticket, View, Watched};
+use diskeyval_proto::internal::SmallMap;
 
 use super::{Asked, Clients, Sent, Then, Told, is_without_effect};
 use crate::rules::invariants::findings::Findings;
@@ -12,7 +13,7 @@ use crate::rules::invariants::findings::Findings;
 pub(super) struct Outside {
     pending: BTreeMap<Ticket, Pending>,
     /// The latest state that each process has seen.
-    seen: BTreeMap<u64, u64>,
+    seen: SmallMap<u64, u64>,
     /// Writes of each with an unknown outcome: their values, by request number.
     unknown_outcomes: BTreeMap<u64, BTreeMap<u64, super::WriteId>>,
 }

@@ -1,10 +1,10 @@
 //! Checks views and backups, and that the pages of a scan are parts of one state.
 
 use core::hash::BuildHasher;
-use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use diskeyval_core::{Backup, BackupReader, BackupStream, Page, Read, Scan, View};
+use diskeyval_proto::internal::SmallMap;
 use xxhash_rust::xxh3::Xxh3DefaultBuilder;
 
 use super::{Clients, Life, Then};
@@ -22,7 +22,7 @@ pub(super) fn read_again(backup: &BackupStream) -> Option<Backup> {
 
 /// For the scan of each next page: the revision and the last key of the page before.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Scans(BTreeMap<u64, (u64, Bytes)>);
+pub(super) struct Scans(SmallMap<u64, (u64, Bytes)>);
 
 /// Tells scans apart, whatever the length of their pages.
 fn id_of(scan: Scan) -> u64 {

@@ -6,6 +6,7 @@
 
 use diskeyval_core::inspect::{self, What};
 use diskeyval_core::{EntryId, Incarnation, NodeId};
+use diskeyval_proto::internal::SmallSort;
 
 use super::super::findings::Findings;
 use super::super::tree::{EMPTY, Place};
@@ -102,7 +103,7 @@ impl Facts {
             return findings.broken("S12", || format!("the log of {} starts without a genesis", name(at)));
         };
         let mut founders = self.names[..self.founders].to_vec();
-        founders.sort();
+        founders.small_sort();
         // With discovery, the founder chooses them among the replicas that have answered.
         let are_all_bound = seats.iter().all(|(_, bound)| bound.is_some());
         if !(names(seats).eq(&founders) || founders.is_empty() && are_all_bound) {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use diskeyval_core::{Expiry, LeaseId, OpResult};
+use diskeyval_proto::internal::SmallSort;
 
 use super::Store;
 use super::clients::Written;
@@ -157,7 +158,7 @@ impl Store {
         }
         let leases = self.expiries.leases.iter().filter(|(_, lease)| lease.ends_at <= now);
         due.extend(leases.map(|(id, lease)| (lease.ends_at, true, Err(*id))));
-        due.sort_by_key(|(time, is_lease, _)| (*time, *is_lease));
+        due.small_sort_by_key(|(time, is_lease, _)| (*time, *is_lease));
         let most = self.changes.len() + KEYS_OF_A_TICK as usize;
         for (_, _, what) in due {
             if self.changes.len() >= most {

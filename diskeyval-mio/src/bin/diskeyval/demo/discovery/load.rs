@@ -9,6 +9,7 @@ use std::time::Duration;
 use std::{fmt, mem, thread};
 
 use diskeyval_mio::{Client, ClientConfig, Error, Store};
+use diskeyval_proto::internal::SmallSort;
 use diskeyval_sim::history::{Action, Operation, Outcome, Record};
 use diskeyval_sim::lines;
 use serde::{Deserialize, Serialize};
@@ -249,7 +250,7 @@ impl Load {
     /// Checks that the lock had one holder at a time, with growing tokens. Returns how often it was held.
     pub(super) fn check_lock(&self) -> Result<usize, String> {
         let holds = &mut self.seen().holds;
-        holds.sort_by_key(|hold| hold.from);
+        holds.small_sort_by_key(|hold| hold.from);
         match holds.windows(2).find(|pair| pair[1].from < pair[0].until || pair[1].token <= pair[0].token) {
             Some(pair) => Err(format!("the lock was not exclusive: {pair:?}")),
             None if holds.is_empty() => Err("nobody has got the lock".into()),
