@@ -50,7 +50,7 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install ${{ env.RUSTUP_TOOLCHAIN }} --profile minimal --no-self-update
       - run: cargo test-all --locked --no-fail-fast
-      - run: cargo test-all --locked --no-fail-fast --test transcripts --test tools
+      - run: cargo test-all --locked --no-fail-fast --test transcripts --test tools --test rules
 
   release:
     if: github.ref_type == 'tag'

@@ -75,6 +75,7 @@ use state::State;
 /// are still being performed, does not compile:
 ///
 /// ```compile_fail,E0499
+/// # use diskeyval_proto as diskeyval_core;
 /// # use diskeyval_core::{Config, Engine, Instant, Seed};
 /// # let settings = Config::new("node-1").unwrap().validate().unwrap();
 /// # let mut engine = Engine::open(settings, Seed::from_u64(1));
@@ -84,6 +85,7 @@ use state::State;
 /// ```
 ///
 /// ```compile_fail,E0499
+/// # use diskeyval_proto as diskeyval_core;
 /// # use diskeyval_core::{Config, Engine, Instant, Seed};
 /// # let settings = Config::new("node-1").unwrap().validate().unwrap();
 /// # let mut engine = Engine::open(settings, Seed::from_u64(1));
@@ -95,6 +97,7 @@ use state::State;
 /// A single-node cluster, driven by hand:
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use core::time::Duration;
 /// use diskeyval_core::*;
 ///

@@ -43,6 +43,7 @@ impl Identity {
     /// Creates the identity of a client. Returns `None` if the name is not 1 to 63 of `A-Z a-z 0-9 _ . -`.
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::identity::Identity;
     ///
     /// let client = Identity::client("backup").ok_or("no name")?;

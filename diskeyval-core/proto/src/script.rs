@@ -1,7 +1,7 @@
 //! Conversation scripts: commands for a few nodes, and every message that they exchange.
 //!
 //! A script is a file below `tests/scripts/`: blocks of commands, `---`, and the resulting conversation.
-//! `UPDATE=1 cargo test -p diskeyval-proto scripts` writes the conversations again; check the difference
+//! `UPDATE=1 cargo test-engine scripts_give` writes the conversations again; check the difference
 //! before you keep it. The commands are those of [`run_command`]; `tests/scripts.md` explains them.
 
 mod disk;
@@ -20,8 +20,7 @@ use crate::types::ChainLink;
 
 #[test]
 fn scripts_give_the_recorded_conversations() {
-    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scripts");
-    let root = std::env::var_os("SCRIPTS").map_or(own, PathBuf::from);
+    let root = engine_folder().join(std::env::var_os("SCRIPTS").unwrap_or_else(|| "tests/scripts".into()));
     let update = std::env::var_os("UPDATE").is_some();
     arm();
     let mut files = Vec::new();
@@ -59,8 +58,8 @@ fn states_are_compared_by_their_hash_and_agree() {
     assert!(halts.is_empty(), "{halts:?}");
 }
 
-/// With the feature `mutants`, `ARMED=no-resync cargo test … scripts` shows which scripts detect that
-/// mutant.
+/// With the feature `mutants`, `ARMED=no-resync cargo test-engine --features mutants scripts_give` shows which scripts
+/// detect that mutant.
 fn arm() {
     #[cfg(feature = "mutants")]
     if let Ok(name) = std::env::var("ARMED") {
@@ -68,19 +67,27 @@ fn arm() {
     }
 }
 
-fn collect(folder: &Path, files: &mut Vec<PathBuf>) {
-    let mut entries: Vec<PathBuf> = std::fs::read_dir(folder)
-        .expect("a folder of scripts")
+/// Returns the folder that has `src` and `tests`, also if the package in `unit-tests` has compiled this.
+pub(crate) fn engine_folder() -> &'static Path {
+    let package = Path::new(env!("CARGO_MANIFEST_DIR"));
+    package.parent().filter(|_| package.ends_with("unit-tests")).unwrap_or(package)
+}
+
+/// Finds the scripts in a folder, or takes a single script.
+fn collect(path: &Path, files: &mut Vec<PathBuf>) {
+    if path.is_file() {
+        files
+            .extend(path.extension().is_some_and(|extension| extension == "txt").then(|| path.to_path_buf()));
+        return;
+    }
+    let mut entries: Vec<PathBuf> = std::fs::read_dir(path)
+        .unwrap_or_else(|why| {
+            panic!("{}: {why}; SCRIPTS is relative to diskeyval-core/proto", path.display())
+        })
         .map(|entry| entry.expect("an entry").path())
         .collect();
     entries.sort();
-    for path in entries {
-        if path.is_dir() {
-            collect(&path, files);
-        } else if path.extension().is_some_and(|extension| extension == "txt") {
-            files.push(path);
-        }
-    }
+    entries.iter().for_each(|entry| collect(entry, files));
 }
 
 /// Runs a script, and returns its text with the actual conversation.

@@ -20,6 +20,7 @@ const MAX_BYTES: usize = 1 << 20;
 /// What a scan returns: the keys of a range, all or some of them, in one direction.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::{KeyRange, Scan};
 ///
 /// let newest = Scan::from(KeyRange::prefix("log/")).reversed().limit(10);

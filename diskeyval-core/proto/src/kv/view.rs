@@ -140,6 +140,7 @@ impl View {
     /// Returns the keys of a range with their values, sorted by the bytes of the keys. The iterator goes in both directions.
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// # fn example(view: &diskeyval_core::View) {
     /// use diskeyval_core::KeyRange;
     ///

@@ -1,4 +1,3 @@
-use std::path::PathBuf;
 use std::string::{String, ToString};
 use std::vec::Vec;
 use std::{format, fs, vec};
@@ -10,7 +9,7 @@ use bytes::{Bytes, BytesMut};
 use super::file::{Format, Unpacker};
 use super::*;
 use crate::prng::Seed;
-use crate::script::{World, run_command};
+use crate::script::{World, engine_folder, run_command};
 use crate::transport::{ClientMessage, Failure, write_client};
 use crate::types::{BatchResult, Config, Settings};
 
@@ -305,7 +304,7 @@ fn a_script_brings_a_node_to_where_the_recorded_one_was() {
 
 /// Returns a golden file. One that is missing is written: that of a new version. None is ever replaced.
 fn golden(name: &str, present: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
-    let path = PathBuf::from(format!("{}/tests/golden/{name}", env!("CARGO_MANIFEST_DIR")));
+    let path = engine_folder().join("tests/golden").join(name);
     if std::env::var_os("UPDATE").is_some() && !path.exists() {
         fs::write(&path, present()).expect("a writable folder");
     }

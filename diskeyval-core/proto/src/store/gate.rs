@@ -5,6 +5,7 @@
 //! store's [`Ledger`] creates one, when a sync has completed.
 //!
 //! ```
+//! # use diskeyval_proto as diskeyval_core;
 //! use diskeyval_core::gate::{Gate, Ledger};
 //!
 //! let mut ledger = Ledger::default();
@@ -17,6 +18,7 @@
 //! Wrong uses do not compile. A wrapped message cannot be accessed:
 //!
 //! ```compile_fail,E0616
+//! # use diskeyval_proto as diskeyval_core;
 //! # use diskeyval_core::gate::{Gate, Ledger};
 //! let sealed = Ledger::default().record().promise("too early");
 //! let spoken: &str = sealed.claim;
@@ -25,6 +27,7 @@
 //! A message that is not wrapped cannot be held by the gate:
 //!
 //! ```compile_fail,E0308
+//! # use diskeyval_proto as diskeyval_core;
 //! # use diskeyval_core::gate::Gate;
 //! let mut gate = Gate::default();
 //! gate.hold("a claim without a receipt");
@@ -33,11 +36,13 @@
 //! Neither a receipt nor a witness can be created elsewhere:
 //!
 //! ```compile_fail,E0423
+//! # use diskeyval_proto as diskeyval_core;
 //! # use diskeyval_core::gate::Durable;
 //! let durable = Durable(7);
 //! ```
 //!
 //! ```compile_fail,E0423
+//! # use diskeyval_proto as diskeyval_core;
 //! # use diskeyval_core::gate::Receipt;
 //! let receipt = Receipt(7);
 //! ```

@@ -2,7 +2,7 @@
 //! the same way.
 //!
 //! Each is stored as the output of `xxd`, without lines of zeros except for the last one, so that changes can
-//! be reviewed and `xxd -r` restores the file. `UPDATE=1 cargo test -p diskeyval-proto golden` writes them
+//! be reviewed and `xxd -r` restores the file. `UPDATE=1 cargo test-engine golden` writes them
 //! again. No released version may need that, since old files have to stay readable.
 
 mod clients;
@@ -16,7 +16,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use bytes::Bytes;
 
@@ -25,6 +25,7 @@ use super::opening::{Opening, Origin, Recalled};
 use super::{Record, Store, snapshot, superblock};
 use crate::io::DiskOp;
 use crate::kv::{BackupReader, BackupStream, Decoder, Encoder, Machine, Snapshot};
+use crate::script::engine_folder;
 use crate::storage;
 use crate::testkit::id;
 use crate::types::FileName;
@@ -237,7 +238,7 @@ fn the_stored_backup_with_a_date_is_still_written_and_read() {
 }
 
 fn path_of(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/{name}.hex"))
+    engine_folder().join(format!("tests/golden/{name}.hex"))
 }
 
 /// Formats bytes like `xxd`, 16 in a line. Omits lines of zeros, except for the last line of the file.
@@ -319,8 +320,7 @@ fn stored_files_are_readable() {
 }
 
 fn guide() -> String {
-    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/storage-format.md"))
-        .expect("a chapter")
+    fs::read_to_string(engine_folder().join("../../docs/src/storage-format.md")).expect("a chapter")
 }
 
 /// Checks the examples in `docs/src/storage-format.md`.

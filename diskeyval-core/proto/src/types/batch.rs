@@ -37,6 +37,7 @@ pub const MAX_OPERATIONS: usize = 1024;
 /// leaves out the operations that do not match.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::{Batch, Expect, Op};
 ///
 /// let transfer = Batch::from([
@@ -213,6 +214,7 @@ impl Op {
     /// Lets the key of a [`set`](Op::set) expire.
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// use core::time::Duration;
     /// use diskeyval_core::Op;
     ///

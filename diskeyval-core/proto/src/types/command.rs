@@ -140,6 +140,7 @@ impl Command {
     /// Creates a write that sets a key to a value if the key is as expected ([`Command::CompareAndSet`]).
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::{Command, Expect};
     ///
     /// let lock = Command::compare_and_set("lock", Expect::Absent, "node-1");

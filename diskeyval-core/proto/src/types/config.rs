@@ -47,6 +47,7 @@ pub const MAX_CLUSTER_NAME: usize = 63;
 /// same times on all members.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::Config;
 ///
 /// let config = Config::new("node-1")?
@@ -312,6 +313,7 @@ impl Config {
     /// Stores the data of the node in this directory, unless the configuration has one already, as from `DISKEYVAL_DATA`.
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::Config;
     ///
     /// for (variable, dir) in [("/volume", "/volume"), ("", "data")] {

@@ -8,6 +8,7 @@ use super::IntoBytes;
 /// A range of keys, in the order of their bytes.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::KeyRange;
 ///
 /// assert!(KeyRange::prefix("user/").contains(b"user/7"));

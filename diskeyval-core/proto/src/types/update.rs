@@ -113,6 +113,7 @@ pub enum Cause {
 /// new cluster start again: a position of another cluster is a gap, not silence.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::Position;
 ///
 /// let stored = "0000000000000000000000000000002a-17";

@@ -12,6 +12,7 @@ use crate::types::ConfigError;
 /// Host and port. The text form is `HOST:PORT`, with brackets around an IPv6 address.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::Address;
 ///
 /// let address: Address = "[::1]:8050".parse()?;

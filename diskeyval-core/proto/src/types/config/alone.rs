@@ -22,6 +22,7 @@ impl Config {
     /// configured ports. It refuses the directory of a real cluster, and the nodes of a real cluster refuse its directory.
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::Config;
     ///
     /// let config = Config::discover("app.internal:8050")?.secret_file("secret").alone();

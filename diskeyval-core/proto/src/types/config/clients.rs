@@ -16,6 +16,7 @@ use crate::types::{ConfigError, NodeId};
 /// The text form is `NAME` or `NAME=PREFIX`.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::{ClientAccess, Config};
 ///
 /// let config = Config::new("node-1")?
@@ -105,6 +106,7 @@ fn check_instance(name: &str) -> Result<(), ConfigError> {
 /// (each `HOST:PORT`), `tls`, `tlsFiles`, `timeoutMs` and `instance`, and refuses unknown options.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::ClientConfig;
 ///
 /// let config = ClientConfig::new("web")?

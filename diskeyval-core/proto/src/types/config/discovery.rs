@@ -147,6 +147,7 @@ impl Config {
     /// All replicas can have the same one. The node draws its id, and listens on all addresses at the port of the first name.
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::Config;
     ///
     /// let config = Config::discover("app.internal:8050")?.secret_file("secret").persist("data");

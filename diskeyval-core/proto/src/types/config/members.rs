@@ -15,6 +15,7 @@ impl Config {
     /// listens at that address. To listen elsewhere on the same port, for example on `0.0.0.0`, call [`listen`](Config::listen).
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::Config;
     ///
     /// let members = [("a", "10.0.0.1:8050"), ("b", "10.0.0.2:8050"), ("c", "10.0.0.3:8050")];

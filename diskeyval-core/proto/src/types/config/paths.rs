@@ -18,6 +18,7 @@ impl Config {
     /// As [`persist`](Config::persist), with a path.
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// let config = diskeyval_core::Config::new("node-1")?.persist_at(std::path::Path::new("data").join("node-1"))?;
     /// assert!(config.persistence.is_some());
     /// # Ok::<(), diskeyval_core::ConfigError>(())

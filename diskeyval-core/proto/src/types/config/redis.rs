@@ -14,6 +14,7 @@ use crate::types::ConfigError;
 /// The port at which a node serves Redis clients, as a server of its own would.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::{Config, Redis};
 ///
 /// let mut config = Config::new("node-1")?;

@@ -50,6 +50,7 @@ pub enum MemberChange {
 /// Id of a node and, optionally, its address. The text form is `ID=HOST:PORT` or `ID`.
 ///
 /// ```
+/// # use diskeyval_proto as diskeyval_core;
 /// use diskeyval_core::Member;
 ///
 /// let member: Member = "n4=10.0.0.4:8050".parse()?;

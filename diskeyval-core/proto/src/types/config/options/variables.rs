@@ -151,6 +151,7 @@ impl Config {
     /// Works like `from_env`, with these names and values.
     ///
     /// ```
+    /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::Config;
     ///
     /// let config = Config::from_variables([
