@@ -3,7 +3,7 @@
 
     mkdir /tmp/old && git archive OLD_COMMIT | tar -x -C /tmp/old
     (cd /tmp/old && cargo sim mutants --only help) && cargo sim mutants --only help
-    python3 diskeyval-sim/benches/mutants.py /tmp/old target/mutants/sim/sim
+    python3 diskeyval-sim/benches/mutants.py /tmp/old target/sim/sim
 
 For each mutant that the old program finds by its first seeds, both search from seed 0 on, one after the other, on one thread.
 """

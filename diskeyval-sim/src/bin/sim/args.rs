@@ -147,8 +147,8 @@ Examples:
   sim mutants --only no-read-round --trace trace.txt
   sim mutants --recorded
   sim mutants --only silence-shrinks --seeds 9223372036854775808..9223372036854785808    discovery alone
-Each mutant is a wrong behaviour with a name, compiled into the core by its feature `mutants`. This command builds
-itself again with that feature, in a folder of its own, so that no other build ever has it.
+Each mutant is a wrong behaviour with a name, compiled into the core by its feature `mutants`. `cargo sim` has that
+feature; without it, this command builds itself again from its sources.
 A hint is the case that found a mutant last. If it misses, --recorded searches on: first in cases of its kind (seeds,
 values of the schedule's noise, crash states or corruption), then in all other kinds. Only a mutant that survives fails.";
 

@@ -19,8 +19,7 @@ use crate::args::MutantsArgs;
 #[cfg(not(feature = "mutants"))]
 use crate::exit::Failure;
 
-/// Builds this command with the feature `mutants`, in its own target directory, and runs it with the same
-/// arguments.
+/// Builds this command with the feature `mutants`, as `cargo sim` does, and runs it with the same arguments.
 #[cfg(not(feature = "mutants"))]
 pub(crate) fn mutants(_: &MutantsArgs) -> Result<ExitCode, Failure> {
     use std::process::Command;
@@ -31,16 +30,10 @@ pub(crate) fn mutants(_: &MutantsArgs) -> Result<ExitCode, Failure> {
             "mutants are built from the sources, and {manifest} is not there: run this in the repository"
         )));
     }
-    let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(
-        || std::path::PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../target/mutants")),
-        |folder| std::path::PathBuf::from(folder).join("mutants"),
-    );
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let status = Command::new(cargo)
         .args(["run", "--profile", "sim", "--manifest-path", manifest, "--bin", "sim"])
-        .args(["--features", "mutants", "--target-dir"])
-        .arg(target)
-        .arg("--")
+        .args(["--features", "mutants", "--"])
         .args(std::env::args_os().skip(1))
         .status()
         .map_err(|error| Failure::new(format_args!("cargo cannot be started: {error}")))?;
