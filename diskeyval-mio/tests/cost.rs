@@ -1,4 +1,4 @@
-//! How often the threads of three nodes sleep, and call the system, for one write. `.ci/release cost` runs this by itself.
+//! How often the threads of three nodes sleep, and call the system, for one write. `.ci/release system-calls` runs this by itself.
 #![cfg(target_os = "linux")]
 
 mod common;

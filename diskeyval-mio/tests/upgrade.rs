@@ -1,5 +1,5 @@
 //! A cluster of another release, upgraded node by node under load. `DISKEYVAL_RELEASED` names the program of that release;
-//! `.ci/release` builds each one and runs the test that has its version in its name.
+//! `.ci/release upgrades` runs the tests that have the version of each release in their names.
 
 #![cfg(unix)]
 
@@ -209,6 +209,11 @@ fn from_0_1_3_a_cluster_is_upgraded_under_load_and_can_go_back() {
 
 #[test]
 fn from_0_1_4_a_cluster_is_upgraded_under_load_and_can_go_back() {
+    upgrade_and_go_back();
+}
+
+#[test]
+fn from_0_1_5_a_cluster_is_upgraded_under_load_and_can_go_back() {
     upgrade_and_go_back();
 }
 
