@@ -138,7 +138,7 @@ fn recorded_seeds_give_the_same_runs() {
         changed.is_empty(),
         "\nthe same seed no longer means the same run: {} of {known} seeds in tests/golden.txt have another digest.\n{}\n\
         If you have changed what a node does, what a seed draws, or how the simulated world behaves, that has to be so:\n  \
-        UPDATE=1 cargo test -p diskeyval-sim --test simulator determinism\n\
+        UPDATE=1 cargo test-all --test simulator determinism\n\
         writes the list anew. The seeds that are recorded as killing mutants may then be others, too: `cargo sim mutants \
         --recorded`.\nIf not, or if it happens in release only, something depends on more than the seed: an order of \
         hashes, the time, memory, an overflow.\n",
