@@ -130,11 +130,7 @@ pub fn answer(node: &impl Operate, request: Request) -> String {
 }
 
 /// Carries out a command for a caller that may disconnect. A command that has to wait is then abandoned.
-pub(super) fn answer_while(
-    node: &impl Operate,
-    request: Request,
-    is_caller_waiting: Awaited<'_>,
-) -> Response {
+pub(super) fn answer_while(node: &dyn Operate, request: Request, is_caller_waiting: Awaited<'_>) -> Response {
     if !wait_for_start(node, &request, is_caller_waiting) {
         return error_reply("the caller has left").into();
     }
@@ -213,7 +209,7 @@ pub fn not_for_clients() -> Error {
 /// Waits while the node recovers its data, since commands should see all of it. That may take forever, for
 /// example if the disk is full. So `quit` is carried out at once, and commands that only show the state wait
 /// for a short time. Returns `false` if the caller has left meanwhile.
-pub(crate) fn wait_for_start(node: &impl Operate, request: &Request, is_caller_waiting: Awaited<'_>) -> bool {
+pub(crate) fn wait_for_start(node: &dyn Operate, request: &Request, is_caller_waiting: Awaited<'_>) -> bool {
     let only_reads_status = matches!(
         request,
         Request::Peers
@@ -263,7 +259,7 @@ fn read(found: Option<Versioned>) -> String {
     }
 }
 
-fn leader(node: &impl Operate) -> String {
+fn leader(node: &dyn Operate) -> String {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct Leader {

@@ -149,7 +149,7 @@ pub fn from_hex(digits: &[u8]) -> Option<Vec<u8>> {
     pairs.iter().map(|[high, low]| u8::try_from(digit(*high)? << 4 | digit(*low)?).ok()).collect()
 }
 
-pub(super) fn batch(node: &impl Operate, batch: Batch) -> Result<String, Error> {
+pub(super) fn batch(node: &dyn Operate, batch: Batch) -> Result<String, Error> {
     #[derive(Serialize)]
     struct Answer {
         revision: u64,
@@ -187,7 +187,7 @@ impl Serialize for ResultText {
     }
 }
 
-pub(super) fn add(node: &impl Operate, key: Vec<u8>, by: i64) -> Result<String, Error> {
+pub(super) fn add(node: &dyn Operate, key: Vec<u8>, by: i64) -> Result<String, Error> {
     Ok(match node.batch(Op::add(key, by).into()).map(Added::from)? {
         Added::Value { revision, value } => format!("ok {revision} {value}"),
         Added::NotANumber => "refused: the value is no number that a counter can have".to_string(),

@@ -13,7 +13,7 @@ use crate::disk::deleted::Deleted;
 use crate::log;
 
 /// Returns where a copy of the keys with a prefix would lie, or why there would be none.
-fn find_room(node: &impl Operate, prefix: &[u8]) -> Result<(Deleted, Status), String> {
+fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(Deleted, Status), String> {
     if node.is_client() {
         return Err("only `diskeyval ctl` and the prompt of a node save one".into());
     }
@@ -24,7 +24,7 @@ fn find_room(node: &impl Operate, prefix: &[u8]) -> Result<(Deleted, Status), St
 }
 
 /// Answers with `ok DIRECTORY` if a deletion would save a copy, and otherwise with a refusal.
-pub fn locate_copy(node: &impl Operate, prefix: &[u8]) -> String {
+pub fn locate_copy(node: &dyn Operate, prefix: &[u8]) -> String {
     text::one_line(&match find_room(node, prefix) {
         Ok((deleted, _)) => format!("ok {}", deleted.0.display()),
         Err(why) => format!("refused: {why}"),
@@ -36,8 +36,8 @@ fn without_copy(why: String) -> Error {
         .into()
 }
 
-struct Deletion<'d, N> {
-    node: &'d N,
+struct Deletion<'d> {
+    node: &'d dyn Operate,
     steps: Steps<'d>,
     copy: Option<Writer>,
     count: usize,
@@ -46,7 +46,7 @@ struct Deletion<'d, N> {
     until: u64,
 }
 
-impl<N: Operate> Deletion<'_, N> {
+impl Deletion<'_> {
     fn run(
         &mut self,
         prefix: &[u8],
@@ -120,7 +120,7 @@ fn save(copy: &Writer, keys: &[Bytes], view: &View) -> Result<u64, Error> {
 }
 
 pub(super) fn delete_prefix(
-    node: &impl Operate,
+    node: &dyn Operate,
     prefix: &[u8],
     wants_copy: bool,
     is_caller_waiting: Awaited<'_>,

@@ -17,18 +17,18 @@ pub(super) fn seconds(text: &[u8]) -> Result<Duration, String> {
     ttl.ok_or_else(|| "SECONDS is a number between 0.01 and 315360000 (10 years)".to_owned())
 }
 
-pub(super) fn set(node: &impl Operate, key: Vec<u8>, value: Vec<u8>, ttl: Duration) -> Result<String, Error> {
+pub(super) fn set(node: &dyn Operate, key: Vec<u8>, value: Vec<u8>, ttl: Duration) -> Result<String, Error> {
     let result = node.batch(Op::set(key, value).expires(ttl).into())?;
     Commit::try_from(result).map(|commit| format!("ok {}", commit.revision))
 }
 
-pub(super) fn expire(node: &impl Operate, key: Vec<u8>, expiry: Expiry) -> Result<String, Error> {
+pub(super) fn expire(node: &dyn Operate, key: Vec<u8>, expiry: Expiry) -> Result<String, Error> {
     let result = node.batch(Op::expire(key, expiry).into())?;
     let found = result.results.first() == Some(&OpResult::Expires { found: true });
     Ok(format!("ok {} {}", result.revision, if found { "found" } else { "absent" }))
 }
 
-pub(super) fn ttl(node: &impl Operate, key: &[u8]) -> Result<String, Error> {
+pub(super) fn ttl(node: &dyn Operate, key: &[u8]) -> Result<String, Error> {
     let view = node.view_with(Read::Linearizable)?;
     Ok(match (view.get(key), view.expires_in(key)) {
         (None, _) => "absent".to_owned(),
@@ -44,7 +44,7 @@ pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
 pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
 
 pub(super) fn lock(
-    node: &impl Operate,
+    node: &dyn Operate,
     name: &[u8],
     ttl: Duration,
     is_caller_waiting: Awaited<'_>,
@@ -53,7 +53,7 @@ pub(super) fn lock(
     Ok(taken.map_or_else(|| lock_busy_reply(name), |token| format!("ok {token}")))
 }
 
-pub(super) fn unlock(node: &impl Operate, name: &[u8]) -> Result<String, Error> {
+pub(super) fn unlock(node: &dyn Operate, name: &[u8]) -> Result<String, Error> {
     let who = if node.is_client() { "client" } else { "node" };
     match node.unlock(name) {
         Ok(Some(token)) => Ok(format!("ok {token}")),

@@ -62,7 +62,7 @@ impl Command {
         self.answer_while(node, &|| true).to_string()
     }
 
-    pub(super) fn answer_while(self, node: &impl Operate, is_caller_waiting: Awaited<'_>) -> Response {
+    pub(super) fn answer_while(self, node: &dyn Operate, is_caller_waiting: Awaited<'_>) -> Response {
         let needs_keys = match &self {
             Command::Further(Further(given)) => given.row.group != Group::Node,
             other => {

@@ -22,7 +22,7 @@ struct Place {
 }
 
 /// Returns the places with a prefix, lock by lock, each holder first. The number of leases bounds their number.
-fn places(node: &impl Operate, prefix: &[u8]) -> Result<Vec<Place>, Error> {
+fn places(node: &dyn Operate, prefix: &[u8]) -> Result<Vec<Place>, Error> {
     let (mut places, mut next) = (Vec::new(), Some(Scan::from(KeyRange::prefix(prefix))));
     while let Some(scan) = next {
         let page = node.scan(scan)?;
@@ -75,7 +75,7 @@ impl Process {
     }
 }
 
-pub(super) fn list(node: &impl Operate) -> Result<Response, Error> {
+pub(super) fn list(node: &dyn Operate) -> Result<Response, Error> {
     let places = places(node, QUEUES.as_bytes())?;
     // An older node tells a client no status, and so no ages.
     let status = node.status().ok();
@@ -94,7 +94,7 @@ pub(super) fn list(node: &impl Operate) -> Result<Response, Error> {
 }
 
 /// Takes a lock from its holder. With a token, only from that holder.
-pub(super) fn force_unlock(node: &impl Operate, name: &[u8], token: Option<u64>) -> Result<String, Error> {
+pub(super) fn force_unlock(node: &dyn Operate, name: &[u8], token: Option<u64>) -> Result<String, Error> {
     let shown = text::escape(name);
     let Some(Place { key, lease, found, .. }) = places(node, &queue_prefix(name))?.into_iter().next() else {
         return Ok(format!("refused: nobody holds the lock \"{shown}\": `locks` lists those that are held"));

@@ -13,7 +13,7 @@ use crate::log;
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Replaces the name of a host by the id of its only replica. An id has precedence.
-pub(super) fn resolve(node: &impl Operate, name: &mut NodeId) -> Result<(), Error> {
+pub(super) fn resolve(node: &dyn Operate, name: &mut NodeId) -> Result<(), Error> {
     let status = if node.is_client() { return Ok(()) } else { node.status()? };
     let there = status.replicas().filter(|one| one.host_name.as_deref() == Some(name.as_str()));
     match &there.map(|one| &one.node_id).collect::<Vec<_>>()[..] {
@@ -29,7 +29,7 @@ pub(super) fn resolve(node: &impl Operate, name: &mut NodeId) -> Result<(), Erro
     Ok(())
 }
 
-pub(super) fn change(node: &impl Operate, mut change: MemberChange) -> Result<String, Error> {
+pub(super) fn change(node: &dyn Operate, mut change: MemberChange) -> Result<String, Error> {
     match &mut change {
         MemberChange::Promote { node: name }
         | MemberChange::Remove { node: name }
@@ -55,7 +55,7 @@ pub(super) fn change(node: &impl Operate, mut change: MemberChange) -> Result<St
 }
 
 /// `add K` is `add K BY` without its number more often than it is a member without an address.
-fn check_addition(node: &impl Operate, id: &NodeId) -> Option<String> {
+fn check_addition(node: &dyn Operate, id: &NodeId) -> Option<String> {
     let key = || Bytes::copy_from_slice(id.as_str().as_bytes());
     let found = node.get_with(key(), Read::Linearizable).or_else(|_| node.get_with(key(), Read::Local));
     let is_known =
@@ -73,7 +73,7 @@ fn check_addition(node: &impl Operate, id: &NodeId) -> Option<String> {
 }
 
 /// The library takes the removal of a stranger for done, which would hide a wrong name.
-fn check_removal(node: &impl Operate, id: &NodeId) -> Option<String> {
+fn check_removal(node: &dyn Operate, id: &NodeId) -> Option<String> {
     // After this read the node knows every member that was added before. Without a majority, the change says what is wrong.
     node.get_with(Bytes::new(), Read::Linearizable).ok()?;
     let mut members = node.status().ok()?.members;

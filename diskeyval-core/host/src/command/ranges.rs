@@ -17,7 +17,7 @@ struct Pair {
     revision: u64,
 }
 
-pub(super) fn scan(node: &impl Operate, range: KeyRange, limit: Option<usize>) -> Result<String, Error> {
+pub(super) fn scan(node: &dyn Operate, range: KeyRange, limit: Option<usize>) -> Result<String, Error> {
     #[derive(Serialize)]
     struct Page {
         revision: u64,
@@ -36,7 +36,7 @@ pub(super) fn scan(node: &impl Operate, range: KeyRange, limit: Option<usize>) -
     Ok(json(&Page { revision: page.revision, pairs: pairs.collect(), more: page.next.is_some() }))
 }
 
-pub(super) fn count(node: &impl Operate, range: &KeyRange) -> Result<String, Error> {
+pub(super) fn count(node: &dyn Operate, range: &KeyRange) -> Result<String, Error> {
     Ok(format!("count {}", node.scan(Scan::from(range.clone()).count_only())?.count))
 }
 
@@ -44,7 +44,7 @@ pub(super) fn count(node: &impl Operate, range: &KeyRange) -> Result<String, Err
 const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(super) fn changes(
-    node: &impl Operate,
+    node: &dyn Operate,
     range: KeyRange,
     after: Option<Position>,
     mut within: Duration,
@@ -86,7 +86,7 @@ fn pair(update: &Update) -> Pair {
 }
 
 /// Writes a backup to a file of the node's machine.
-pub(super) fn backup(node: &impl Operate, file: &str) -> Result<String, Error> {
+pub(super) fn backup(node: &dyn Operate, file: &str) -> Result<String, Error> {
     if file == "-" || file == "~" {
         return Ok(
             "refused: a node does not know what - or ~ mean: give a whole path, or use `diskeyval ctl`"

@@ -38,7 +38,7 @@ pub fn reply(node: &impl Operate, line: &Line, longest: usize) -> Reply {
 /// # Errors
 /// The reply to a line that is invalid, or asks the node nothing.
 pub fn respond(
-    node: &impl Operate,
+    node: &dyn Operate,
     line: &Line,
     longest: usize,
     is_caller_waiting: Awaited<'_>,
@@ -76,7 +76,7 @@ pub fn serve<N: Operate>(
 
 /// Answers one line for a caller that may disconnect. Breaks after `quit` and at the end of the input.
 pub(crate) fn answer_line(
-    node: &impl Operate,
+    node: &dyn Operate,
     line: &Line,
     longest: usize,
     output: &mut impl Write,

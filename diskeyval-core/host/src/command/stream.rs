@@ -31,7 +31,7 @@ pub struct Stream<'n>(Box<dyn FnMut() -> Piece + 'n>);
 
 impl<'n> Stream<'n> {
     /// Begins the answer of a node, which may end meanwhile.
-    pub fn of_node(node: &impl Operate, command: &CallerCommand) -> Stream<'n> {
+    pub fn of_node(node: &dyn Operate, command: &CallerCommand) -> Stream<'n> {
         let list = |prefix: &[u8], form, is_local| {
             node.view_with(if is_local { Read::Local } else { Read::Linearizable })
                 .and_then(|view| super::loading::completed(node, view))
@@ -55,7 +55,7 @@ impl<'n> Stream<'n> {
     }
 
     /// Begins the answer of a client, which reads page by page.
-    pub fn of_client(client: &'n impl Operate, command: &CallerCommand) -> Stream<'n> {
+    pub fn of_client(client: &'n dyn Operate, command: &CallerCommand) -> Stream<'n> {
         let (first, form) = match command {
             CallerCommand::Keys { prefix } => {
                 (Scan::from(KeyRange::prefix(&prefix[..])).keys_only(), Form::Keys)
