@@ -345,11 +345,13 @@ fn join(term: Term, head: Head, parts: [&[u8]; 3]) -> (Bytes, [Bytes; 3]) {
     };
     let bytes = compact(&[head, parts[0], parts[1], parts[2]]);
     let mut start = head.len();
-    let slices = parts.map(|part| {
+    let mut slice = |part: &[u8]| {
         let from = start;
         start += part.len();
         bytes.slice(from..start)
-    });
+    };
+    // The `map` of an array is not always inlined.
+    let slices = [slice(parts[0]), slice(parts[1]), slice(parts[2])];
     (bytes, slices)
 }
 
