@@ -32,7 +32,7 @@ pub use api::watch::{Watch, WatchEvent, WatchState};
 pub use dev::certs;
 #[cfg(feature = "dev-certs")]
 pub use dev::cluster::{ClusterError, DevCluster, dev_cluster, leader_among};
-pub use disk::backup::{BackupError, read_backup, read_backup_from, save_backup, save_chunks};
+pub use disk::backup::{BackupError, read_backup, read_backup_from, save_backup, save_chunks, verify_backup};
 pub use disk::directory::Directory;
 pub use disk::files::{DiskBackend, Files, completes_with, describe_disk_op};
 pub use disk::recover::{RecoverError, Recoverable, Recovered};

@@ -25,7 +25,9 @@ pub use crate::fleet::founding::FORGETS_CLUSTER;
 pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
-pub use crate::kv::{JournalPage, JournalScope, Step, StepKind, Usage, is_lock_key};
+pub use crate::kv::{
+    BackupSummary, BackupVerifier, JournalPage, JournalScope, Step, StepKind, Usage, is_lock_key,
+};
 pub use crate::mutants::Mutant;
 pub use crate::small::{SmallMap, SmallSet, SmallSort};
 pub use crate::store::superblock::node_of_superblock;

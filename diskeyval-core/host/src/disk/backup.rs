@@ -6,6 +6,7 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use diskeyval_proto::internal::{BackupSummary, BackupVerifier};
 use diskeyval_proto::{Backup, BackupReader, BackupStream, BadBackup, Error, Fault};
 
 use crate::StartError;
@@ -187,16 +188,35 @@ pub fn read_backup(path: impl AsRef<Path>) -> Result<Backup, BackupError> {
 /// # Errors
 /// As [`read_backup`].
 pub fn read_backup_from(mut file: impl Read, path: &Path) -> Result<Backup, BackupError> {
-    let failed = |source| BackupError::File { path: path.to_path_buf(), source };
-    let damaged = |source| BackupError::Damaged { path: path.to_path_buf(), source };
     let mut reader = BackupReader::default();
-    let mut buffer = vec![0; 1 << 20];
+    read_chunks(&mut file, path, &mut |chunk| reader.push(chunk))?;
+    reader.finish().map_err(|source| BackupError::Damaged { path: path.to_path_buf(), source })
+}
+
+/// Works like [`read_backup_from`] in little memory, since it keeps no key.
+///
+/// # Errors
+/// As [`read_backup`].
+pub fn verify_backup(mut file: impl Read, path: &Path) -> Result<BackupSummary, BackupError> {
+    let mut verifier = BackupVerifier::default();
+    read_chunks(&mut file, path, &mut |chunk| verifier.push(chunk))?;
+    verifier.finish().map_err(|source| BackupError::Damaged { path: path.to_path_buf(), source })
+}
+
+fn read_chunks(
+    file: &mut dyn Read,
+    path: &Path,
+    take: &mut dyn FnMut(&[u8]) -> Result<(), BadBackup>,
+) -> Result<(), BackupError> {
+    let (path, mut buffer) = (|| path.to_path_buf(), vec![0; 1 << 20]);
     loop {
         match file.read(&mut buffer) {
-            Ok(0) => return reader.finish().map_err(damaged),
-            Ok(read) => reader.push(&buffer[..read]).map_err(damaged)?,
+            Ok(0) => return Ok(()),
+            Ok(read) => {
+                take(&buffer[..read]).map_err(|source| BackupError::Damaged { path: path(), source })?
+            }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(failed(error)),
+            Err(source) => return Err(BackupError::File { path: path(), source }),
         }
     }
 }

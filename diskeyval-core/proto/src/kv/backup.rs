@@ -16,7 +16,7 @@ use core::{fmt, mem};
 
 use bytes::Bytes;
 
-use super::snapshot::NotASnapshot;
+use super::snapshot::{NotASnapshot, Verifier};
 use super::{Decoder, Encoder, Snapshot, View};
 use crate::types::{ClusterId, Fault, Level, Payload, Position, millis};
 use date::{Date, HEADER};
@@ -177,9 +177,56 @@ fn expired(snapshot: Snapshot, time: u64) -> Snapshot {
 
 /// Reads a backup from its bytes, in chunks of any size.
 #[derive(Clone, Debug, Default)]
-pub struct BackupReader {
+pub struct BackupReader(Dated<Decoder>);
+
+/// Verifies a backup, in chunks of any size, without keeping its keys.
+#[derive(Default)]
+pub struct BackupVerifier(Dated<Verifier>);
+
+/// What a verified backup has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BackupSummary {
+    /// The cluster that was backed up.
+    pub cluster: ClusterId,
+    /// The revision of the backup.
+    pub revision: u64,
+    /// The number of its keys.
+    pub keys: u64,
+    /// As [`Backup::date`].
+    pub date: Option<Duration>,
+}
+
+/// Reads the header of a backup, and passes the rest on.
+#[derive(Clone, Debug, Default)]
+struct Dated<D> {
     start: Start,
-    decoder: Decoder,
+    decoder: D,
+}
+
+/// Takes the bytes of a snapshot.
+trait Decode {
+    fn push(&mut self, bytes: &[u8]) -> Result<(), NotASnapshot>;
+    fn read_bytes(&self) -> u64;
+}
+
+impl Decode for Decoder {
+    fn push(&mut self, bytes: &[u8]) -> Result<(), NotASnapshot> {
+        self.push(bytes)
+    }
+
+    fn read_bytes(&self) -> u64 {
+        self.read_bytes()
+    }
+}
+
+impl Decode for Verifier {
+    fn push(&mut self, bytes: &[u8]) -> Result<(), NotASnapshot> {
+        self.push(bytes)
+    }
+
+    fn read_bytes(&self) -> u64 {
+        self.read_bytes()
+    }
 }
 
 /// What is known of the beginning of a backup.
@@ -220,6 +267,35 @@ impl BackupReader {
     /// # Errors
     /// They cannot belong to a backup.
     pub fn push(&mut self, bytes: &[u8]) -> Result<(), BadBackup> {
+        self.0.push(bytes)
+    }
+
+    /// Returns the backup.
+    ///
+    /// # Errors
+    /// Bytes are missing at the end.
+    pub fn finish(self) -> Result<Backup, BadBackup> {
+        let (missing, date) = (self.0.missing_rest(), self.0.date());
+        Ok(Backup { snapshot: self.0.decoder.finish().map_err(|_| missing)?, date })
+    }
+}
+
+impl BackupVerifier {
+    /// Works like [`BackupReader::push`].
+    pub fn push(&mut self, bytes: &[u8]) -> Result<(), BadBackup> {
+        self.0.push(bytes)
+    }
+
+    /// Works like [`BackupReader::finish`].
+    pub fn finish(self) -> Result<BackupSummary, BadBackup> {
+        let (cluster, revision, keys) = self.0.decoder.finish().ok_or_else(|| self.0.missing_rest())?;
+        let date = self.0.date().map(|date| Duration::from_millis(date.since_1970));
+        Ok(BackupSummary { cluster, revision, keys, date })
+    }
+}
+
+impl<D: Decode> Dated<D> {
+    fn push(&mut self, bytes: &[u8]) -> Result<(), BadBackup> {
         let Start::Open(held) = &mut self.start else { return self.decode(bytes) };
         let (first, rest) = bytes.split_at(bytes.len().min(HEADER - held.len()));
         held.extend_from_slice(first);
@@ -235,15 +311,8 @@ impl BackupReader {
         self.decode(rest)
     }
 
-    /// Returns the backup.
-    ///
-    /// # Errors
-    /// Bytes are missing at the end.
-    pub fn finish(self) -> Result<Backup, BadBackup> {
-        let (at, date) = (self.read_bytes(), self.date());
-        let snapshot = self.decoder.finish();
-        let snapshot = snapshot.map_err(|_| BadBackup { at, why: "the rest is missing".into() })?;
-        Ok(Backup { snapshot, date })
+    fn missing_rest(&self) -> BadBackup {
+        BadBackup { at: self.read_bytes(), why: "the rest is missing".into() }
     }
 
     fn decode(&mut self, bytes: &[u8]) -> Result<(), BadBackup> {

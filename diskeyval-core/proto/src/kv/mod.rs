@@ -20,7 +20,7 @@ mod snapshot;
 mod view;
 
 pub use crate::types::lock_key::is_lock_key;
-pub use backup::{Backup, BackupReader, BackupStream, BadBackup};
+pub use backup::{Backup, BackupReader, BackupStream, BackupSummary, BackupVerifier, BadBackup};
 pub(crate) use clients::CLIENT_WINDOW;
 pub(crate) use expiries::{Expiries, MOST_AT_ONCE};
 pub(crate) use growth::Growth;

@@ -17,6 +17,8 @@
 //! Pairs are sorted by key. Every node encodes the same state as the same bytes, so a transfer can be resumed
 //! from another node.
 
+mod verifier;
+
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -40,6 +42,7 @@ use crate::types::{
     EntryId, Genesis, Index, LeaseId, Level, Membership, SessionId, Versioned, compact, make_room,
     state_bytes,
 };
+pub(super) use verifier::Verifier;
 
 /// The first bytes of a snapshot.
 const MAGIC: [u8; 8] = *b"dkv-snap";
@@ -372,13 +375,13 @@ impl Decoder {
     }
 }
 
-/// Decodes everything before the pairs, if it is complete.
-fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
+/// Decodes the level and the length of the head, if they are complete.
+fn read_prefix(bytes: &[u8]) -> Result<Option<(Level, usize)>, NotASnapshot> {
     let magic = bytes.get(..MAGIC.len().min(bytes.len())).unwrap_or_default();
     if !MAGIC.starts_with(magic) {
         return Err(NotASnapshot::Malformed);
     }
-    let Some((prefix, rest)) = bytes.split_at_checked(PREFIX) else { return Ok(None) };
+    let Some(prefix) = bytes.get(..PREFIX) else { return Ok(None) };
     let (version, len) = match prefix.get(MAGIC.len()..) {
         Some(&[v0, v1, l0, l1, l2, l3]) => {
             (u16::from_le_bytes([v0, v1]), u32::from_le_bytes([l0, l1, l2, l3]))
@@ -392,7 +395,13 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
         3 => Level::Three,
         newer => return Err(NotASnapshot::Newer(newer)),
     };
-    let Some(head) = rest.get(..len as usize) else { return Ok(None) };
+    Ok(Some((level, len as usize)))
+}
+
+/// Decodes everything before the pairs, if it is complete.
+fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
+    let Some((level, len)) = read_prefix(bytes)? else { return Ok(None) };
+    let Some(head) = bytes.get(PREFIX..).and_then(|rest| rest.get(..len)) else { return Ok(None) };
     let (head, after) = postcard::take_from_bytes::<Head>(head).map_err(|_| NotASnapshot::Malformed)?;
     let (timing, after) = match level {
         Level::One => (Timing { time: 0, leases: Vec::new() }, after),
@@ -411,7 +420,14 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
     };
     let partial = Partial::new(level, head, timing, deletions, of_clients).filter(|_| after.is_empty());
     let partial = partial.ok_or(NotASnapshot::Malformed)?;
-    Ok(Some((PREFIX + len as usize, partial)))
+    Ok(Some((PREFIX + len, partial)))
+}
+
+/// Decodes the length of a key, that of its value, and its revision.
+#[inline]
+fn read_pair_head(&[k0, k1, k2, k3, v0, v1, v2, v3, revision @ ..]: &[u8; PAIR]) -> (usize, usize, u64) {
+    let [key_len, value_len] = [[k0, k1, k2, k3], [v0, v1, v2, v3]].map(u32::from_le_bytes);
+    (key_len as usize, value_len as usize, u64::from_le_bytes(revision))
 }
 
 /// Decodes when a key expires, if that is complete. Returns its length with it.
@@ -468,18 +484,12 @@ impl Partial {
 
     /// Decodes a pair, if it is complete. Key and value share one new allocation.
     fn read_pair(&mut self, bytes: &[u8]) -> Result<Option<usize>, NotASnapshot> {
-        let Some((&[k0, k1, k2, k3, v0, v1, v2, v3, ref revision @ ..], rest)) =
-            bytes.split_first_chunk::<PAIR>()
-        else {
-            return Ok(None);
-        };
-        let key_len = u32::from_le_bytes([k0, k1, k2, k3]) as usize;
-        let value_len = u32::from_le_bytes([v0, v1, v2, v3]) as usize;
+        let Some((head, rest)) = bytes.split_first_chunk() else { return Ok(None) };
+        let (key_len, value_len, revision) = read_pair_head(head);
         let both = key_len.checked_add(value_len).ok_or(NotASnapshot::Malformed)?;
         let Some((pair, rest)) = rest.split_at_checked(both) else { return Ok(None) };
         let end = if self.level >= Level::Two { read_end(rest)? } else { Some((0, None)) };
         let Some((end_len, end)) = end else { return Ok(None) };
-        let revision = u64::from_le_bytes(*revision);
         let mut key = compact(&[pair]);
         let versioned = Versioned { value: key.split_off(key_len), revision };
         self.map_hash = self.map_hash.wrapping_add(pair_hash(&key, &versioned));

@@ -268,7 +268,7 @@ pub(crate) struct RestoreArgs {
 /// Check or export a backup; `diskeyval ctl backup FILE` writes one
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
-    /// Read a backup as `restore` does, and change nothing. Exits with 1 if it is damaged, and 2 if it cannot be read
+    /// Check that a backup is whole, in little memory. Exits with 1 if it is damaged, and 2 if it cannot be read
     Verify {
         /// The backup; - is stdin
         file: PathBuf,

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use diskeyval_core::record::utc;
 use diskeyval_host::command::Stream;
-use diskeyval_host::read_backup_from;
-use diskeyval_mio::{Backup, BackupError, restore_named};
+use diskeyval_host::{read_backup_from, verify_backup};
+use diskeyval_mio::{BackupError, restore_named};
+use diskeyval_proto::internal::BackupSummary;
 
 use crate::args::{BackupCommand, RestoreArgs};
 use crate::commands::save_stream;
@@ -16,16 +17,17 @@ use crate::exit::Failure;
 use crate::progress::{Counter, Progress};
 use crate::table::count;
 
-/// Reads a backup, from stdin if its name is `-`.
-fn read(path: &Path) -> Result<Backup, BackupError> {
-    struct Counted<R>(R, Counter);
+/// Counts the bytes of a backup that were read.
+struct Counted(Box<dyn Read>, Counter);
 
-    impl<R: Read> Read for Counted<R> {
-        fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-            self.0.read(into).inspect(|read| self.1.add(*read))
-        }
+impl Read for Counted {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        self.0.read(into).inspect(|read| self.1.add(*read))
     }
+}
 
+/// Passes a backup to a reader, from stdin if its name is `-`.
+fn read<T>(path: &Path, reader: fn(Counted, &Path) -> Result<T, BackupError>) -> Result<T, BackupError> {
     let input: Box<dyn Read> = match path == Path::new("-") {
         true => Box::new(io::stdin()),
         false => {
@@ -35,33 +37,34 @@ fn read(path: &Path) -> Result<Backup, BackupError> {
     let (bytes, total) =
         (Counter::default(), fs::metadata(path).map(|found| found.len()).ok().filter(|total| *total > 0));
     let _progress = Progress::of_bytes("read", &bytes, total);
-    read_backup_from(Counted(input, bytes), path)
+    reader(Counted(input, bytes), path)
 }
 
 pub(crate) fn run(command: &BackupCommand) -> Result<(), Failure> {
-    let (BackupCommand::Verify { file } | BackupCommand::Export { file, .. }) = command;
-    let backup = read(file).map_err(|error| match error {
+    let failed = |error| match error {
         BackupError::Damaged { .. } => Failure::failed(error),
         _ => failure(error),
-    })?;
-    if let BackupCommand::Export { prefix, to, .. } = command {
-        return save_stream(Stream::export(backup.as_of(since_1970()).view(), prefix.as_encoded_bytes()), to);
+    };
+    match command {
+        BackupCommand::Export { file, prefix, to } => {
+            let view = read(file, read_backup_from).map_err(failed)?.as_of(since_1970()).view();
+            save_stream(Stream::export(view, prefix.as_encoded_bytes()), to)
+        }
+        BackupCommand::Verify { file } => {
+            let BackupSummary { cluster, revision, keys, date } =
+                read(file, verify_backup).map_err(failed)?;
+            let date = date.map(|date| format!(", made at {}", utc(date))).unwrap_or_default();
+            let keys = count(keys, "key", "keys");
+            // Stdout may be closed.
+            let _ = writeln!(io::stdout(), "ok: {keys} of revision {revision} of cluster {cluster}{date}");
+            Ok(())
+        }
     }
-    let date = backup.date().map(|date| format!(", made at {}", utc(date))).unwrap_or_default();
-    let keys = count(backup.view().len() as u64, "key", "keys");
-    // Stdout may be closed.
-    let _ = writeln!(
-        io::stdout(),
-        "ok: {keys} of revision {} of cluster {}{date}",
-        backup.revision(),
-        backup.cluster()
-    );
-    Ok(())
 }
 
 pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
     let RestoreArgs { from, data, id, above, cluster } = args;
-    let backup = read(&from).map_err(failure)?;
+    let backup = read(&from, read_backup_from).map_err(failure)?;
     let (now, date, before) = (since_1970(), backup.date(), backup.view().len());
     let backup = backup.as_of(now);
     let expired = before - backup.view().len();

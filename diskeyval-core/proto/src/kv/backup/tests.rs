@@ -32,6 +32,35 @@ fn a_backup_is_read_in_chunks_of_any_size() {
     }
 }
 
+fn verify(bytes: &[u8], size: usize) -> Result<BackupSummary, BadBackup> {
+    let mut verifier = BackupVerifier::default();
+    bytes.chunks(size).try_for_each(|chunk| verifier.push(chunk))?;
+    verifier.finish()
+}
+
+#[test]
+fn the_verifier_agrees_with_the_reader() {
+    let summary = |backup: Backup| BackupSummary {
+        cluster: backup.cluster(),
+        revision: backup.revision(),
+        keys: backup.view().len() as u64,
+        date: backup.date(),
+    };
+    for (snapshot, date) in [(state([]), None), (expiring(), None), (expiring(), Some(DATE))] {
+        let whole = bytes_of(BackupStream::new(snapshot), date);
+        assert!((1..=whole.len()).all(|size| verify(&whole, size).is_ok()));
+        let longer = [&whole[..], &[0]].concat();
+        for cut in 0..=longer.len() {
+            assert_eq!(verify(&longer[..cut], 7), read(&longer[..cut]).map(summary), "{cut}");
+        }
+        for (place, bit) in (0..whole.len()).flat_map(|place| (0..8).map(move |bit| (place, bit))) {
+            let mut changed = whole.clone();
+            changed[place] ^= 1 << bit;
+            assert!(verify(&changed, 7).is_err(), "{place}");
+        }
+    }
+}
+
 #[test]
 fn the_error_names_the_byte() {
     for date in [None, Some(DATE)] {
