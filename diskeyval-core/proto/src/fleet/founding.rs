@@ -62,7 +62,7 @@ impl Founding<'_> {
     /// Returns the first voters, or what keeps this node from founding.
     pub(crate) fn check(&self) -> Result<Vec<Seat>, String> {
         let found = self.blank_replicas()?;
-        if !self.replicas.answered().any(|(_, replica)| replica.said.boot == self.own.boot) {
+        if !self.has_reached_itself() {
             return Err("the name does not list this replica: it must list every replica, also those that are not ready, \
                 with the port on which they listen"
                 .into());
@@ -102,6 +102,11 @@ impl Founding<'_> {
         Ok(found.into_iter().take(self.voters).map(seat).collect())
     }
 
+    /// Returns `true` if an address has answered as this process.
+    fn has_reached_itself(&self) -> bool {
+        self.replicas.answered().any(|(_, replica)| replica.said.boot == self.own.boot)
+    }
+
     /// Returns the replicas by their ids, if all are blank.
     fn blank_replicas(&self) -> Result<SmallMap<&NodeId, (&Address, &Replica)>, String> {
         if let Some(trouble) = &self.replicas.trouble {
@@ -113,9 +118,16 @@ impl Founding<'_> {
                 Ok(replica) => replica,
                 Err(_) if is(Mutant::FoundsBesideSilence) => continue,
                 Err(why) => {
+                    // A NAT may not turn packets back to their sender.
+                    let own = match self.has_reached_itself() {
+                        true => "",
+                        false => {
+                            "; if that is this replica's own address, the network must let it reach itself"
+                        }
+                    };
                     return Err(format!(
                         "{address} may belong to a cluster, and gives no answer ({why}): every listed replica must run, with the \
-                        same secret"
+                        same secret{own}"
                     ));
                 }
             };

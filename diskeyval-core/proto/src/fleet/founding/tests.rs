@@ -47,3 +47,19 @@ fn a_cluster_is_forgotten_only_after_its_data_is_gone_for_long() {
     });
     assert_eq!((forgotten, replicas.met), (Some(130), None));
 }
+
+#[test]
+fn a_silent_address_may_be_the_own_one_until_that_has_answered() {
+    let id = &NodeId::new("a").expect("a name");
+    for (running, may_be_own) in
+        [((1, "a", probe(0, ReplicaState::Blank)), false), ((2, "b", probe(1, ReplicaState::Blank)), true)]
+    {
+        let mut replicas = listing(2);
+        answer_with(&mut replicas, 0, &[running]);
+        let (own, grace) = (probe(0, ReplicaState::Blank), Duration::ZERO);
+        let founding =
+            Founding { id, own, replicas: &replicas, voters: 2, grace, is_one_address: false, now: at(0) };
+        let why = founding.check().expect_err("one address is silent");
+        assert!(why.contains("gives no answer") && why.contains("reach itself") == may_be_own, "{why}");
+    }
+}
