@@ -10,6 +10,7 @@ mod for_callers;
 mod health;
 mod help;
 mod history;
+mod input;
 mod kinds;
 pub mod line;
 mod loading;
@@ -31,8 +32,8 @@ pub mod text;
 mod undo;
 mod usage;
 
-pub(super) use answer::wait_for_start;
 pub use answer::{Awaited, Held, Operate, answer, error_reply, not_for_clients};
+pub(super) use answer::{caller_has_left, wait_for_start};
 pub use arguments::{Arguments, Mistake};
 pub use batch::{from_hex, to_hex};
 pub use call::Call;
@@ -43,6 +44,7 @@ pub(crate) use health::Verdict;
 #[cfg(feature = "inspect")]
 pub(crate) use health::health;
 pub use help::{all_commands, describe_command, list_commands, list_in_one_line};
+pub use input::read_command;
 pub use kinds::{Command, report};
 pub use ranges::update_line;
 pub use response::Response;

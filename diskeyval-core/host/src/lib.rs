@@ -63,7 +63,7 @@ pub use net::rotation::Rotation;
 pub use net::secret::{new_secret, readable_secret_warning};
 pub use net::send::send;
 pub use ports::CONTROL_SOCKET;
-pub use ports::control::{Control, ControlStream, connect};
+pub use ports::control::{Control, ControlStream, TRY_AGAIN, connect};
 pub use ports::monitor::{Monitor, Observe, openmetrics};
 #[cfg(feature = "inspect")]
 pub use ports::redis::{LocalRedis, SimulatedRedis};

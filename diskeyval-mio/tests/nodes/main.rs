@@ -9,7 +9,9 @@ mod background;
 mod command;
 #[path = "../common/mod.rs"]
 mod common;
+mod crowded_socket;
 mod ctl;
+mod cut_input;
 mod discovery;
 mod durable;
 mod examples;

@@ -52,6 +52,7 @@ pub trait Operate {
         Err(Refusal::NotYet { why: "this program has no batches".to_owned() }.into())
     }
     /// Takes a lock, and holds it until `unlock`. Returns its fencing token, or `None` if it was not free within `ttl`.
+    /// Its time to live is `ttl`, but at least 2 s.
     fn lock(&self, name: &[u8], ttl: Duration) -> Result<Option<u64>, Error> {
         let _ = (name, ttl);
         Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
@@ -111,8 +112,25 @@ pub trait Operate {
     fn status(&self) -> Result<Status, Error>;
     fn metrics(&self) -> Metrics;
     fn snapshot(&self) -> Result<u64, Error>;
+    /// Works like `snapshot`, but stops waiting if the caller leaves. The snapshot goes on.
+    #[doc(hidden)]
+    fn snapshot_while(&self, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
+        let _ = is_caller_waiting;
+        self.snapshot()
+    }
     fn transfer_leadership(&self, to: Option<&NodeId>, timeout: Duration) -> Result<(), Error>;
     fn submit_change(&self, change: MemberChange, timeout: Duration) -> Result<u64, Error>;
+    /// Works like `submit_change`, but stops waiting if the caller leaves. The change goes on.
+    #[doc(hidden)]
+    fn submit_change_while(
+        &self,
+        change: MemberChange,
+        timeout: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<u64, Error> {
+        let _ = is_caller_waiting;
+        self.submit_change(change, timeout)
+    }
     /// Returns the first revision of the new cluster.
     fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error>;
     fn reload(&self) -> Result<(), RenewalError>;
@@ -173,13 +191,13 @@ pub(super) fn answer_while(node: &dyn Operate, request: Request, is_caller_waiti
         Request::Leader => Ok(leader(node)),
         Request::Status => node.status().map(|status| json(&Explained::from(status))),
         Request::Metrics => Ok(json(&node.metrics())),
-        Request::Snapshot => node.snapshot().map(|revision| format!("ok {revision}")),
+        Request::Snapshot => node.snapshot_while(is_caller_waiting).map(|revision| format!("ok {revision}")),
         Request::Transfer { mut to } => to
             .iter_mut()
             .try_for_each(|name| members::resolve(node, name))
             .and_then(|()| node.transfer_leadership(to.as_ref(), TRANSFER_TIMEOUT))
             .map(|()| "ok".to_owned()),
-        Request::Change(change) => members::change(node, change),
+        Request::Change(change) => members::change(node, change, is_caller_waiting),
         Request::Recover => {
             node.recover_accepting_data_loss(RECOVER_TIMEOUT).map(|revision| format!("ok {revision}"))
         }
@@ -198,6 +216,11 @@ pub(super) fn answer_while(node: &dyn Operate, request: Request, is_caller_waiti
 
 pub(super) fn failed(error: Error) -> Response {
     text::one_line(&error.to_string()).into()
+}
+
+/// Returns the error that ends a command whose caller has left. Nobody reads it.
+pub(crate) fn caller_has_left() -> Error {
+    Refusal::ByNode { why: "the caller has left".into(), is_temporary: true }.into()
 }
 
 /// Returns the error of a client for commands that are not about keys.

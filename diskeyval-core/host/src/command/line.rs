@@ -2,6 +2,8 @@
 
 use std::io::{self, BufRead};
 
+use super::input::read_command;
+
 /// The next item of the input.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Line {
@@ -18,35 +20,7 @@ pub enum Line {
 /// # Errors
 /// Those of the reader.
 pub fn read_line(input: &mut impl BufRead, longest: usize) -> io::Result<Line> {
-    let mut line = Vec::new();
-    let mut too_long = false;
-    let mut begun = false;
-    loop {
-        let chunk = match input.fill_buf() {
-            Ok(chunk) => chunk,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(error),
-        };
-        let end = chunk.iter().position(|byte| *byte == b'\n');
-        let part = &chunk[..end.unwrap_or(chunk.len())];
-        let over = chunk.is_empty();
-        begun |= !over;
-        if line.len() + part.len() > longest {
-            too_long = true;
-            line = Vec::new();
-        } else if !too_long {
-            line.extend_from_slice(part);
-        }
-        let used = part.len() + usize::from(end.is_some());
-        input.consume(used);
-        if end.is_some() || over {
-            return Ok(match (begun, too_long) {
-                (false, _) => Line::End,
-                (true, true) => Line::TooLong,
-                (true, false) => Line::Whole(line),
-            });
-        }
-    }
+    read_command(input, longest, &|| true)
 }
 
 #[cfg(test)]

@@ -29,7 +29,11 @@ pub(super) fn resolve(node: &dyn Operate, name: &mut NodeId) -> Result<(), Error
     Ok(())
 }
 
-pub(super) fn change(node: &dyn Operate, mut change: MemberChange) -> Result<String, Error> {
+pub(super) fn change(
+    node: &dyn Operate,
+    mut change: MemberChange,
+    is_caller_waiting: super::Awaited<'_>,
+) -> Result<String, Error> {
     match &mut change {
         MemberChange::Promote { node: name }
         | MemberChange::Remove { node: name }
@@ -50,7 +54,9 @@ pub(super) fn change(node: &dyn Operate, mut change: MemberChange) -> Result<Str
     };
     match mistake {
         Some(why) => Ok(format!("refused: {why}")),
-        None => node.submit_change(change, CHANGE_TIMEOUT).map(|revision| format!("ok {revision}")),
+        None => node
+            .submit_change_while(change, CHANGE_TIMEOUT, is_caller_waiting)
+            .map(|revision| format!("ok {revision}")),
     }
 }
 

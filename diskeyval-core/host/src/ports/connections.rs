@@ -3,7 +3,7 @@
 
 use std::io::{self, Read};
 use std::net::{Shutdown, TcpStream};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread;
 use std::time::Duration;
@@ -13,12 +13,17 @@ use crate::{ConnectionKind, check_file_limit, io_error_text};
 
 /// A stream that another thread can shut down.
 pub(crate) trait Stream {
+    /// What has to be shut down to end a read that waits. The writing side is left open if possible, for a refusal.
+    const ENDS_A_READ: Shutdown;
+
     fn shut_down(&self, how: Shutdown) -> io::Result<()>;
     /// Checks that enough file descriptors are left for more important connections.
     fn check_file_limit(&self) -> io::Result<()>;
 }
 
 impl Stream for TcpStream {
+    const ENDS_A_READ: Shutdown = Shutdown::Both;
+
     fn shut_down(&self, how: Shutdown) -> io::Result<()> {
         self.shutdown(how)
     }
@@ -30,6 +35,8 @@ impl Stream for TcpStream {
 
 #[cfg(unix)]
 impl Stream for std::os::unix::net::UnixStream {
+    const ENDS_A_READ: Shutdown = Shutdown::Read;
+
     fn shut_down(&self, how: Shutdown) -> io::Result<()> {
         self.shutdown(how)
     }
@@ -61,8 +68,21 @@ struct Slots<S> {
 #[derive(Debug)]
 struct Slot<S> {
     stream: S,
-    /// A request of the client is being answered.
-    is_busy: AtomicBool,
+    /// One of the three values below.
+    state: AtomicU8,
+}
+
+const IDLE: u8 = 0;
+/// A request of the client is being answered.
+const BUSY: u8 = 1;
+/// Another connection has got the place. Only an idle connection is displaced, and it never becomes busy again.
+const DISPLACED: u8 = 2;
+
+impl<S> Slot<S> {
+    /// Changes the state, if it is `from`. Returns whether it was.
+    fn change(&self, from: u8, to: u8) -> bool {
+        self.state.compare_exchange(from, to, Ordering::AcqRel, Ordering::Acquire).is_ok()
+    }
 }
 
 impl<S: Stream> Connections<S> {
@@ -106,15 +126,15 @@ impl<S: Stream> Connections<S> {
     fn add(self: &Arc<Connections<S>>, stream: S) -> Result<Connection<S>, S> {
         let mut open = self.lock();
         if open.slots.len() >= self.max
-            && let Some(idle) = open.slots.iter().position(|slot| !slot.is_busy.load(Ordering::Relaxed))
+            && let Some(idle) = open.slots.iter().position(|slot| slot.change(IDLE, DISPLACED))
         {
             // This fails if the other end is closed.
-            let _ = open.slots.remove(idle).stream.shut_down(Shutdown::Both);
+            let _ = open.slots.remove(idle).stream.shut_down(S::ENDS_A_READ);
         }
         if open.is_closed || open.slots.len() >= self.max {
             return Err(stream);
         }
-        let slot = Arc::new(Slot { stream, is_busy: AtomicBool::new(false) });
+        let slot = Arc::new(Slot { stream, state: AtomicU8::new(IDLE) });
         open.slots.push(slot.clone());
         Ok(Connection { connections: self.clone(), slot })
     }
@@ -152,7 +172,18 @@ impl<S: Stream> Connection<S> {
 
     /// Notes whether a request is being answered. Otherwise the connection is idle, and may be closed.
     pub(crate) fn set_busy(&self, is_busy: bool) {
-        self.slot.is_busy.store(is_busy, Ordering::Relaxed);
+        let (from, to) = if is_busy { (IDLE, BUSY) } else { (BUSY, IDLE) };
+        self.slot.change(from, to);
+    }
+
+    /// Returns `true` if this connection has had to make room for another.
+    pub(crate) fn is_displaced(&self) -> bool {
+        self.slot.state.load(Ordering::Acquire) == DISPLACED
+    }
+
+    /// Returns `true` if the port takes no more requests, and has therefore ended the input.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.connections.lock().is_closed
     }
 
     /// Stops counting this connection against the limit, since it is going to wait. Returns `false` if too many do.
@@ -170,7 +201,7 @@ impl<S: Stream> Connection<S> {
     }
 }
 
-/// Reads the next request. Until there is one, this connection may be closed.
+/// Reads the next request. Until there is one, this connection may be displaced. Then the read fails, whatever has arrived.
 impl<S: Stream> Read for &Connection<S>
 where
     for<'s> &'s S: Read,
@@ -179,7 +210,7 @@ where
         self.set_busy(false);
         let read = self.stream().read(buffer);
         self.set_busy(true);
-        read
+        if self.is_displaced() { Err(io::ErrorKind::ConnectionAborted.into()) } else { read }
     }
 }
 
@@ -212,9 +243,13 @@ mod tests {
         let first = first.unwrap_or_else(|_| panic!("there is room"));
         first.set_busy(true);
         let (mut idle, second) = connect();
+        io::Write::write_all(&mut idle, b"a request").expect("sent");
         let (_client, third) = connect();
         let third = third.unwrap_or_else(|_| panic!("the idle one makes room"));
-        assert_eq!(idle.read(&mut [0]).expect("closed"), 0);
+        let second = second.unwrap_or_else(|_| panic!("there was room"));
+        assert!((&second).read(&mut [0]).is_err() && second.is_displaced() && !first.is_displaced());
+        io::Write::write_all(&mut second.stream(), b"!").expect("it can still be refused");
+        assert_eq!(idle.read(&mut [0; 2]).expect("the refusal"), 1);
         drop(second);
         third.set_busy(true);
         assert!(connect().1.is_err(), "both are being answered");

@@ -102,6 +102,14 @@ impl Control {
                     let _ = socket
                         .admit(connection.stream())
                         .and_then(|()| Caller::new(connection, longest).serve(&*node));
+                    if connection.is_displaced() {
+                        // This thread no longer counts against the limit, so a caller that does not read must not keep it.
+                        let _ = connection.stream().set_write_timeout(Some(CLOSE_TIMEOUT));
+                        refuse(
+                            connection.stream(),
+                            &format!("{MAX_CONNECTIONS} other callers are connected"),
+                        );
+                    }
                 };
                 let accepted = listener.accept();
                 let accepted =
@@ -143,9 +151,12 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The largest number of connections. Each may have a command of the largest size in memory.
 const MAX_CONNECTIONS: usize = 16;
 
+/// The end of the refusal after which a node closes a connection. No command without an answer has had an effect then.
+pub const TRY_AGAIN: &str = ": try again later\n";
+
 fn refuse(mut stream: &ControlStream, why: &str) {
     // The client may have left.
-    let _ = writeln!(stream, "refused: {why}: try again later");
+    let _ = stream.write_all(format!("refused: {why}{TRY_AGAIN}").as_bytes());
 }
 
 /// Waits until one of these can be read or is shut down, and returns its index. Returns `None` after the

@@ -11,10 +11,10 @@ mod watch;
 use std::ffi::OsString;
 use std::io::{self, BufReader, ErrorKind, IsTerminal, Write};
 
-use diskeyval_host::command::line::{Line, read_line};
+use diskeyval_host::command::line::Line;
 use diskeyval_host::command::{
     Call, CallerCommand, Mistake, Piece, describe_command, error_reply, list_commands, list_in_one_line,
-    not_for_clients,
+    not_for_clients, read_command,
 };
 
 use crate::exit::{Answered, Failure};
@@ -129,8 +129,18 @@ pub(crate) fn run(target: &mut impl Target, call: &Call, source: Source) -> Resu
     });
     deletion.into_iter().for_each(|deletion| deletion.say_how_to_undo(target, &answer.kept, source));
     outcome(&answer.kept)?;
+    if call.given.row.name() == "batch" && has_failed_addition(&answer.kept) {
+        return Err(Failure::answered(Answered::Refused, &answer.kept));
+    }
     // The exit code of a refusal would deny the effect.
     printed.map_err(|failure| if call.given.row.only_reads() { failure } else { failure.after_an_effect() })
+}
+
+/// Returns `true` for the answer to a batch that `add` would have refused, too. A failed check is no failure.
+fn has_failed_addition(answer: &[u8]) -> bool {
+    let answer: serde_json::Value = serde_json::from_slice(answer).unwrap_or_default();
+    let mut results = answer["results"].as_array().into_iter().flatten().filter_map(|result| result.as_str());
+    results.any(|result| result == "not a number" || result.starts_with("out of range"))
 }
 
 /// Carries out all commands on stdin. The first one that fails determines the exit code.
@@ -143,15 +153,16 @@ pub(crate) fn run_stdin(target: &mut impl Target) -> Result<(), Failure> {
     let mut input = lines::decoded(BufReader::new(io::stdin())).map_err(Failure::failed)?;
     let mut first_failure = None;
     for number in 1_u64.. {
-        let done = match read_line(&mut input, LONGEST).map_err(Failure::failed)? {
-            Line::End => break,
-            Line::TooLong => Err(Failure::input(format!("the line is longer than {LONGEST} bytes"))),
-            Line::Whole(line) => Call::parse(&line).map_err(reject).and_then(|call| {
-                let Some(mut call) = call else { return Ok(()) };
-                call.warning = call.warning.map(|warning| format!("line {number}: {warning}"));
-                run(target, &call, Source::Stdin)
-            }),
-        };
+        let done =
+            match read_command(&mut input, LONGEST, &lines::is_last_line_whole).map_err(Failure::failed)? {
+                Line::End => break,
+                Line::TooLong => Err(Failure::input(format!("the line is longer than {LONGEST} bytes"))),
+                Line::Whole(line) => Call::parse(&line).map_err(reject).and_then(|call| {
+                    let Some(mut call) = call else { return Ok(()) };
+                    call.warning = call.warning.map(|warning| format!("line {number}: {warning}"));
+                    run(target, &call, Source::Stdin)
+                }),
+            };
         if let Err(failure) = done {
             first_failure.get_or_insert(failure.report_line((!io::stdin().is_terminal()).then_some(number)));
         }

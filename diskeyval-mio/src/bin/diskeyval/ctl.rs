@@ -1,6 +1,7 @@
 //! `ctl`: commands for a node that runs in another process, through its control socket.
 
 mod attached;
+mod backoff;
 mod catching_up;
 #[cfg(unix)]
 mod held;
@@ -14,7 +15,7 @@ use std::time::Duration;
 use diskeyval_host::command::request::Request;
 use diskeyval_host::command::{Call, CallerCommand, Piece, to_hex};
 use diskeyval_host::options::variables;
-use diskeyval_host::{CONTROL_SOCKET, ControlStream};
+use diskeyval_host::{CONTROL_SOCKET, ControlStream, TRY_AGAIN};
 use diskeyval_mio::{Member, MemberChange};
 use serde_json::Value;
 
@@ -23,6 +24,7 @@ use crate::commands::{self, Answer, Source, Target, Watch, for_shell};
 use crate::exit::Failure;
 use crate::log;
 use crate::prompt::{self, Owner};
+use backoff::Backoff;
 use liveness::Answers;
 
 /// How long one request of a watch waits. Its answer shows that the node runs, so watchers need no further connections to find out.
@@ -60,8 +62,19 @@ struct Connection<'a> {
     /// The option that has named the node, and its value.
     named_by: (&'static str, &'a Path),
     socket: PathBuf,
+    timeout: Duration,
     answers: BufReader<Answers>,
-    is_lost: bool,
+    state: State,
+    /// The node was told who calls, so each later connection has to do that, too.
+    is_introduced: bool,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum State {
+    Open,
+    /// The node has closed this connection, since it has too many. The next command needs another one.
+    TurnedAway,
+    Lost,
 }
 
 impl Connection<'_> {
@@ -74,7 +87,14 @@ impl Connection<'_> {
         let stream =
             liveness::connect_within(&socket, args.timeout_ms).map_err(|error| unreachable(at, &error))?;
         let answers = BufReader::new(Answers::new(stream, socket.clone(), args.timeout_ms));
-        Ok(Connection { named_by: (option, at), socket, answers, is_lost: false })
+        Ok(Connection {
+            named_by: (option, at),
+            socket,
+            timeout: args.timeout_ms,
+            answers,
+            state: State::Open,
+            is_introduced: false,
+        })
     }
 
     fn stream(&self) -> &ControlStream {
@@ -83,8 +103,51 @@ impl Connection<'_> {
 
     /// Sends a line, and returns the next line of the node.
     fn exchange(&mut self, line: &[u8]) -> io::Result<Vec<u8>> {
+        let mut answer = Vec::new();
+        self.exchange_into(line, &mut answer).map(|()| answer)
+    }
+
+    /// Sends a line, and copies the next line of the node. While the node has too many callers, it repeats that until the timeout.
+    fn exchange_into(&mut self, line: &[u8], to: &mut impl Write) -> io::Result<()> {
+        let mut backoff = Backoff::within(self.timeout);
+        loop {
+            let mut piece = Vec::new();
+            if self.state == State::TurnedAway {
+                if let Err(error) = self.reconnect() {
+                    self.state = State::Lost;
+                    return writeln!(
+                        to,
+                        "refused: the node has closed the connection, and cannot be reached again: {error}"
+                    );
+                }
+                if self.is_introduced {
+                    piece = self.first_piece(introduction().as_bytes())?;
+                }
+            }
+            if self.state != State::TurnedAway {
+                piece = self.first_piece(line)?;
+            }
+            if self.state != State::TurnedAway || !backoff.pause() {
+                return self.copy_line(piece, to);
+            }
+        }
+    }
+
+    fn reconnect(&mut self) -> io::Result<()> {
+        let stream = liveness::connect_within(&self.socket, self.timeout)?;
+        self.answers = BufReader::new(Answers::new(stream, self.socket.clone(), self.timeout));
+        self.state = State::Open;
+        Ok(())
+    }
+
+    /// Sends a line, and returns the beginning of the answer.
+    fn first_piece(&mut self, line: &[u8]) -> io::Result<Vec<u8>> {
         self.send(line)?;
-        self.read_line()
+        let piece = self.read_piece()?;
+        if piece.starts_with(b"refused: ") && piece.ends_with(TRY_AGAIN.as_bytes()) {
+            self.state = State::TurnedAway;
+        }
+        Ok(piece)
     }
 
     fn send(&mut self, line: &[u8]) -> io::Result<()> {
@@ -97,37 +160,47 @@ impl Connection<'_> {
 
     fn read_line(&mut self) -> io::Result<Vec<u8>> {
         let mut line = Vec::new();
-        self.copy_line(&mut line).map(|()| line)
+        self.copy_line(Vec::new(), &mut line).map(|()| line)
     }
 
-    fn copy_line(&mut self, to: &mut impl Write) -> io::Result<()> {
-        let mut piece = Vec::new();
-        while !piece.ends_with(b"\n") {
-            piece.clear();
-            if self.answers.by_ref().take(64 << 10).read_until(b'\n', &mut piece)? == 0 {
-                return Err(ErrorKind::UnexpectedEof.into());
-            }
+    /// Copies the line that begins with a piece.
+    fn copy_line(&mut self, mut piece: Vec<u8>, to: &mut impl Write) -> io::Result<()> {
+        loop {
             to.write_all(&piece)?;
+            if piece.ends_with(b"\n") {
+                return Ok(());
+            }
+            piece = self.read_piece()?;
         }
-        Ok(())
     }
 
-    /// Tells the node who calls, for its log. Earlier releases refuse this line.
+    /// Reads up to the end of a line, but no more than 64 KiB.
+    fn read_piece(&mut self) -> io::Result<Vec<u8>> {
+        let mut piece = Vec::new();
+        match self.answers.by_ref().take(64 << 10).read_until(b'\n', &mut piece)? {
+            0 => Err(ErrorKind::UnexpectedEof.into()),
+            _ => Ok(piece),
+        }
+    }
+
     fn introduce(&mut self) -> Result<(), Failure> {
-        let user = ["SUDO_USER", "USER", "USERNAME"].into_iter().find_map(|name| env::var(name).ok());
-        let line = format!(
-            "attached by process {} of {}",
-            std::process::id(),
-            user.as_deref().unwrap_or("an unknown user").escape_debug()
-        );
-        self.exchange(line.as_bytes()).map(drop).map_err(|error| Failure::failed(self.lose(&error)))
+        self.exchange(introduction().as_bytes()).map_err(|error| Failure::failed(self.lose(&error)))?;
+        self.is_introduced = true;
+        Ok(())
     }
 
     /// Gives the connection up, and says why.
     fn lose(&mut self, error: &io::Error) -> &'static str {
-        self.is_lost = true;
+        self.state = State::Lost;
         if error.kind() == ErrorKind::TimedOut { FROZEN } else { "the node ended before it answered" }
     }
+}
+
+/// Returns the line that tells the node who calls, for its log. Earlier releases refuse it.
+fn introduction() -> String {
+    let user = ["SUDO_USER", "USER", "USERNAME"].into_iter().find_map(|name| env::var(name).ok());
+    let user = user.as_deref().unwrap_or("an unknown user").escape_debug();
+    format!("attached by process {} of {user}", std::process::id())
 }
 
 const FROZEN: &str = "the node does not answer: its process is stopped or hangs (--timeout-ms waits longer)";
@@ -142,7 +215,7 @@ impl Target for Connection<'_> {
             self.introduce()?;
         }
         let progress = change.map(|_| catching_up::show(&self.socket));
-        let done = self.send(&call.line()).and_then(|()| self.copy_line(answer));
+        let done = self.exchange_into(&call.line(), answer);
         drop(progress);
         done.map_err(|error| match self.lose(&error) {
             FROZEN if call.given.row.only_reads() => Failure::failed(FROZEN),
@@ -197,7 +270,7 @@ impl Target for Connection<'_> {
     }
 
     fn is_lost(&self) -> bool {
-        self.is_lost
+        self.state == State::Lost
     }
 }
 

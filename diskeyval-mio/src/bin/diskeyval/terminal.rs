@@ -32,6 +32,23 @@ pub(crate) fn is_stdin_a_null_device() -> bool {
     false
 }
 
+/// Returns `true` if a program has written stdin, and no longer reads stdout.
+pub(crate) fn has_caller_left() -> bool {
+    #[cfg(unix)]
+    {
+        use rustix::event::{PollFd, PollFlags, Timespec, poll};
+        use rustix::fs::{FileType, fstat};
+        let is_file = fstat(io::stdin()).is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_file());
+        let stdout = io::stdout();
+        let mut polled = [PollFd::new(&stdout, PollFlags::OUT)];
+        !is_file
+            && poll(&mut polled, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok()
+            && polled[0].revents().intersects(PollFlags::HUP | PollFlags::ERR)
+    }
+    #[cfg(not(unix))]
+    false
+}
+
 #[cfg(unix)]
 static FOUND: Mutex<Option<rustix::termios::Termios>> = Mutex::new(None);
 

@@ -12,12 +12,16 @@ use diskeyval_proto::{
     Outcome, Page, Peer, Position, Read, Request, Scan, Status, Versioned, View, Watched,
 };
 
+use super::locks::CALLER_POLL_INTERVAL;
 use super::{Handle, Lock, Pending, answered, lock, shut_down, wait};
-use crate::command::{Awaited, COMMAND_GRACE, Held, Operate, not_for_clients};
+use crate::command::{Awaited, COMMAND_GRACE, Held, Operate, caller_has_left, not_for_clients};
 use crate::{Observe, RenewalError, ServeRedis};
 
 /// The time limit of one request for updates.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The shortest time to live of a lock that `lock` takes. A caller that does not want to wait must not lose the lock at the first delay.
+const MIN_LOCK_TTL: Duration = Duration::from_secs(2);
 
 impl<N: AsRef<Handle>> ServeRedis for N {
     fn submit_view(&self, read: Read) -> impl Future<Output = Result<View, Error>> + Send + 'static {
@@ -88,6 +92,17 @@ impl Handle {
     fn require_node(&self) -> Result<&Handle, Error> {
         if self.is_client() { Err(not_for_clients()) } else { Ok(self) }
     }
+
+    /// Waits for an answer, unless the caller of the command leaves first.
+    fn wait_while(&self, mut answer: Pending<u64>, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
+        loop {
+            match wait(self.within(CALLER_POLL_INTERVAL, &mut answer)) {
+                Some(answer) => return answer,
+                None if is_caller_waiting() => {}
+                None => return Err(caller_has_left()),
+            }
+        }
+    }
 }
 
 impl<N: AsRef<Handle>> Operate for N {
@@ -118,7 +133,8 @@ impl<N: AsRef<Handle>> Operate for N {
         is_caller_waiting: Awaited<'_>,
     ) -> Result<Option<u64>, Error> {
         let handle = self.as_ref();
-        let held = wait(handle.wait_for_lock(name, ttl, Some(handle.now() + ttl), is_caller_waiting))?;
+        let end = Some(handle.now() + ttl);
+        let held = wait(handle.wait_for_lock(name, ttl.max(MIN_LOCK_TTL), end, is_caller_waiting))?;
         let token = held.as_ref().map(Lock::token);
         held.into_iter().for_each(|held| drop(lock(&handle.link.locks).insert(name.to_vec(), held)));
         Ok(token)
@@ -203,7 +219,12 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn snapshot(&self) -> Result<u64, Error> {
-        wait(self.as_ref().require_node()?.snapshot())
+        self.snapshot_while(&|| true)
+    }
+
+    fn snapshot_while(&self, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
+        let handle = self.as_ref().require_node()?;
+        handle.wait_while(handle.snapshot(), is_caller_waiting)
     }
 
     fn transfer_leadership(&self, to: Option<&NodeId>, timeout: Duration) -> Result<(), Error> {
@@ -211,7 +232,17 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn submit_change(&self, change: MemberChange, timeout: Duration) -> Result<u64, Error> {
-        wait(self.as_ref().require_node()?.with_timeout(timeout).change(change))
+        self.submit_change_while(change, timeout, &|| true)
+    }
+
+    fn submit_change_while(
+        &self,
+        change: MemberChange,
+        timeout: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<u64, Error> {
+        let handle = self.as_ref().require_node()?;
+        handle.wait_while(handle.with_timeout(timeout).change(change), is_caller_waiting)
     }
 
     fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error> {

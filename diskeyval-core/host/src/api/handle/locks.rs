@@ -18,7 +18,7 @@ use crate::LockPlace;
 use crate::command::Awaited;
 
 /// The interval at which to check whether the caller of a command has disconnected. The check needs no request.
-const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often a process that has lost its lease queues again. Reaching this limit means that the time to live is too short.
 const MAX_REQUEUES: u32 = 100;

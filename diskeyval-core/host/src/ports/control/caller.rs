@@ -21,11 +21,11 @@ use diskeyval_proto::{Error, Refusal};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::{ControlStream, wait};
-use crate::command::line::{Line, read_line};
+use crate::command::line::Line;
 use crate::command::request::Request;
 use crate::command::{
     Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Held, Operate, Piece, Stream, answer_line, error_reply,
-    lock_busy_reply, lock_lost_reply, text, wait_for_start,
+    lock_busy_reply, lock_lost_reply, read_command, text, wait_for_start,
 };
 use crate::ports::connections::Connection;
 use crate::{ConnectionKind, check_file_limit};
@@ -64,7 +64,7 @@ impl<'s> Caller<'s> {
         let _in_span = self.span.clone().entered();
         let is_connected = || !has_left(stream);
         loop {
-            let line = read_line(&mut self.input, self.longest)?;
+            let line = self.read_line()?;
             let Some(node) = node() else { return Ok(()) };
             if let Line::Whole(line) = &line
                 && let Some(command) = line.strip_prefix(b"attached ")
@@ -78,6 +78,12 @@ impl<'s> Caller<'s> {
                 return Ok(());
             }
         }
+    }
+
+    fn read_line(&mut self) -> io::Result<Line> {
+        read_command(&mut self.input, self.longest, &|| {
+            !has_left(self.stream) && !self.connection.is_closed()
+        })
     }
 
     /// Frees the place of this connection for short commands. Returns `false` if there is no other place for it.
@@ -174,7 +180,7 @@ impl<'s> Caller<'s> {
             if self.input.buffer().is_empty() {
                 wait(&[self.stream], None);
             }
-            match read_line(&mut self.input, self.longest)? {
+            match self.read_line()? {
                 Line::Whole(line) if line == b"remaining" => match lock.remaining() {
                     Some(remaining) => self.send_line(&format!("ok {}", remaining.as_millis()))?,
                     None => self.send_line(if lock.is_ending() { "ok 0" } else { "ok" })?,
@@ -193,7 +199,7 @@ impl<'s> Caller<'s> {
                 self.send_line(&lock_lost_reply(name))?;
             }
         }
-        read_line(&mut self.input, self.longest)
+        self.read_line()
     }
 
     fn send_chunk(&mut self, bytes: &[u8]) -> io::Result<()> {
