@@ -1,5 +1,7 @@
 //! `undo` and `history`, beyond the plain case of the runbook.
 
+mod model;
+
 use serde_json::{Value, json};
 
 use crate::common::redis::{ask, connect};
@@ -143,6 +145,28 @@ fn a_safety_copy_outlasts_the_history_and_a_restart_unless_it_is_declined() {
     let before = fill(&mut node, 0);
     write(&mut node, &["delete --prefix p/ --no-copy"]);
     node.refuses(&format!("undo p/ {before}"), "so nothing was changed");
+}
+
+#[test]
+fn the_next_deletion_spares_a_copy_that_is_larger_than_the_quota() {
+    let dir = Scratch::new();
+    let mut node = durable(&dir, &["--history-bytes", "1Ki", "--max-value", "2Mi", "--state-bytes", "8Mi"]);
+    // Each of these bytes takes six in a copy.
+    let set = |key: &str| format!("set {key} {}", "\x01".repeat(800_000));
+    let before = write(&mut node, &[&set("p/a"), &set("p/b"), "set q/a 1"]);
+    write(&mut node, &["delete --prefix p/", "delete --prefix q/"]);
+    assert_eq!(std::fs::read_dir(dir.file("deleted")).expect("the copies").count(), 2, "after {before}");
+}
+
+#[test]
+fn help_and_manual_make_the_same_promise() {
+    let words =
+        |text: &str| text.split_whitespace().filter(|word| *word != ">").collect::<Vec<_>>().join(" ");
+    let help = words(&text(&run(&["ctl", "undo", "--help"]).stdout));
+    let promise =
+        &help[help.find("`undo PREFIX").expect("a promise")..help.find(" --dry-run shows").expect("an end")];
+    assert_eq!(promise.matches('.').count(), 2);
+    assert!(words(include_str!("../../../docs/src/runbooks.md")).contains(promise), "{promise}");
 }
 
 #[test]

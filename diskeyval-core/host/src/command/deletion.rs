@@ -1,14 +1,17 @@
 //! `delete --prefix`: saves and deletes keys page by page, for as long as its caller waits. A key that is created meanwhile may stay.
+//!
+//! The copy must never pass an older value for the last one. So a key is deleted only at its saved revision. The keys that programs
+//! have written meanwhile are saved once more, as doubtful, and deleted without a condition: a busy key would never match.
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{KeyRangeExt, ViewExt, is_lock_key};
-use diskeyval_proto::{Error, KeyRange, Op, OpResult, Refusal, Scan, Status, View};
+use diskeyval_proto::internal::{KeyRangeExt, Lifetime, ViewExt, is_lock_key};
+use diskeyval_proto::{Error, Expect, KeyRange, Op, OpResult, Read, Refusal, Scan, Status, View};
 use tracing::{info, warn};
 
 use super::history::replay;
 use super::retries::Steps;
-use super::safety_copy::{self, Writer, pair};
-use super::{Awaited, Operate, text};
+use super::safety_copy::{self, NewPage, Pair, Writer};
+use super::{Awaited, Operate, caller_has_left, text};
 use crate::disk::deleted::Deleted;
 use crate::log;
 
@@ -19,14 +22,14 @@ fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(Deleted, Status), Str
     }
     let (status, view) =
         node.status().and_then(|status| Ok((status, node.view()?))).map_err(|error| error.to_string())?;
-    let pairs = view.range(&KeyRange::prefix(prefix)).map(|(key, found)| (key, &found.value, None));
+    let pairs = view.range(&KeyRange::prefix(prefix)).map(|(key, found)| (key, &found.value));
     safety_copy::find_room(&status, pairs).map(|deleted| (deleted, status))
 }
 
 /// Answers with `ok DIRECTORY` if a deletion would save a copy, and otherwise with a refusal.
 pub fn locate_copy(node: &dyn Operate, prefix: &[u8]) -> String {
     text::one_line(&match find_room(node, prefix) {
-        Ok((deleted, _)) => format!("ok {}", deleted.0.display()),
+        Ok((deleted, _)) => format!("ok {}", deleted.path().display()),
         Err(why) => format!("refused: {why}"),
     })
 }
@@ -39,7 +42,6 @@ fn without_copy(why: String) -> Error {
 struct Deletion<'d> {
     node: &'d dyn Operate,
     steps: Steps<'d>,
-    copy: Option<Writer>,
     count: usize,
     /// The revision before the first write, and that of the last.
     before: u64,
@@ -51,6 +53,7 @@ impl Deletion<'_> {
         &mut self,
         prefix: &[u8],
         mut wants_copy: bool,
+        copy: &mut Option<Writer>,
         is_caller_waiting: Awaited<'_>,
     ) -> Result<(), Error> {
         let mut range = KeyRange::prefix(prefix);
@@ -70,7 +73,7 @@ impl Deletion<'_> {
             if std::mem::take(&mut wants_copy) {
                 match find_room(self.node, prefix) {
                     Ok((deleted, status)) => {
-                        self.copy = Some(
+                        *copy = Some(
                             Writer::create(&deleted, &status, prefix, self.before).map_err(without_copy)?,
                         )
                     }
@@ -80,9 +83,12 @@ impl Deletion<'_> {
                 }
             }
             if !is_caller_waiting() {
-                return Err(Refusal::ByNode { why: "the caller has left".into(), is_temporary: true }.into());
+                return Err(caller_has_left());
             }
-            self.delete(&keys, &range)?;
+            match copy {
+                Some(copy) => self.save_and_delete(copy, &keys, &range)?,
+                None => drop(self.write(&Vec::from_iter(keys.iter().cloned().map(Op::delete)))?),
+            }
             match keys.last().filter(|_| page.next.is_some()) {
                 Some(last) => range = range.rest(last, false),
                 None => return Ok(()),
@@ -90,33 +96,74 @@ impl Deletion<'_> {
         }
     }
 
-    fn delete(&mut self, keys: &[Bytes], range: &KeyRange) -> Result<(), Error> {
-        let saved_at = self.copy.as_ref().map(|copy| save(copy, keys, &self.node.view()?)).transpose()?;
-        let ops: Vec<Op> = keys.iter().cloned().map(Op::delete).collect();
-        let last = self.steps.write_all(&ops, |_, result| {
-            self.count += usize::from(*result == OpResult::Deleted { found: true })
+    /// Carries out deletions, and returns the places of those whose condition has failed.
+    fn write(&mut self, ops: &[Op]) -> Result<Vec<usize>, Error> {
+        let mut failed = Vec::new();
+        let last = self.steps.write_all(ops, |place, result| {
+            self.count += usize::from(*result == OpResult::Deleted { found: true });
+            failed.extend((!result.is_applied()).then_some(place));
         })?;
         self.until = last.unwrap_or(self.until);
-        let Some((copy, saved_at)) = self.copy.as_ref().zip(saved_at) else { return Ok(()) };
+        Ok(failed)
+    }
+
+    fn save_and_delete(&mut self, copy: &Writer, keys: &[Bytes], range: &KeyRange) -> Result<(), Error> {
+        let (view, unknown) = (self.node.view()?, self.steps.unknown);
+        save(copy, &view, false, keys.iter().filter_map(|key| pair(&view, key)).collect())?;
+        let as_saved = |key: &Bytes| match view.get(key) {
+            Some(found) => Op::delete(key.clone()).only_if(Expect::Revision(found.revision)),
+            None => Op::check(key.clone(), Expect::Absent),
+        };
+        let failed = self.write(&Vec::from_iter(keys.iter().map(as_saved)))?;
         copy.note_deletion(self.until).map_err(without_copy)?;
-        // The history has the values that programs have written between the copy and the deletion.
-        let (view, mut changed) = (self.node.view()?, Vec::new());
-        replay(self.node, range, saved_at, &view, |update| {
-            let is_newer = update.previous.as_ref().is_some_and(|found| found.revision > saved_at);
-            changed.extend((is_newer && update.revision == self.until).then_some(update));
+        if failed.is_empty() {
+            return Ok(());
+        }
+
+        let is_repeated = self.steps.unknown > unknown;
+        let latest = self.steps.repeat(|| self.node.view_with(Read::Linearizable))?;
+        let changed = failed.iter().map(|place| &keys[*place]);
+        // A repeated write misses the keys that its first attempt has deleted. Otherwise a program has deleted such a key, and may
+        // have written it before.
+        let last_seen = |key| pair(&latest, key).or_else(|| pair(&view, key).filter(|_| !is_repeated));
+        save(copy, &latest, true, changed.clone().filter_map(last_seen).collect())?;
+        let left = changed.filter(|key| latest.get(key).is_some());
+        let ops = Vec::from_iter(left.cloned().map(Op::delete));
+        drop((view, latest));
+        self.write(&ops)?;
+        copy.note_deletion(self.until).map_err(without_copy)?;
+        if ops.is_empty() { Ok(()) } else { self.save_last_values(copy, range) }
+    }
+
+    /// Saves the values that the last write has deleted, if the history has them. Otherwise its keys stay doubtful.
+    fn save_last_values(&mut self, copy: &Writer, range: &KeyRange) -> Result<(), Error> {
+        let (view, mut updates) =
+            (self.steps.repeat(|| self.node.view_with(Read::Linearizable))?, Vec::new());
+        replay(self.node, range, self.until - 1, &view, |update| {
+            updates.extend((update.revision == self.until).then_some(update));
         })?;
-        let pairs = changed.iter().filter_map(|update| {
-            pair(&update.key, &update.previous.as_ref()?.value, view.lifetime_before(update))
+        let pairs = updates.iter().filter_map(|update| {
+            let lifetime =
+                if is_lock_key(&update.key) { Lifetime::Leased } else { view.lifetime_before(update) };
+            Some((&update.key, &update.previous.as_ref()?.value, lifetime))
         });
-        if changed.is_empty() { Ok(()) } else { copy.save([(self.until - 1, pairs)]).map_err(without_copy) }
+        copy.save(&[NewPage::deleted(self.until, pairs.collect())]).map_err(without_copy)
     }
 }
 
-/// Saves keys as a view has them, and returns its revision.
-fn save(copy: &Writer, keys: &[Bytes], view: &View) -> Result<u64, Error> {
-    let kept = keys.iter().filter(|key| !view.has_lease(key) && !is_lock_key(key));
-    let pairs = kept.filter_map(|key| Some((key, &view.get(key)?.value, view.expires_in(key))));
-    copy.save([(view.revision(), pairs)]).map_err(without_copy).map(|()| view.revision())
+/// Returns a key as a view has it.
+fn pair<'v>(view: &'v View, key: &'v Bytes) -> Option<Pair<'v>> {
+    let lifetime = match view.has_lease(key) || is_lock_key(key) {
+        true => Lifetime::Leased,
+        false => view.expires_in(key).map_or(Lifetime::Unlimited, Lifetime::Left),
+    };
+    Some((key, &view.get(key)?.value, lifetime))
+}
+
+/// Saves keys that are about to be deleted.
+fn save(copy: &Writer, view: &View, is_doubtful: bool, pairs: Vec<Pair<'_>>) -> Result<(), Error> {
+    copy.save(&[NewPage { revision: view.revision(), deleted_at: None, is_doubtful, pairs }])
+        .map_err(without_copy)
 }
 
 pub(super) fn delete_prefix(
@@ -125,22 +172,17 @@ pub(super) fn delete_prefix(
     wants_copy: bool,
     is_caller_waiting: Awaited<'_>,
 ) -> Result<String, Error> {
-    let mut deletion = Deletion {
-        node,
-        steps: Steps::new(node, is_caller_waiting),
-        copy: None,
-        count: 0,
-        before: 0,
-        until: 0,
-    };
-    let done = deletion.run(prefix, wants_copy, is_caller_waiting);
-    let Deletion { steps, copy, count, before, until, .. } = deletion;
+    let mut deletion =
+        Deletion { node, steps: Steps::new(node, is_caller_waiting), count: 0, before: 0, until: 0 };
+    let mut copy = None;
+    let done = deletion.run(prefix, wants_copy, &mut copy, is_caller_waiting);
+    let Deletion { steps, count, before, until, .. } = deletion;
     if !steps.may_have_written {
         return done.map(|()| format!("ok {until} 0"));
     }
     let (id, prefix) = (node.id(), text::quoted(prefix));
     let source = copy.map_or("while the history has them".into(), |copy| {
-        format!("for up to a day, from {}", copy.0.display())
+        format!("for up to a day, from {}", copy.0.path().display())
     });
     Ok(match done {
         Ok(()) => {

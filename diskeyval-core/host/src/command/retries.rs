@@ -62,17 +62,28 @@ pub(super) struct Steps<'c> {
     pub(super) limit: usize,
     /// Whether a write has taken effect, or may have.
     pub(super) may_have_written: bool,
+    /// The steps whose outcome was unknown. Their repetitions may have met their own effects.
+    pub(super) unknown: usize,
 }
 
 impl<'c> Steps<'c> {
     pub(super) fn new(node: &'c dyn Operate, is_caller_waiting: Awaited<'c>) -> Steps<'c> {
-        Steps { node, is_caller_waiting, retries: Retries::default(), limit: 1000, may_have_written: false }
+        Steps {
+            node,
+            is_caller_waiting,
+            retries: Retries::default(),
+            limit: 1000,
+            may_have_written: false,
+            unknown: 0,
+        }
     }
 
     pub(super) fn repeat<T>(&mut self, mut step: impl FnMut() -> Result<T, Error>) -> Result<T, Error> {
         loop {
             let done = step();
-            self.may_have_written |= matches!(done, Err(Error::Unknown(_)));
+            if let Err(Error::Unknown(_)) = done {
+                (self.may_have_written, self.unknown) = (true, self.unknown + 1);
+            }
             match done {
                 Err(error) if (self.is_caller_waiting)() && self.retries.wait_after(&error.to_string()) => {}
                 done => return done.inspect(|_| self.retries.succeeded()),

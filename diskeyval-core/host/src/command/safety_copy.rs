@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, ErrorKind, Write};
-use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,8 +12,9 @@ use serde::{Deserialize, Serialize};
 use super::answer::json;
 use super::stream::export_line;
 use super::{from_hex, to_hex};
-use crate::disk::deleted::Deleted;
-use crate::disk::permissions;
+use crate::disk::data_directory::DataDirectory;
+use crate::disk::deleted::{CopyFile, Deleted};
+use crate::disk::open_directory::Access;
 use crate::driver::clock::since_1970;
 use crate::io_error_text;
 
@@ -29,21 +29,62 @@ enum Mark {
     /// The first line.
     Copy { version: u32, cluster: String, prefix_hex: String, after: u64 },
     /// The next keys existed at this revision. Their TTLs count from this date.
-    Page { revision: u64, unix_ms: u64 },
+    Page {
+        revision: u64,
+        unix_ms: u64,
+        /// The keys may have had later values when they were deleted.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        doubtful: bool,
+        /// Further keys, which had a lease. Their values are not saved.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        leased_hex: Vec<String>,
+    },
     /// The revision that has deleted them. It is missing after an interruption.
     Deleted(u64),
 }
 
-/// A key with its value and its TTL.
-pub(super) type Pair<'p> = (&'p Bytes, &'p Bytes, Option<Duration>);
+/// A key with its value, and what is left of its life.
+pub(super) type Pair<'p> = (&'p Bytes, &'p Bytes, Lifetime);
 
-/// Returns `None` for a key that never comes back.
-pub(super) fn pair<'p>(key: &'p Bytes, value: &'p Bytes, lifetime: Lifetime) -> Option<Pair<'p>> {
-    match lifetime {
-        Lifetime::Unlimited => Some((key, value, None)),
-        Lifetime::Left(ttl) => Some((key, value, Some(ttl))),
-        Lifetime::Leased | Lifetime::Over => None,
+/// Keys that one write is going to delete, or has deleted.
+pub(super) struct NewPage<'p> {
+    /// The revision at which the keys existed.
+    pub(super) revision: u64,
+    /// The revision that has deleted them, if that has happened.
+    pub(super) deleted_at: Option<u64>,
+    pub(super) is_doubtful: bool,
+    pub(super) pairs: Vec<Pair<'p>>,
+}
+
+impl NewPage<'_> {
+    /// Returns the page of keys that a write has deleted with exactly these values.
+    pub(super) fn deleted(revision: u64, pairs: Vec<Pair<'_>>) -> NewPage<'_> {
+        NewPage { revision: revision - 1, deleted_at: Some(revision), is_doubtful: false, pairs }
     }
+
+    fn write_to(&self, file: &mut impl Write) -> io::Result<()> {
+        let leased = self.pairs.iter().filter(|(.., lifetime)| *lifetime == Lifetime::Leased);
+        let mark = Mark::Page {
+            revision: self.revision,
+            unix_ms: millis(since_1970()),
+            doubtful: self.is_doubtful,
+            leased_hex: leased.map(|(key, ..)| to_hex(key)).collect(),
+        };
+        writeln!(file, "# {}", json(&mark))?;
+        for (key, value, lifetime) in &self.pairs {
+            match *lifetime {
+                Lifetime::Unlimited => writeln!(file, "{}", export_line(key, value, None))?,
+                Lifetime::Left(ttl) => writeln!(file, "{}", export_line(key, value, Some(ttl)))?,
+                Lifetime::Leased | Lifetime::Over => {}
+            }
+        }
+        self.deleted_at.map_or(Ok(()), |revision| writeln!(file, "# {}", json(&Mark::Deleted(revision))))
+    }
+}
+
+/// Returns where the copies of a node lie, if it has a directory.
+fn copies_of(status: &Status) -> Option<Deleted> {
+    DataDirectory::locked_at(status.activity().directory.as_ref()?.as_ref()).map(Deleted::within)
 }
 
 fn cluster_of(status: &Status) -> String {
@@ -53,9 +94,9 @@ fn cluster_of(status: &Status) -> String {
 /// Returns the directory for a copy of these keys, or why there can be none.
 pub(super) fn find_room<'p>(
     status: &Status,
-    pairs: impl Iterator<Item = Pair<'p>>,
+    pairs: impl Iterator<Item = (&'p Bytes, &'p Bytes)>,
 ) -> Result<Deleted, String> {
-    let deleted = Deleted::within(status.activity().directory.as_ref().ok_or("this node has no directory")?);
+    let deleted = copies_of(status).ok_or("this node has no directory")?;
     let escaped = |byte: &u8| match byte {
         ..32 => 6,
         b'"' | b'\\' => 2,
@@ -64,7 +105,7 @@ pub(super) fn find_room<'p>(
     let size = |bytes: &[u8]| {
         if str::from_utf8(bytes).is_ok() { bytes.iter().map(escaped).sum() } else { 2 * bytes.len() as u64 }
     };
-    let needed = pairs.map(|(key, value, _)| size(key) + size(value) + 48).sum::<u64>()
+    let needed = pairs.map(|(key, value)| size(key) + size(value) + 48).sum::<u64>()
         + status.state_bytes as u64
         + RESERVE;
     match deleted.free_bytes().filter(|free| *free < needed) {
@@ -78,7 +119,7 @@ pub(super) fn find_room<'p>(
 }
 
 /// Appends to a copy. The file is closed between pages, so that its removal frees the space.
-pub(super) struct Writer(pub(super) PathBuf);
+pub(super) struct Writer(pub(super) CopyFile);
 
 impl Writer {
     pub(super) fn create(
@@ -88,56 +129,51 @@ impl Writer {
         after: u64,
     ) -> Result<Writer, String> {
         deleted.prune(status.quota().map_or(u64::MAX, |(quota, _)| quota as u64));
-        let writer = Writer(deleted.new_path(after));
+        let writer = Writer(deleted.new_file(after));
         let mark =
             Mark::Copy { version: VERSION, cluster: cluster_of(status), prefix_hex: to_hex(prefix), after };
-        let create = || {
-            crate::disk::directory::create_durably(&deleted.0, permissions::create_dir)?;
-            writeln!(permissions::file().create_new(true).open(&writer.0)?, "# {}", json(&mark))?;
-            if cfg!(unix) { File::open(&deleted.0)?.sync_all() } else { Ok(()) }
-        };
-        create().map_err(|error| writer.failed(&error)).map(|()| writer)
+        let created = writer.0.create().and_then(|mut file| writeln!(file, "# {}", json(&mark)));
+        created.map_err(|error| writer.failed(&error)).map(|()| writer)
     }
 
-    /// Saves pages durably, each with the revision at which its keys existed.
-    pub(super) fn save<'p>(
-        &self,
-        pages: impl IntoIterator<Item = (u64, impl Iterator<Item = Pair<'p>>)>,
-    ) -> Result<(), String> {
+    /// Saves pages durably.
+    pub(super) fn save(&self, pages: &[NewPage<'_>]) -> Result<(), String> {
         let save = || {
-            let mut file = BufWriter::with_capacity(64 << 10, File::options().append(true).open(&self.0)?);
-            for (revision, mut pairs) in pages {
-                writeln!(file, "# {}", json(&Mark::Page { revision, unix_ms: millis(since_1970()) }))?;
-                pairs.try_for_each(|(key, value, ttl)| writeln!(file, "{}", export_line(key, value, ttl)))?;
-            }
+            let mut file = BufWriter::with_capacity(64 << 10, self.0.open(Access::Append)?);
+            pages.iter().try_for_each(|page| page.write_to(&mut file))?;
             file.flush().and_then(|()| file.get_ref().sync_data())
         };
         save().map_err(|error| self.failed(&error))
     }
 
+    /// Notes the revision that has deleted the keys of the last page.
     pub(super) fn note_deletion(&self, revision: u64) -> Result<(), String> {
         let line = format!("# {}\n", json(&Mark::Deleted(revision)));
-        File::options()
-            .append(true)
-            .open(&self.0)
-            .and_then(|mut file| file.write_all(line.as_bytes()))
-            .map_err(|error| self.failed(&error))
+        let noted = self.0.open(Access::Append).and_then(|mut file| file.write_all(line.as_bytes()));
+        noted.map_err(|error| self.failed(&error))
     }
 
     fn failed(&self, error: &io::Error) -> String {
-        format!("cannot write {}: {}", self.0.display(), io_error_text(error))
+        format!("cannot write {}: {}", self.0.path().display(), io_error_text(error))
     }
 }
 
 /// Keys that one write has deleted.
 pub(super) struct Page {
+    /// The revision of that write, or the earliest that it can have.
     pub(super) revision: u64,
-    /// Each with the offset of its line: the values of a page may not fit into memory.
-    pub(super) pairs: Vec<(Bytes, u64, Lifetime)>,
+    /// The deletion was interrupted before it could note that revision.
+    pub(super) is_open: bool,
+    pub(super) is_doubtful: bool,
+    /// Each with the offset of its line: the values of a page may not fit into memory. A leased key has no line.
+    pub(super) pairs: Vec<(Bytes, Option<u64>, Lifetime)>,
+    /// When the page was saved, since 1970.
+    date: Duration,
 }
 
 pub(super) struct Reader {
-    pub(super) path: PathBuf,
+    /// For messages.
+    pub(super) path: String,
     pub(super) prefix: Vec<u8>,
     /// The revision before the deletion.
     pub(super) after: u64,
@@ -145,8 +181,8 @@ pub(super) struct Reader {
     /// The offset of the next byte of the input, and that of the rest of the next page.
     at: u64,
     resume_at: u64,
-    /// The revision and the date of the next page.
-    next: Option<(u64, u64)>,
+    /// The next page, as far as its mark describes it.
+    next: Option<Page>,
 }
 
 #[derive(Deserialize)]
@@ -162,13 +198,14 @@ struct Line {
 impl Reader {
     /// Opens the copies of this cluster one by one, the newest first.
     pub(super) fn all(status: &Status) -> impl Iterator<Item = Reader> {
-        let paths =
-            status.activity().directory.iter().flat_map(|directory| Deleted::within(directory).list());
-        paths.filter_map(|path| Reader::open(path, &cluster_of(status)))
+        let copies = copies_of(status).into_iter().flat_map(|deleted| deleted.list());
+        copies.filter_map(|copy| {
+            Reader::new(copy.open(Access::Read).ok()?, copy.path().display().to_string(), &cluster_of(status))
+        })
     }
 
-    fn open(path: PathBuf, own: &str) -> Option<Reader> {
-        let (mut input, mut line) = (BufReader::new(File::open(&path).ok()?), String::new());
+    fn new(file: File, path: String, own: &str) -> Option<Reader> {
+        let (mut input, mut line) = (BufReader::new(file), String::new());
         input.read_line(&mut line).ok()?;
         let Ok(Mark::Copy { version: VERSION, cluster, prefix_hex, after }) =
             serde_json::from_str(line.strip_prefix('#')?)
@@ -202,31 +239,36 @@ impl Reader {
 
     /// Returns the next page, with the TTLs that are left at a date.
     pub(super) fn next_page(&mut self, now: Duration) -> io::Result<Option<Page>> {
-        let (mut pairs, mut head) = (Vec::new(), self.next.take());
+        let mut page = self.next.take();
         while self.next.is_none()
             && let Some(line) = self.line_at(self.resume_at)?
         {
             let offset = std::mem::replace(&mut self.resume_at, self.at);
-            match (line.strip_prefix(b"#").map(serde_json::from_slice), &mut head) {
-                (Some(Ok(Mark::Page { revision, unix_ms })), head) => {
-                    *(if head.is_none() { head } else { &mut self.next }) =
-                        Some((revision.saturating_add(1), unix_ms));
+            match (line.strip_prefix(b"#").map(serde_json::from_slice), &mut page) {
+                (Some(Ok(Mark::Page { revision, unix_ms, doubtful, leased_hex })), page) => {
+                    let leased = |key| Ok((field(None, Some(key))?, None, Lifetime::Leased));
+                    *(if page.is_none() { page } else { &mut self.next }) = Some(Page {
+                        revision: revision.saturating_add(1),
+                        is_open: true,
+                        is_doubtful: doubtful,
+                        pairs: leased_hex.into_iter().map(leased).collect::<io::Result<_>>()?,
+                        date: Duration::from_millis(unix_ms),
+                    });
                 }
-                (Some(Ok(Mark::Deleted(at))), Some((revision, _))) => *revision = at,
-                (None, Some((_, unix_ms))) => {
+                (Some(Ok(Mark::Deleted(at))), Some(page)) => (page.revision, page.is_open) = (at, false),
+                (None, Some(page)) => {
                     let Line { key, key_hex, seconds, .. } =
                         serde_json::from_slice(&line).map_err(|_| damaged())?;
-                    let passed = now.saturating_sub(Duration::from_millis(*unix_ms));
                     let ttl = seconds.map(Duration::try_from_secs_f64).transpose().map_err(|_| damaged())?;
                     let lifetime = ttl.map_or(Lifetime::Unlimited, |ttl| {
-                        ttl.checked_sub(passed).map_or(Lifetime::Over, Lifetime::Left)
+                        ttl.checked_sub(now.saturating_sub(page.date)).map_or(Lifetime::Over, Lifetime::Left)
                     });
-                    pairs.push((field(key, key_hex)?, offset, lifetime));
+                    page.pairs.push((field(key, key_hex)?, Some(offset), lifetime));
                 }
                 _ => return Err(damaged()),
             }
         }
-        Ok(head.map(|(revision, _)| Page { revision, pairs }))
+        Ok(page)
     }
 }
 
@@ -242,25 +284,40 @@ fn damaged() -> io::Error {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_copy_of_version_1_is_read_whole() {
-        let path = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/safety-copy-1.jsonl"));
-        assert!(Reader::open(path.clone(), "other").is_none());
-        let mut reader = Reader::open(path, "05").expect("a copy");
+    fn open(name: &str, cluster: &str) -> Option<Reader> {
+        let path = format!("{}/tests/{name}", env!("CARGO_MANIFEST_DIR"));
+        Reader::new(File::open(&path).expect("a file"), path, cluster)
+    }
+
+    fn pairs_of(name: &str) -> Vec<String> {
+        let mut reader = open(name, "05").expect("a copy");
         assert_eq!((&reader.prefix[..], reader.after), (&b"p/"[..], 7));
         let mut read = Vec::new();
-        while let Some(Page { revision, pairs }) = reader.next_page(Duration::from_secs(110)).expect("whole")
-        {
-            for (key, offset, lifetime) in pairs {
-                read.push(format!(
-                    "{revision} {key:?} {:?} {lifetime:?}",
-                    reader.value_at(offset).expect("a value")
-                ));
+        while let Some(page) = reader.next_page(Duration::from_secs(110)).expect("whole") {
+            let doubt = if page.is_doubtful { " doubtful" } else { "" };
+            for (key, offset, lifetime) in page.pairs {
+                let value =
+                    offset.map(|offset| reader.value_at(offset).expect("a value")).unwrap_or_default();
+                read.push(format!("{} {key:?} {value:?} {lifetime:?}{doubt}", page.revision));
             }
         }
+        read
+    }
+
+    #[test]
+    fn a_copy_of_version_1_is_read_whole() {
+        assert!(open("safety-copy-1.jsonl", "other").is_none());
         assert_eq!(
-            read,
+            pairs_of("safety-copy-1.jsonl"),
             [r#"9 b"p/a" b"1" Unlimited"#, r#"9 b"p/b" b"\xff" Left(50s)"#, r#"12 b"p/c" b"" Over"#]
+        );
+    }
+
+    #[test]
+    fn a_page_can_be_doubtful_and_name_leased_keys() {
+        assert_eq!(
+            pairs_of("safety-copy-1-doubtful.jsonl"),
+            [r#"9 b"p/b" b"" Leased"#, r#"9 b"p/a" b"1" Unlimited"#, r#"11 b"p/a" b"2" Unlimited doubtful"#]
         );
     }
 }

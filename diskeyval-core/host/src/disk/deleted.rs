@@ -1,57 +1,104 @@
 //! The subdirectory with the safety copies of deleted keys. The files of the node have precedence over them.
 
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, UNIX_EPOCH};
+use std::fs::File;
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
 
 use diskeyval_proto::internal::SmallSort;
+use tracing::warn;
 
+use super::data_directory::DataDirectory;
+use super::open_directory::Access;
 use crate::driver::clock::since_1970;
+use crate::log;
 
+const NAME: &str = "deleted";
 const KEPT: Duration = Duration::from_secs(24 * 3600);
 const MAX_COPIES: usize = 256;
 
-#[derive(Debug)]
-pub(crate) struct Deleted(pub(crate) PathBuf);
+#[derive(Clone, Debug)]
+pub(crate) struct Deleted(Arc<DataDirectory>);
 
-impl Deleted {
-    pub(crate) fn within(directory: impl AsRef<Path>) -> Deleted {
-        Deleted(directory.as_ref().join("deleted"))
+/// The file of one safety copy.
+#[derive(Clone, Debug)]
+pub(crate) struct CopyFile {
+    directory: Arc<DataDirectory>,
+    /// With the name of the subdirectory.
+    name: String,
+}
+
+impl CopyFile {
+    /// Returns the path, for messages.
+    pub(crate) fn path(&self) -> PathBuf {
+        self.directory.files.path().join(&self.name)
     }
 
-    /// Returns the path of a new copy. The names sort by revision.
-    pub(crate) fn new_path(&self, revision: u64) -> PathBuf {
-        self.0.join(format!("{revision:020}-{}.jsonl", since_1970().as_micros()))
+    pub(crate) fn open(&self, access: Access) -> io::Result<File> {
+        self.directory.files.file(&self.name, access)
+    }
+
+    /// Creates the file, and makes its name durable.
+    pub(crate) fn create(&self) -> io::Result<File> {
+        self.directory.files.create_subdirectory(NAME)?;
+        let file = self.open(Access::CreateNew)?;
+        self.directory.files.subdirectory(NAME)?.sync().map(|()| file)
+    }
+
+    /// Returns `false` if the file was not removed.
+    pub(crate) fn remove(&self) -> bool {
+        self.directory.files.remove(&self.name).is_ok()
+    }
+}
+
+impl Deleted {
+    pub(crate) fn within(directory: Arc<DataDirectory>) -> Deleted {
+        Deleted(directory)
+    }
+
+    /// Returns the path, for messages.
+    pub(crate) fn path(&self) -> PathBuf {
+        self.0.files.path().join(NAME)
+    }
+
+    fn file(&self, name: &str) -> CopyFile {
+        CopyFile { directory: self.0.clone(), name: format!("{NAME}{}{name}", std::path::MAIN_SEPARATOR) }
+    }
+
+    /// Names a new copy. The names sort by revision.
+    pub(crate) fn new_file(&self, revision: u64) -> CopyFile {
+        self.file(&format!("{revision:020}-{}.jsonl", since_1970().as_micros()))
     }
 
     /// Returns the copies, the newest first.
-    pub(crate) fn list(&self) -> Vec<PathBuf> {
-        let entries = fs::read_dir(&self.0).into_iter().flatten().flatten();
-        let is_copy = |name: &str| {
+    pub(crate) fn list(&self) -> Vec<CopyFile> {
+        let mut names = self.0.files.subdirectory(NAME).and_then(|copies| copies.names()).unwrap_or_default();
+        names.retain(|name| {
             name.ends_with(".jsonl") && name.bytes().take_while(u8::is_ascii_digit).count() == 20
-        };
-        let mut paths: Vec<PathBuf> = entries
-            .filter(|entry| entry.file_name().to_str().is_some_and(is_copy))
-            .map(|entry| entry.path())
-            .collect();
-        paths.small_sort_by(|one, other| other.cmp(one));
-        paths
+        });
+        names.small_sort();
+        names.iter().rev().map(|name| self.file(name)).collect()
     }
 
-    /// Removes the copies that are a day old, and the oldest ones beyond a size. Returns the size of the others.
+    /// Removes the copies that are a day old, and those whose newer ones exceed a size or a number. Returns the size of the others.
+    ///
+    /// So no copy is removed early while an older one stays, which would restore older values.
     pub(crate) fn prune(&self, max_bytes: u64) -> u64 {
-        let mut bytes = 0;
-        for (place, path) in self.list().into_iter().enumerate() {
-            let Ok(found) = fs::metadata(&path) else { continue };
-            let written = found.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-            if place < MAX_COPIES
-                && bytes + found.len() <= max_bytes
-                && written.is_none_or(|at| at.abs_diff(since_1970()) < KEPT)
-            {
-                bytes += found.len();
-            } else {
-                // The next call tries again.
-                let _ = fs::remove_file(path);
+        let (mut count, mut bytes) = (0, 0);
+        for copy in self.list() {
+            let Ok(Some(found)) = self.0.files.entry(&copy.name) else { continue };
+            // After a failed removal, the next call tries again.
+            if found.written_at.is_some_and(|at| at.abs_diff(since_1970()) >= KEPT) {
+                copy.remove();
+            } else if count < MAX_COPIES && bytes <= max_bytes {
+                (count, bytes) = (count + 1, bytes + found.size);
+            } else if copy.remove() {
+                warn!(
+                    target: log::FILES,
+                    "the copy of deleted keys {} was removed early, since the newer copies exceed the quota or number {MAX_COPIES}",
+                    copy.path().display()
+                );
             }
         }
         bytes
@@ -59,37 +106,44 @@ impl Deleted {
 
     /// Removes all copies. Returns `false` if there was none.
     pub(crate) fn make_room(&self) -> bool {
-        let removed = self.list().iter().filter(|path| fs::remove_file(path).is_ok()).count();
+        let removed = self.list().iter().filter(|copy| copy.remove()).count();
         if removed > 0 {
-            tracing::warn!(target: crate::log::FILES, "the disk is full, so the copies of deleted keys in {} were removed", self.0.display());
+            warn!(target: log::FILES, "the disk is full, so the copies of deleted keys in {} were removed", self.path().display());
         }
         removed > 0
     }
 
     /// Returns the free space, if the system tells.
     pub(crate) fn free_bytes(&self) -> Option<u64> {
-        super::directory::free_bytes(&fs::File::open(self.0.parent()?).ok()?)
+        self.0.files.free_bytes()
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::time::UNIX_EPOCH;
+
     use super::*;
+    use crate::Directory;
 
     #[test]
     fn old_copies_go_first_and_other_files_stay() {
         let dir = tempfile::tempdir().expect("a directory");
-        let deleted = Deleted(dir.path().into());
-        let paths = [(10, 1), (9, 23), (8, 25)].map(|(revision, hours)| {
-            let path = deleted.new_path(revision);
-            let file = fs::File::create(&path).expect("a file");
+        let deleted = Directory::open(dir.path().to_str().expect("text")).expect("free").deleted();
+        let paths = [(10, 1, 100), (9, 2, 100), (8, 23, 1), (7, 25, 1)].map(|(revision, hours, size)| {
+            let copy = deleted.new_file(revision);
+            let file = copy.create().expect("a file");
             let written = UNIX_EPOCH + since_1970() - Duration::from_secs(hours * 3600);
-            file.set_len(100).and_then(|()| file.set_modified(written)).expect("a time");
-            path
+            file.set_len(size).and_then(|()| file.set_modified(written)).expect("a time");
+            copy.path()
         });
-        fs::write(dir.path().join("mine.jsonl"), "").expect("a file");
-        assert_eq!((deleted.prune(u64::MAX), &deleted.list()[..]), (200, &paths[..2]));
-        assert_eq!((deleted.prune(199), &deleted.list()[..]), (100, &paths[..1]));
-        assert!(deleted.make_room() && !deleted.make_room() && dir.path().join("mine.jsonl").exists());
+        let mine = deleted.path().join("mine.jsonl");
+        fs::write(&mine, "").expect("a file");
+        for (max_bytes, bytes, count) in [(200, 201, 3), (100, 200, 2), (0, 100, 1)] {
+            assert_eq!(deleted.prune(max_bytes), bytes);
+            assert_eq!(deleted.list().iter().map(CopyFile::path).collect::<Vec<_>>(), paths[..count]);
+        }
+        assert!(deleted.make_room() && !deleted.make_room() && mine.exists());
     }
 }

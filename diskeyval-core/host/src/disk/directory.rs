@@ -1,18 +1,21 @@
 //! The directory of a node. It is created if necessary, and used by one process at a time.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
-use std::path::{Path, PathBuf};
+use std::io::{self, ErrorKind, Write};
+use std::path::Path;
 use std::process;
+use std::sync::Arc;
 
 use diskeyval_proto::FileName;
 
-use crate::StartError;
-use crate::disk::permissions::{self, cannot_use};
+use super::data_directory::{DataDirectory, Listing};
+use super::deleted::Deleted;
+use super::open_directory::{Access, OpenDirectory};
+use super::permissions::{self, cannot_use};
 use crate::takeover::take_over;
+use crate::{StartError, VolumeGauge};
 
-/// The name of the lock file. Only its lock matters; the file itself always stays. It is a file because not
-/// every system can lock a directory.
+/// The name of the lock file, which always stays. Releases up to 0.1.5 lock only this file, and not every system can lock a directory.
 const LOCK: &str = "lock";
 
 /// The prefix of files that are not complete yet.
@@ -24,27 +27,14 @@ const QUARANTINED: &str = "aside-";
 /// The name of the file that marks a directory while a backup is restored into it.
 const RESTORING: &str = "restoring";
 
-#[cfg(unix)]
-pub(super) fn free_bytes(directory: &File) -> Option<u64> {
-    // Some file systems in user space report only zeros.
-    let found = rustix::fs::fstatvfs(directory).ok().filter(|found| found.f_blocks > 0)?;
-    Some(found.f_bavail.saturating_mul(found.f_frsize))
-}
-
-#[cfg(not(unix))]
-pub(super) fn free_bytes(_: &File) -> Option<u64> {
-    None
-}
-
 /// A directory that this process has locked. Dropping this value releases it.
 #[derive(Debug)]
 pub struct Directory {
-    path: PathBuf,
-    /// Holds the lock until it is dropped.
-    _lock: File,
-    pub(super) volume: crate::VolumeGauge,
-    #[cfg(unix)]
-    handle: File,
+    listing: Listing,
+    /// These two hold their locks until they are dropped.
+    _directory_lock: Option<File>,
+    lock_file: File,
+    pub(super) volume: VolumeGauge,
 }
 
 impl Directory {
@@ -54,11 +44,12 @@ impl Directory {
     /// # Errors
     /// Why the directory cannot be used, or which process uses it. A backup may not have been restored to its end there.
     pub fn open(path: &str) -> Result<Directory, StartError> {
-        let directory = Directory::lock(path)?;
-        match is_half_restored(&directory.path) {
+        let directory = Directory::lock(open_or_create(path)?)?;
+        let path = directory.files().path().to_path_buf();
+        match is_half_restored(directory.files()) {
             Ok(false) => Ok(directory),
-            Ok(true) => Err(StartError::HalfRestored { path: directory.path }),
-            Err(source) => Err(StartError::Directory { path: directory.path, source }),
+            Ok(true) => Err(StartError::HalfRestored { path }),
+            Err(source) => Err(StartError::Directory { path, source }),
         }
     }
 
@@ -66,100 +57,93 @@ impl Directory {
     /// refuses it: a node that found a part of its files would begin with an empty store.
     pub(crate) fn begin_restore(path: &str) -> Result<Directory, StartError> {
         let failed = |source| StartError::Directory { path: path.into(), source };
-        let absolute = std::path::absolute(path).map_err(failed)?;
-        create_durably(&absolute, permissions::create_dir).map_err(failed)?;
-        let mark = absolute.join(RESTORING);
-        permissions::file().create_new(true).open(&mark).map_err(failed)?;
+        let files = open_or_create(path)?;
+        let same = files.subdirectory(".").map_err(failed)?;
+        files.file(RESTORING, Access::CreateNew).map_err(failed)?;
         // This makes the mark durable as well.
-        Directory::lock(path).inspect_err(|_| {
+        Directory::lock(files).inspect_err(|_| {
             // Another process was faster. An error of this removal would hide that.
-            let _ = fs::remove_file(&mark);
+            let _ = same.remove(RESTORING);
         })
     }
 
-    fn lock(path: &str) -> Result<Directory, StartError> {
-        // The path stays valid if the working directory changes later.
-        let path = std::path::absolute(path)
-            .map_err(|source| StartError::Directory { path: path.into(), source })?;
-        let failed = |source| cannot_use(&path, None, source);
-        // A directory that exists keeps its mode, which its owner may have chosen: the files have modes of their own.
-        create_durably(&path, permissions::create_dir).map_err(failed)?;
-        let lock_file = path.join(LOCK);
-        let lock = lock_file_at(&lock_file).map_err(|refusal| match refusal {
-            LockError::Held { holder } => StartError::DirectoryInUse { path: path.clone(), holder },
-            LockError::Failed(source) => cannot_use(&path, Some(&lock_file), source),
-        })?;
-        check_files(&path)?;
-        // Otherwise the node would halt as soon as it creates a file.
-        #[cfg(unix)]
-        rustix::fs::access(&path, rustix::fs::Access::WRITE_OK).map_err(|error| failed(error.into()))?;
-        let directory = Directory {
-            _lock: lock,
-            volume: Default::default(),
-            #[cfg(unix)]
-            handle: File::open(&path).map_err(failed)?,
-            path: path.clone(),
+    fn lock(files: OpenDirectory) -> Result<Directory, StartError> {
+        let path = files.path();
+        let refusal = |file: Option<&Path>, source: io::Error| match source.kind() {
+            ErrorKind::WouldBlock => StartError::DirectoryInUse { path: path.into(), holder: holder(&files) },
+            _ => cannot_use(path, file, source),
         };
+        let failed = |source| refusal(None, source);
+        let _directory_lock = take_over(ErrorKind::WouldBlock, || files.try_lock()).map_err(failed)?;
+        let lock_file = lock_file(&files).map_err(|source| refusal(Some(&path.join(LOCK)), source))?;
+        check_files(&files)?;
+        // Otherwise the node would halt as soon as it creates a file.
+        files.check_writable().map_err(failed)?;
         // Makes the directory entry of the lock durable, and the removal of files.
-        directory.sync().map_err(failed)?;
-        Ok(directory)
+        files.sync().map_err(failed)?;
+        Ok(Directory {
+            listing: Listing::new(files),
+            _directory_lock,
+            lock_file,
+            volume: VolumeGauge::default(),
+        })
     }
 
-    /// Returns the path of a file.
-    pub(crate) fn path_of(&self, file: FileName) -> PathBuf {
-        self.path.join(file.to_string())
+    /// Creates the lock file again if it was removed, since only that file keeps an older release out. May block.
+    pub(super) fn restore_lock_file(&mut self) {
+        // After a failure, the next call tries again.
+        if matches!(self.files().entry(LOCK), Ok(None))
+            && let Ok(restored) = lock_file(self.files())
+        {
+            self.lock_file = restored;
+        }
     }
 
-    /// Returns the path of a file that is not complete yet.
-    pub(crate) fn unfinished_path(&self, file: FileName) -> PathBuf {
-        self.path.join(format!("{UNFINISHED}{file}"))
+    pub(crate) fn shared(&self) -> &Arc<DataDirectory> {
+        &self.listing.0
     }
 
-    /// Returns the path of a quarantined file.
-    pub(crate) fn quarantine_path(&self, file: FileName, under: u64) -> PathBuf {
-        self.path.join(format!("{QUARANTINED}{under:016x}-{file}"))
+    pub(crate) fn files(&self) -> &OpenDirectory {
+        &self.shared().files
     }
 
-    pub(crate) fn entries(&self) -> io::Result<fs::ReadDir> {
-        fs::read_dir(&self.path)
+    pub(crate) fn deleted(&self) -> Deleted {
+        Deleted::within(self.shared().clone())
     }
+}
 
-    /// Returns the bytes that this user can still write, if the system tells.
-    pub(crate) fn free_bytes(&self) -> Option<u64> {
-        #[cfg(unix)]
-        return free_bytes(&self.handle);
-        #[cfg(not(unix))]
-        None
-    }
+/// Returns the name of a file that is not complete yet.
+pub(super) fn unfinished_name(file: FileName) -> String {
+    format!("{UNFINISHED}{file}")
+}
 
-    pub(crate) fn deleted(&self) -> super::deleted::Deleted {
-        super::deleted::Deleted::within(&self.path)
-    }
-
-    /// Makes the creation and removal of files durable.
-    pub(crate) fn sync(&self) -> io::Result<()> {
-        #[cfg(unix)]
-        sync(&self.handle)?;
-        // On other systems a directory cannot be opened, and its entries are durable together with the files.
-        Ok(())
-    }
+/// Returns the name of a quarantined file.
+pub(super) fn quarantine_name(file: FileName, under: u64) -> String {
+    format!("{QUARANTINED}{under:016x}-{file}")
 }
 
 /// Lets nodes start in a directory whose files are complete and durable.
-pub(crate) fn end_restore(path: &Path) -> io::Result<()> {
-    fs::remove_file(path.join(RESTORING))?;
-    #[cfg(unix)]
-    sync(&File::open(path)?)?;
-    Ok(())
+pub(crate) fn end_restore(files: &OpenDirectory) -> io::Result<()> {
+    files.remove(RESTORING).and_then(|()| files.sync())
 }
 
 /// Returns whether a restore into this directory has begun, and not ended.
-pub(crate) fn is_half_restored(path: &Path) -> io::Result<bool> {
-    fs::exists(path.join(RESTORING))
+pub(crate) fn is_half_restored(files: &OpenDirectory) -> io::Result<bool> {
+    Ok(files.entry(RESTORING)?.is_some())
+}
+
+fn open_or_create(path: &str) -> Result<OpenDirectory, StartError> {
+    // The path stays valid if the working directory changes later.
+    let path =
+        std::path::absolute(path).map_err(|source| StartError::Directory { path: path.into(), source })?;
+    // A directory that exists keeps its mode, which its owner may have chosen: the files have modes of their own.
+    create_durably(&path, permissions::create_dir)
+        .and_then(|()| OpenDirectory::open(&path))
+        .map_err(|source| cannot_use(&path, None, source))
 }
 
 /// Creates a directory with its parents, and makes each durable.
-pub(crate) fn create_durably(path: &Path, create: fn(&Path) -> io::Result<()>) -> io::Result<()> {
+fn create_durably(path: &Path, create: fn(&Path) -> io::Result<()>) -> io::Result<()> {
     match fs::metadata(path) {
         Ok(found) if found.is_dir() => return Ok(()),
         Ok(_) => return Err(ErrorKind::NotADirectory.into()),
@@ -174,78 +158,41 @@ pub(crate) fn create_durably(path: &Path, create: fn(&Path) -> io::Result<()>) -
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
         created => created?,
     }
-    #[cfg(unix)]
-    sync(&File::open(parent)?)?;
-    Ok(())
+    OpenDirectory::open(parent)?.sync()
 }
 
-/// Makes the entries of a directory durable. Some file systems (shared folders of virtual machines, and some
-/// in user space) do not support that, and their error does not mention it.
-#[cfg(unix)]
-fn sync(directory: &File) -> io::Result<()> {
-    directory.sync_all().map_err(|error| match error.kind() {
-        ErrorKind::InvalidInput | ErrorKind::Unsupported => {
-            let why =
-                format!("this file system cannot fsync a directory, so a crash could lose files ({error})");
-            io::Error::new(ErrorKind::Unsupported, why)
-        }
-        _ => error,
-    })
-}
-
-enum LockError {
-    Held { holder: Option<u32> },
-    Failed(io::Error),
-}
-
-fn lock_file_at(path: &Path) -> Result<File, LockError> {
-    let lock = permissions::file().create(true).truncate(false).open(path).map_err(LockError::Failed)?;
-    take_over(ErrorKind::WouldBlock, || Ok(lock.try_lock()?)).map_err(|error| match error.kind() {
-        ErrorKind::WouldBlock => LockError::Held {
-            holder: fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok()),
-        },
-        _ => LockError::Failed(error),
-    })?;
+fn lock_file(files: &OpenDirectory) -> io::Result<File> {
+    let mut lock = files.file(LOCK, Access::WriteOrCreate)?;
+    take_over(ErrorKind::WouldBlock, || Ok(lock.try_lock()?))?;
     // The process id is shown to people, and in the error of the next process. A full disk must not prevent
     // the start.
-    let _ = lock
-        .set_len(0)
-        .and_then(|()| io::Write::write_all(&mut &lock, format!("{}\n", process::id()).as_bytes()));
+    let _ = lock.set_len(0).and_then(|()| lock.write_all(format!("{}\n", process::id()).as_bytes()));
     Ok(lock)
 }
 
+/// Returns the id of the process that has locked a directory, if its lock file is there.
+fn holder(files: &OpenDirectory) -> Option<u32> {
+    files.file(LOCK, Access::Read).and_then(io::read_to_string).ok()?.trim().parse().ok()
+}
+
 /// Checks that this process can use the files of the node, and removes those that a killed process has left incomplete.
-fn check_files(path: &Path) -> Result<(), StartError> {
-    for entry in fs::read_dir(path).map_err(|source| cannot_use(path, None, source))? {
-        let name = entry.map_err(|source| cannot_use(path, None, source))?.file_name();
-        let (file, Some(name)) = (path.join(&name), name.to_str()) else { continue };
+fn check_files(files: &OpenDirectory) -> Result<(), StartError> {
+    let path = files.path();
+    for name in files.names().map_err(|source| cannot_use(path, None, source))? {
+        let secure = || permissions::restrict_to_owner(&files.file(&name, Access::Write)?);
         let is_unfinished = name.strip_prefix(UNFINISHED).and_then(FileName::parse).is_some();
         let checked = if is_unfinished {
-            fs::remove_file(&file)
-        } else if FileName::parse(name).is_some() {
-            permissions::secure(&file)
+            files.remove(&name)
+        } else if FileName::parse(&name).is_some() {
+            secure()
         } else if name.starts_with(QUARANTINED) {
             // The node does not need it.
-            let _ = permissions::secure(&file);
+            let _ = secure();
             Ok(())
         } else {
             Ok(())
         };
-        checked.map_err(|source| cannot_use(path, Some(&file), source))?;
+        checked.map_err(|source| cannot_use(path, Some(&path.join(&name)), source))?;
     }
     Ok(())
-}
-
-#[cfg(all(test, target_os = "linux"))]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_error_explains_that_a_directory_cannot_be_synced() {
-        sync(&File::open("/").expect("it is there")).expect("it can be synced");
-        // This directory exists everywhere.
-        let refused = sync(&File::open("/proc").expect("it is there")).expect_err("nothing there is kept");
-        let error = StartError::Directory { path: "data".into(), source: refused }.to_string();
-        assert!(error.contains("cannot fsync a directory") && error.contains("ext4"), "{error}");
-    }
 }

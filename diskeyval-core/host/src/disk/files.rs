@@ -10,7 +10,8 @@ use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName, Instant};
 use tracing::warn;
 
 use crate::disk::deferred_close::DeferredClose;
-use crate::disk::permissions;
+use crate::disk::directory::{quarantine_name, unfinished_name};
+use crate::disk::open_directory::{Access, OpenDirectory};
 use crate::error::too_many_open;
 use crate::{Clock, Directory, log};
 
@@ -33,6 +34,9 @@ const CHUNK: usize = 1 << 20;
 /// The least time between two measurements of the volume. An idle node reads its files once a second.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(500);
 
+const QUOTA_ADVICE: &str = "a disk quota is exceeded, and a node cannot see a quota in advance: raise the quota to five times the \
+    size of the data, and set `compactEvery` to an eighth of the quota";
+
 /// The files of a directory.
 #[derive(Debug)]
 pub struct Files {
@@ -45,6 +49,7 @@ pub struct Files {
     clock: Clock,
     /// When to measure the volume again.
     measure_at: Instant,
+    has_met_quota: bool,
 }
 
 /// An open file.
@@ -74,6 +79,11 @@ impl DiskBackend for Files {
             DiskOp::Remove { file } => self.remove(file).map(|()| DiskDone::Done),
             DiskOp::SetAside { file, under } => self.set_aside(file, under).map(|()| DiskDone::Done),
         };
+        if done.as_ref().is_err_and(|error| error.kind() == ErrorKind::QuotaExceeded)
+            && !std::mem::replace(&mut self.has_met_quota, true)
+        {
+            warn!(target: log::FILES, "{QUOTA_ADVICE}");
+        }
         done.map_err(|error| match error.kind() {
             _ if is_full(&error) => DiskError::Full,
             _ if too_many_open(&error).is_some() => DiskError::TooManyOpen,
@@ -95,6 +105,7 @@ impl Files {
             removed,
             clock: Clock::new(),
             measure_at: Instant::ZERO,
+            has_met_quota: false,
         }
     }
 
@@ -108,8 +119,10 @@ impl Files {
         // A removed file that is still open is neither listed nor free.
         if now >= self.measure_at && self.removed.is_idle() {
             self.measure_at = now + MEASURE_INTERVAL;
+            self.directory.shared().check_path();
+            self.directory.restore_lock_file();
             let copies = self.directory.deleted().prune(u64::MAX);
-            if let (Some(free), Ok(files)) = (self.directory.free_bytes(), self.list()) {
+            if let (Some(free), Ok(files)) = (self.directory.files().free_bytes(), self.list()) {
                 self.directory
                     .volume
                     .set(files.iter().map(|(_, size)| *size).chain([copies]).fold(free, u64::saturating_add));
@@ -131,14 +144,13 @@ impl Files {
 
     fn list(&self) -> io::Result<Vec<(FileName, u64)>> {
         let mut files = Vec::new();
-        for entry in self.directory.entries()? {
-            let entry = entry?;
-            let Some(file) = entry.file_name().to_str().and_then(FileName::parse) else { continue };
-            let found = fs::metadata(entry.path())?;
-            if !found.is_file() {
+        for name in self.directory.files().names()? {
+            let Some(file) = FileName::parse(&name) else { continue };
+            let found = self.directory.files().entry(&name)?.ok_or(ErrorKind::NotFound)?;
+            if !found.is_file {
                 return Err(io::Error::other(format!("{file} is there, and is no file")));
             }
-            files.push((file, found.len()));
+            files.push((file, found.size));
         }
         Ok(files)
     }
@@ -146,26 +158,26 @@ impl Files {
     /// Creates a file of zeros. It gets its name when it is complete and durable, so a crash leaves either
     /// the whole file or none.
     fn create(&mut self, file: FileName, size: u64) -> io::Result<()> {
-        let path = self.directory.path_of(file);
-        if path.try_exists()? {
+        let (name, unfinished) = (file.to_string(), unfinished_name(file));
+        if self.directory.files().entry(&name)?.is_some() {
             return Err(ErrorKind::AlreadyExists.into());
         }
-        let unfinished = self.directory.unfinished_path(file);
-        let filled = self.with_room(|_| create_zeroed(&unfinished, size));
+        let filled = self.with_room(|files| create_zeroed(files.directory.files(), &unfinished, size));
+        let directory = self.directory.files();
         let created = filled.and_then(|created| {
-            fs::rename(&unfinished, &path)?;
-            Ok(created)
+            directory.rename(&unfinished, &name)?;
+            directory.sync().map(|()| created)
         });
-        match created.and_then(|created| self.directory.sync().map(|()| created)) {
+        match created {
             Ok(created) => {
                 self.cache_open(file, created);
                 Ok(())
             }
             Err(error) => {
                 // Either file may exist.
-                let _ = fs::remove_file(&unfinished);
-                let _ = fs::remove_file(&path);
-                let _ = self.directory.sync();
+                let _ = directory.remove(&unfinished);
+                let _ = directory.remove(&name);
+                let _ = directory.sync();
                 Err(error)
             }
         }
@@ -215,7 +227,7 @@ impl Files {
         {
             warn!(target: log::FILES, %file, %error, "this file was removed by another process while it is in use, and cannot be restored");
             // The file can still be read. An incomplete copy only takes space.
-            let _ = fs::remove_file(self.directory.unfinished_path(file));
+            let _ = self.directory.files().remove(&unfinished_name(file));
         }
         let open = self.find(file)?;
         // Allocate no more than the file contains.
@@ -238,8 +250,8 @@ impl Files {
 
     /// Restores a file that another program has removed while it was open, before its content is lost.
     fn restore_deleted(&mut self, file: FileName) -> io::Result<()> {
-        let unfinished = self.directory.unfinished_path(file);
-        let mut copy = permissions::file().create(true).truncate(true).open(&unfinished)?;
+        let unfinished = unfinished_name(file);
+        let mut copy = self.directory.files().file(&unfinished, Access::Replace)?;
         let mut bytes = vec![0; CHUNK];
         let (mut at, open) = (0, self.find(file)?);
         loop {
@@ -251,8 +263,8 @@ impl Files {
             at += more as u64;
         }
         copy.sync_all()?;
-        fs::rename(&unfinished, self.directory.path_of(file))?;
-        self.directory.sync()?;
+        self.directory.files().rename(&unfinished, &file.to_string())?;
+        self.directory.files().sync()?;
         warn!(target: log::FILES, %file, "this file was removed by another process while it is in use; it is restored");
         // Everything in the copy is durable.
         self.open.remove(&file);
@@ -261,9 +273,10 @@ impl Files {
     }
 
     fn remove(&mut self, file: FileName) -> io::Result<()> {
-        let path = self.directory.path_of(file);
-        let open = self.open.remove(&file).map(|open| open.file).or_else(|| File::open(&path).ok());
-        match fs::remove_file(path) {
+        let (directory, name) = (self.directory.files(), file.to_string());
+        let open = self.open.remove(&file).map(|open| open.file);
+        let open = open.or_else(|| directory.file(&name, Access::Read).ok());
+        match directory.remove(&name) {
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             removed => removed?,
         }
@@ -271,34 +284,33 @@ impl Files {
             self.removed.close(open);
         }
         // This is needed even if the file was missing: its removal may not be durable yet.
-        self.directory.sync()
+        self.directory.files().sync()
     }
 
     fn set_aside(&mut self, file: FileName, under: u64) -> io::Result<()> {
         self.open.remove(&file);
-        let aside = self.directory.quarantine_path(file, under);
-        let path = self.directory.path_of(file);
+        let (directory, name, aside) =
+            (self.directory.files(), file.to_string(), quarantine_name(file, under));
         // A quarantined file is never overwritten.
-        if path.try_exists()? {
-            if aside.try_exists()? {
+        if directory.entry(&name)?.is_some() {
+            if directory.entry(&aside)?.is_some() {
                 return Err(ErrorKind::AlreadyExists.into());
             }
-            fs::rename(path, aside)?;
+            directory.rename(&name, &aside)?;
         }
-        self.directory.sync()
+        self.directory.files().sync()
     }
 
     /// Returns an open file, and opens it if necessary.
     fn find(&mut self, file: FileName) -> io::Result<&mut OpenFile> {
         if !self.open.contains_key(&file) {
-            let path = self.directory.path_of(file);
-            let open = || permissions::file().open(&path);
-            let opened = match open() {
+            let open = |files: &Files| files.directory.files().file(&file.to_string(), Access::Write);
+            let opened = match open(self) {
                 // Another file can be closed and opened again later.
                 Err(error)
                     if too_many_open(&error).is_some() && (self.close_one() || self.removed.wait()) =>
                 {
-                    open()
+                    open(self)
                 }
                 opened => opened,
             }?;
@@ -372,8 +384,8 @@ fn evict_from_cache(_: &File, _: u64, _: u64) {}
 
 /// Creates a file with all its blocks. They are written, not only reserved: later writes then change only
 /// data and no metadata, which makes each sync a third faster (ext4: 80 µs instead of 130 µs).
-fn create_zeroed(path: &std::path::Path, size: u64) -> io::Result<File> {
-    let file = permissions::file().create(true).truncate(true).open(path)?;
+fn create_zeroed(directory: &OpenDirectory, name: &str, size: u64) -> io::Result<File> {
+    let file = directory.file(name, Access::Replace)?;
     let zeros = vec![0; usize::try_from(size).map_or(CHUNK, |size| size.min(CHUNK))];
     let mut at = 0;
     while at < size {

@@ -26,14 +26,9 @@ pub(crate) fn create_dir(path: &Path) -> io::Result<()> {
     builder.create(path)
 }
 
-/// Checks that this process can use a file, and removes the permissions of other users, which earlier versions granted.
-pub(crate) fn secure(path: &Path) -> io::Result<()> {
-    let file = file().open(path)?;
-    restrict_to_owner(&file)
-}
-
+/// Removes the permissions of other users, which earlier versions granted.
 #[cfg(unix)]
-fn restrict_to_owner(file: &File) -> io::Result<()> {
+pub(crate) fn restrict_to_owner(file: &File) -> io::Result<()> {
     use std::os::unix::fs::PermissionsExt;
     if file.metadata()?.permissions().mode() & 0o077 != 0 {
         // Some file systems have no modes, and only the owner can change them.
@@ -43,7 +38,7 @@ fn restrict_to_owner(file: &File) -> io::Result<()> {
 }
 
 #[cfg(not(unix))]
-fn restrict_to_owner(_: &File) -> io::Result<()> {
+pub(crate) fn restrict_to_owner(_: &File) -> io::Result<()> {
     Ok(())
 }
 

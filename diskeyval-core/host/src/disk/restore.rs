@@ -13,6 +13,7 @@ use diskeyval_proto::{
 };
 
 use crate::disk::directory::{end_restore, is_half_restored};
+use crate::disk::open_directory::OpenDirectory;
 use crate::disk::recover::warn_if_ahead;
 use crate::driver::clock::since_1970;
 use crate::driver::start;
@@ -77,7 +78,9 @@ fn restore_with<P: DiskBackend>(
         |entry: io::Result<fs::DirEntry>| !entry.is_ok_and(|entry| entry.file_name() == "lost+found");
     match fs::read_dir(dir).map(|mut entries| entries.any(is_foreign)) {
         Ok(false) => {}
-        Ok(true) if is_half_restored(dir).map_err(unreadable)? => {
+        Ok(true)
+            if OpenDirectory::open(dir).and_then(|files| is_half_restored(&files)).map_err(unreadable)? =>
+        {
             return Err(StartError::HalfRestored { path: dir.to_path_buf() }.into());
         }
         Ok(true) => return Err(BackupError::NotEmpty { path: dir.to_path_buf() }),
@@ -89,12 +92,14 @@ fn restore_with<P: DiskBackend>(
     // The node must not bootstrap an empty cluster before it gets the keys.
     settings.set_joins();
     let seed = start::seed()?;
-    let files = perform(Files::new(Directory::begin_restore(text)?));
+    let directory = Directory::begin_restore(text)?;
+    let restored = directory.shared().clone();
+    let files = perform(Files::new(directory));
     let now = since_1970();
     let request = Request::Restore { backup: Box::new(backup.as_of(now)), above };
     let recovery = run(Engine::open(settings, seed), files, request, now)?;
     warn_if_ahead(&recovery, now);
-    end_restore(dir).map_err(unreadable)?;
+    end_restore(&restored.files).map_err(unreadable)?;
     Ok(recovery)
 }
 

@@ -14,6 +14,8 @@ use diskeyval_proto::record::{Alarm, FlightRecorder, FlightRecording, FullRecord
 use diskeyval_proto::{Config, Effect, Engine, Input, Instant, NodeId, Seed, Settings};
 use tracing::{info, warn};
 
+use crate::disk::data_directory::DataDirectory;
+use crate::disk::open_directory::{Access, OpenDirectory};
 use crate::disk::permissions;
 use crate::driver::clock::since_1970;
 use crate::driver::flight::Flight;
@@ -66,7 +68,7 @@ pub struct Recorders {
     turn_began: Instant,
     worked: Duration,
     /// The data directory, and the time of the last attempt to save a flight recording there.
-    directory: Option<PathBuf>,
+    directory: Option<Arc<DataDirectory>>,
     saved_at: Option<Instant>,
     full: Option<FullRecorder>,
     writer: Option<Writer>,
@@ -123,7 +125,8 @@ impl PendingRecordings {
 }
 
 impl Recorders {
-    /// Creates the recorders that a configuration asks for, and the file of a full recording. May block.
+    /// Creates the recorders that a configuration asks for, and the file of a full recording. May block. Call this after
+    /// [`prepare`](crate::prepare), since flight recordings are saved only in a locked directory.
     ///
     /// # Errors
     /// The file of the full recording cannot be created.
@@ -131,8 +134,8 @@ impl Recorders {
         let mut recorders = Recorders::none(config.node_id.clone());
         let now = recorders.flight.clock.now();
         *lock(&recorders.flight.recorder) = FlightRecorder::new(settings, seed, now).map(Flight::new);
-        recorders.directory =
-            config.persistence.as_ref().and_then(|kept| std::path::absolute(&kept.dir).ok());
+        let path = config.persistence.as_ref().and_then(|kept| std::path::absolute(&kept.dir).ok());
+        recorders.directory = path.as_deref().and_then(DataDirectory::locked_at);
         if let Some(dir) = &config.record {
             let (recorder, start) = FullRecorder::new(settings, seed);
             let (file, path) = create(Path::new(dir), &config.node_id, &start).map_err(|source| {
@@ -171,8 +174,8 @@ impl Recorders {
         &self.flight.clock
     }
 
-    pub(crate) fn directory(&self) -> Option<String> {
-        self.directory.as_ref()?.to_str().map(String::from)
+    pub(crate) fn directory(&self) -> Option<Arc<DataDirectory>> {
+        self.directory.clone()
     }
 
     /// Returns when the next turn is due at the latest.
@@ -256,7 +259,7 @@ impl Recorders {
         let Some(recording) = self.flight.recording(&alarm.to_string()) else { return };
         self.saved_at = Some(self.turn_began);
         let node = self.node.clone();
-        let spawned = self.spawn(move || match save_flight_file(&directory, &recording) {
+        let spawned = self.spawn(move || match save_flight_file(&directory.files, &recording) {
             Ok(Some(path)) => warn!(target: log::RECORDERS, %node, path = %path.display(), "{alarm}: `diskeyval timeline` shows the flight recording"),
             Ok(None) => {}
             Err(error) => warn!(target: log::RECORDERS, %node, "{alarm}, and the flight recording cannot be written: {}", io_error_text(&error)),
@@ -275,7 +278,7 @@ impl Recorders {
             info!(target: log::RECORDERS, %node, "the flight recording of this run is not written: {}", io_error_text(&error));
         };
         let report = failed.clone();
-        self.spawn(move || save_stop_file(&directory, &recording).unwrap_or_else(report))
+        self.spawn(move || save_stop_file(&directory.files, &recording).unwrap_or_else(report))
             .unwrap_or_else(failed);
     }
 
@@ -352,7 +355,7 @@ fn create(dir: &Path, node: &NodeId, start: &[u8]) -> io::Result<(File, PathBuf)
 
 /// Writes a flight recording to a directory and deletes the oldest there. Returns `None` if one is from the last hour: a node that
 /// halts again and again keeps the first.
-fn save_flight_file(directory: &Path, recording: &FlightRecording) -> io::Result<Option<PathBuf>> {
+fn save_flight_file(directory: &OpenDirectory, recording: &FlightRecording) -> io::Result<Option<PathBuf>> {
     let (run, now) = (recording.run(), Duration::from_micros(recording.taken().1));
     let name_at = |time| format!("{}-{}.{FLIGHT_EXTENSION}", run.node, timestamp(time));
     let name = name_at(now);
@@ -361,37 +364,31 @@ fn save_flight_file(directory: &Path, recording: &FlightRecording) -> io::Result
             && other.starts_with(&format!("{}-", run.node))
             && other.ends_with(&format!("Z.{FLIGHT_EXTENSION}"))
     };
-    let names = fs::read_dir(directory)?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-    let mut existing: Vec<String> = names.filter(is_own).collect();
+    let mut existing = directory.names()?;
+    existing.retain(is_own);
     let hour_ago = name_at(now.saturating_sub(MIN_SAVE_INTERVAL));
     if existing.iter().any(|other| hour_ago < *other && *other <= name) {
         return Ok(None);
     }
-    let path = directory.join(&name);
-    let mut file = permissions::file().create_new(true).open(&path)?;
+    let mut file = directory.file(&name, Access::CreateNew)?;
     // A partial file is useless, and takes disk space from the log.
     file.write_all(&recording.to_bytes())
         .and_then(|()| file.sync_all())
-        .inspect_err(|_| _ = fs::remove_file(&path))?;
+        .inspect_err(|_| _ = directory.remove(&name))?;
     existing.small_sort();
-    existing
-        .iter()
-        .rev()
-        .skip(MAX_FLIGHT_FILES - 1)
-        .try_for_each(|oldest| fs::remove_file(directory.join(oldest)))?;
-    Ok(Some(path))
+    existing.iter().rev().skip(MAX_FLIGHT_FILES - 1).try_for_each(|oldest| directory.remove(oldest))?;
+    Ok(Some(directory.path().join(name)))
 }
 
 /// Writes the recording of a stop to a directory, and keeps that of the stop before. A stop does not wait for an fsync.
-fn save_stop_file(directory: &Path, recording: &FlightRecording) -> io::Result<()> {
-    let path = |name: &str| directory.join(format!("{}-{name}", recording.run().node));
-    let (unfinished, last) = (path("stop.unfinished"), path("stop.flight"));
-    let written =
-        permissions::file().create(true).truncate(true).open(&unfinished)?.write_all(&recording.to_bytes());
-    written.inspect_err(|_| _ = fs::remove_file(&unfinished))?;
-    match fs::rename(&last, path("stop-before.flight")) {
+fn save_stop_file(directory: &OpenDirectory, recording: &FlightRecording) -> io::Result<()> {
+    let name = |end: &str| format!("{}-{end}", recording.run().node);
+    let (unfinished, last) = (name("stop.unfinished"), name("stop.flight"));
+    let written = directory.file(&unfinished, Access::Replace)?.write_all(&recording.to_bytes());
+    written.inspect_err(|_| _ = directory.remove(&unfinished))?;
+    match directory.rename(&last, &name("stop-before.flight")) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => fs::rename(&unfinished, &last),
+        _ => directory.rename(&unfinished, &last),
     }
 }
 

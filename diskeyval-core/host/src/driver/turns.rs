@@ -10,6 +10,7 @@ mod simulated;
 
 use std::collections::HashMap;
 use std::mem;
+use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{
@@ -22,6 +23,7 @@ use diskeyval_proto::{
 };
 use tracing::{debug, error, warn};
 
+use crate::disk::data_directory::DataDirectory;
 use crate::disk::recover::warn_if_ahead;
 use crate::driver::memory::MemoryGauge;
 use crate::driver::problem_log;
@@ -169,7 +171,7 @@ pub struct Turns<R> {
     tickets: Tickets<Outstanding<R>>,
     /// The requests of this process, without those of its Redis clients.
     own: Tally,
-    directory: Option<String>,
+    directory: Option<Arc<DataDirectory>>,
     /// The fingerprints of secrets that the engine has.
     secrets: Vec<String>,
     dropped_writes: DroppedWrites,
@@ -439,7 +441,11 @@ impl<R: Requester> Turns<R> {
                         let (of_redis, connections) = &mut *crate::sync::lock(&adapter.inbox().redis_load);
                         status.latencies_mut().add(of_redis, now);
                         status.activity_mut().connections[2] = *connections;
-                        status.activity_mut().directory.clone_from(&self.directory);
+                        if let Some(directory) = &self.directory {
+                            status.activity_mut().directory =
+                                directory.files.path().to_str().map(String::from);
+                            directory.add_to(status);
+                        }
                         status.callers_mut().push(Caller { kind: "local", name, tally });
                     }
                     if let Answer::Backup(Ok(backup)) = &mut answer {
@@ -532,7 +538,9 @@ impl<R: Requester> Turns<R> {
     fn check_problems(&mut self, now: Instant) {
         self.check_problems_at = now + problem_log::INTERVAL;
         if let Some(engine) = self.engine.as_node() {
-            self.event_log.check(&engine.status(), now);
+            let mut status = engine.status();
+            self.directory.iter().for_each(|directory| directory.add_to(&mut status));
+            self.event_log.check(&status, now);
         }
     }
 

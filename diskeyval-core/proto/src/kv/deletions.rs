@@ -3,6 +3,7 @@
 //! Every node keeps them from its start, for its views. From the first entry of level 3 on, they are part of the replicated state:
 //! snapshots have them, and [`Condition::AbsentSince`](crate::types::Condition) depends on them.
 
+use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -88,6 +89,16 @@ impl Deletions {
         let (hash, mut count) = (xxh3_64(key), 0);
         let mut later = self.latest().take_while(|(revision, _)| *revision > since).inspect(|_| count += 1);
         since >= self.seen_after && later.all(|(_, deleted)| deleted != hash) && count < REMEMBERED
+    }
+
+    /// Returns for each key how many of its deletions after a revision this node remembers.
+    pub(super) fn count_since(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
+        let mut counts = BTreeMap::new();
+        keys.iter().for_each(|key| _ = counts.insert(xxh3_64(key), 0));
+        for (_, hash) in self.latest().take_while(|(revision, _)| *revision > since) {
+            counts.get_mut(&hash).into_iter().for_each(|count| *count += 1);
+        }
+        keys.iter().map(|key| counts.get(&xxh3_64(key)).copied().unwrap_or_default()).collect()
     }
 
     /// Works like [`excludes`](Deletions::excludes), with the same result on all nodes.

@@ -116,6 +116,11 @@ impl View {
         self.map.get(key).is_none() && self.deletions.excludes(key, revision)
     }
 
+    /// Returns for each key how often it is known to have been deleted after a revision. Old deletions are forgotten.
+    pub(crate) fn count_deletions(&self, keys: &[&[u8]], since: u64) -> alloc::vec::Vec<usize> {
+        self.deletions.count_since(keys, since)
+    }
+
     /// Returns `true` if the state has seen an entry of level 3.
     pub(crate) fn is_of_level_three(&self) -> bool {
         self.deletions.are_replicated()

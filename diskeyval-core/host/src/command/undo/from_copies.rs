@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::StatusExt;
+use diskeyval_proto::internal::{StatusExt, ViewExt};
 use diskeyval_proto::{Error, Expect, Refusal};
 
 use super::{Fate, Step, Undo};
@@ -42,9 +42,14 @@ impl Undo<'_> {
             } else {
                 narrower.concat()
             };
+            let restart = match status.activity().directory {
+                Some(_) => "; a restart with a larger `historyBytes` reaches back to the last snapshot",
+                None => "",
+            };
             return Err(refused(format!(
                 "the history of this node reaches back only to revision {}, so nothing was changed: try {first}the node at which \
-                 `delete --prefix` ran, or one that has run for longer, or take the keys from a backup (`diskeyval backup export`)",
+                 `delete --prefix` ran, or one that has run for longer, or take the keys from a backup (`diskeyval backup export`, and \
+                 for overwritten keys `import --between`){restart}",
                 status.history_after()
             )));
         }
@@ -56,34 +61,52 @@ impl Undo<'_> {
     /// `seen` has the keys that later deletions have decided.
     fn restore_copy(&mut self, mut copy: Reader, seen: &mut BTreeSet<Bytes>) -> Result<(), Error> {
         let (began, mut earlier, mut is_used) = (copy.after, Vec::new(), false);
-        let path = copy.path.display().to_string();
+        let path = copy.path.clone();
         let unreadable = |error| {
             refused(format!("cannot read {path}: {}; mend or remove that file", io_error_text(&error)))
         };
         let mut next = copy.next_page(since_1970()).map_err(unreadable)?;
-        while let Some(Page { revision, pairs }) = next {
+        while let Some(Page { revision, is_open, is_doubtful, pairs, .. }) = next {
             next = copy.next_page(since_1970()).map_err(unreadable)?;
             // The next page has the keys that have changed before they could be deleted.
             let saved_again: BTreeSet<&Bytes> =
                 next.iter().flat_map(|page| &page.pairs).map(|(key, ..)| key).collect();
             let (view, mut plan, mut bytes) = (self.node.view()?, Vec::new(), 0);
             is_used |= revision > self.after;
-            for (key, offset, lifetime) in pairs {
+            // The history would not do, since the writes of this command push it out. One deletion of an open page is its own.
+            let keys = Vec::from_iter(pairs.iter().map(|(key, ..)| &key[..]));
+            let deletions = view.count_deletions(&keys, revision.saturating_sub(is_open.into()));
+            for ((key, offset, lifetime), deletions) in pairs.into_iter().zip(deletions) {
                 let found = view.get(&key);
                 if !key.starts_with(&self.prefix) || saved_again.contains(&key) || seen.contains(&key) {
                     continue;
                 } else if revision <= self.after {
                     earlier.extend(found.is_none().then_some(key));
                     continue;
+                } else if self.until.is_some_and(|until| revision > until) {
+                    // This deletion is no part of the mistake. It only shows that the key must not come back.
+                    if found.is_none() {
+                        seen.insert(key.clone());
+                        self.fates.insert(key, Fate::WrittenSince);
+                    }
+                    continue;
+                } else if found.is_none() && deletions > is_open.into() {
+                    // Another copy may have the later value.
+                    self.fates.insert(key, Fate::WrittenSince);
+                    continue;
                 }
                 seen.insert(key.clone());
+                let Some(offset) = offset else {
+                    self.fates.insert(key, Fate::Leased);
+                    continue;
+                };
                 if bytes >= MAX_BYTES {
                     self.write(&std::mem::take(&mut plan))?;
                     bytes = 0;
                 }
                 let value = copy.value_at(offset).map_err(unreadable)?;
                 bytes += value.len();
-                if found.is_none() && self.until.is_none_or(|until| revision <= until) {
+                if found.is_none() && !is_doubtful {
                     plan.push(Step {
                         key,
                         value: Some(value),

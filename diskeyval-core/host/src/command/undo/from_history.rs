@@ -10,7 +10,7 @@ use diskeyval_proto::{Cause, Error, Expect, KeyRange, Update, View};
 
 use super::{Fate, Step, Undo};
 use crate::command::history::{replay, replay_all};
-use crate::command::safety_copy::{self, Pair, Writer};
+use crate::command::safety_copy::{self, NewPage, Pair, Writer};
 
 /// Writes that each delete so many keys, with no longer pause, count as the batches of one deletion.
 const BATCH_KEYS: usize = 64;
@@ -59,11 +59,11 @@ impl Undo<'_> {
         };
         // With `--overwrite`, the same value may need its former TTL.
         let fate = if value == last.value && (value.is_none() || !is_undone) {
-            let is_lost = is_in_time
+            let is_lost = self.until.is_none_or(|until| first.revision <= until)
                 && !is_undone
                 && last.cause == Cause::Deleted
                 && view.lifetime_before(last) != Lifetime::Leased;
-            is_lost.then_some(Fate::CreatedSince)?
+            is_lost.then_some(if is_in_time { Fate::CreatedSince } else { Fate::WrittenSince })?
         } else if is_undone || lifetime == Lifetime::Leased {
             let unchanged =
                 if last.value.is_some() { Expect::Revision(last.revision) } else { Expect::Absent };
@@ -109,18 +109,22 @@ impl Undo<'_> {
             return Ok(());
         }
         let copy = Writer::create(
-            &safety_copy::find_room(&self.status, pairs(plan))?,
+            &safety_copy::find_room(&self.status, pairs(plan).map(|(key, value, _)| (key, value)))?,
             &self.status,
             &self.prefix,
             self.after,
         )?;
         let pages = plan.chunk_by(|one, other| one.revision == other.revision);
+        let pages =
+            Vec::from_iter(pages.map(|page| NewPage::deleted(page[0].revision, pairs(page).collect())));
         // A part of the plan would later pass for all of it.
-        copy.save(pages.map(|page| (page[0].revision - 1, pairs(page))))
-            .inspect_err(|_| _ = std::fs::remove_file(&copy.0))
+        copy.save(&pages).inspect_err(|_| _ = copy.0.remove())
     }
 }
 
+/// Returns the keys that a plan brings back.
 fn pairs(plan: &[Step]) -> impl Iterator<Item = Pair<'_>> {
-    plan.iter().filter_map(|step| safety_copy::pair(&step.key, step.value.as_ref()?, step.lifetime))
+    let restored =
+        plan.iter().filter(|step| matches!(step.lifetime, Lifetime::Unlimited | Lifetime::Left(_)));
+    restored.filter_map(|step| Some((&step.key, step.value.as_ref()?, step.lifetime)))
 }

@@ -335,6 +335,53 @@ fn a_directory_is_locked_and_the_error_names_its_user() {
     Directory::open(dir.text()).expect("free again");
 }
 
+#[cfg(unix)]
+#[test]
+fn a_directory_stays_locked_without_its_lock_file() {
+    let dir = Scratch::new();
+    let held = Directory::open(dir.text()).expect("free");
+    // A recorder may still write when the node has ended.
+    let _shared = held.shared().clone();
+    fs::remove_file(dir.0.path().join("lock")).expect("a file");
+    let refused = Directory::open(dir.text()).expect_err("in use");
+    assert!(matches!(refused, StartError::DirectoryInUse { holder: None, .. }), "{refused:?}");
+
+    let mut files = Files::new(held);
+    files.perform(DiskOp::Create { file: SEGMENT, size: 8 }).expect("room");
+    let as_older_release = File::open(dir.0.path().join("lock")).expect("it is restored").try_lock();
+    assert!(matches!(as_older_release, Err(fs::TryLockError::WouldBlock)));
+    drop(files);
+    Directory::open(dir.text()).expect("free again");
+}
+
+#[cfg(unix)]
+#[test]
+fn no_operation_follows_a_path_to_another_directory() {
+    let (link, own, other) = (Scratch::new(), Scratch::new(), Scratch::new());
+    let path = link.0.path().join("data");
+    std::os::unix::fs::symlink(own.text(), &path).expect("a link");
+    let mut files = Files::new(Directory::open(path.to_str().expect("text")).expect("free"));
+    let [removed, quarantined, created] = [1, 2, 3].map(FileName::Segment);
+    for file in [removed, quarantined] {
+        files.perform(DiskOp::Create { file, size: 8 }).expect("room");
+    }
+    for file in [removed, quarantined, created] {
+        fs::write(other.0.path().join(file.to_string()), "precious").expect("a file");
+    }
+    let before = other.names();
+    fs::remove_file(&path).and_then(|()| std::os::unix::fs::symlink(other.text(), &path)).expect("a link");
+
+    for what in [
+        DiskOp::Remove { file: removed },
+        DiskOp::SetAside { file: quarantined, under: 1 },
+        DiskOp::Create { file: created, size: 4 },
+    ] {
+        files.perform(what).expect("it goes on");
+    }
+    assert_eq!((listed(&mut files), own.names().len(), other.names()), (vec![(created, 4)], 2, before));
+    assert_eq!(fs::read(path.join(created.to_string())).expect("a file"), b"precious");
+}
+
 #[test]
 fn opening_waits_for_a_process_that_releases_the_directory() {
     let dir = Scratch::new();

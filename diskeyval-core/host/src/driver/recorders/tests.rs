@@ -64,10 +64,11 @@ fn a_node_keeps_five_flight_recordings_at_least_an_hour_apart_and_leaves_other_f
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("n1-mine.flight"), "").expect("a file");
     let recorder = FlightRecorder::new(&settings(), &Seed::from_u64(1), Instant::ZERO).expect("the default");
+    let directory = OpenDirectory::open(dir.path()).expect("a directory");
     let written = (0..=14).map(|half_hours| {
         let recording =
             recorder.recording("a test", Instant::ZERO, Duration::from_secs(86_400 + half_hours * 1800));
-        save_flight_file(dir.path(), &recording).expect("it is written").is_some()
+        save_flight_file(&directory, &recording).expect("it is written").is_some()
     });
     assert!(written.eq((0..=14).map(|half_hours| half_hours % 2 == 0)));
     let names =
@@ -87,7 +88,9 @@ fn a_halt_or_a_stop_leaves_a_flight_recording_in_a_directory_that_was_opened() {
         (StopReason::Stopped, false, None),
     ] {
         let dir = tempfile::tempdir().expect("a directory");
-        let config = Config::new("n1").expect("a name").persist(dir.path().to_str().expect("text"));
+        let path = dir.path().to_str().expect("text");
+        let _locked = crate::Directory::open(path).expect("free");
+        let config = Config::new("n1").expect("a name").persist(path);
         let mut recorders = Recorders::open(&config, &settings(), &Seed::from_u64(1)).expect("no file");
         assert!(recorders.finish(&end, is_open).0.recv().is_err(), "the threads end");
         let read = |entry: io::Result<fs::DirEntry>| {
@@ -95,6 +98,7 @@ fn a_halt_or_a_stop_leaves_a_flight_recording_in_a_directory_that_was_opened() {
         };
         let whys: Vec<_> = fs::read_dir(&dir)
             .expect("a directory")
+            .filter(|entry| !entry.as_ref().is_ok_and(|entry| entry.file_name() == "lock"))
             .map(|entry| read(entry).map(|it| it.why().to_string()))
             .collect();
         assert_eq!(whys, Vec::from_iter(why.map(|why| Some(why.to_string()))));

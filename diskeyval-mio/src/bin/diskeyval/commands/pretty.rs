@@ -138,7 +138,7 @@ fn undo(undone: &Value) -> String {
                 shown(&listed.join(", "))
             )
         });
-    let source = "The history is too short, so only the safety copies at this node count. Other deletions since that revision are neither undone nor respected.\n";
+    let source = "The history is too short, so only the safety copies at this node count. Other deletions since that revision are not undone.\n";
     Some(lines.collect::<String>()).filter(|lines| !lines.is_empty()).unwrap_or("nothing to undo\n".into())
         + if undone["fromCopy"] == true { source } else { "" }
 }

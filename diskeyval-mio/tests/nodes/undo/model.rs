@@ -1,0 +1,272 @@
+//! Draws writes, deletions by prefix, snapshots and repeated undos, and compares each `undo` with all values that the keys have had.
+
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use diskeyval_core::host::command::{Command as Line, Operate};
+use diskeyval_core::{
+    BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
+    Op, Outcome, Peer, Position, Read, Status, Versioned, View, Watched,
+};
+use diskeyval_mio::{Bytes, Config, Node, RenewalError};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::test_runner::{Config as Cases, TestRunner};
+use serde_json::Value;
+
+use crate::common::{PATIENCE, Scratch};
+
+const KEYS: usize = 4;
+const HISTORY_BYTES: usize = 64 << 10;
+
+/// What another program does.
+#[derive(Clone, Copy, Debug)]
+enum Write {
+    Set(usize),
+    SetWithTtl(usize),
+    SetLeased(usize),
+    Delete(usize),
+    /// Writes so much that the history forgets everything before.
+    Flood,
+}
+
+#[derive(Clone, Debug)]
+enum Action {
+    Write(Write),
+    /// Programs write between the steps of the deletion: one list comes before each of its calls, and one after.
+    DeletePrefix {
+        saves_copy: bool,
+        meanwhile: Vec<Vec<Write>>,
+    },
+    Snapshot,
+    Undo(prop::sample::Index),
+}
+
+fn write() -> impl Strategy<Value = Write> {
+    prop_oneof![
+        5 => (0..KEYS).prop_map(Write::Set),
+        1 => (0..KEYS).prop_map(Write::SetWithTtl),
+        1 => (0..KEYS).prop_map(Write::SetLeased),
+        2 => (0..KEYS).prop_map(Write::Delete),
+        3 => Just(Write::Flood),
+    ]
+}
+
+fn action() -> impl Strategy<Value = Action> {
+    prop_oneof![
+        8 => write().prop_map(Action::Write),
+        3 => (prop::bool::weighted(0.8), vec(vec(write(), 0..3), 0..5))
+            .prop_map(|(saves_copy, meanwhile)| Action::DeletePrefix { saves_copy, meanwhile }),
+        1 => Just(Action::Snapshot),
+        5 => any::<prop::sample::Index>().prop_map(Action::Undo),
+    ]
+}
+
+/// A state of a key. No two writes of programs have the same value.
+#[derive(Clone, Debug, Default)]
+struct State {
+    since: u64,
+    value: Option<Bytes>,
+    is_by_program: bool,
+}
+
+/// A node that notes each state of the keys, and lets programs write around the batches of a command.
+struct Observed<'n> {
+    node: &'n Node,
+    lease: &'n diskeyval_mio::Lease,
+    prefix: String,
+    states: RefCell<[Vec<State>; KEYS]>,
+    meanwhile: RefCell<VecDeque<Vec<Write>>>,
+}
+
+/// The range of a `delete --prefix`.
+struct Deletion {
+    after: u64,
+    until: u64,
+    has_copy: bool,
+}
+
+impl Observed<'_> {
+    fn key(&self, key: usize) -> String {
+        format!("{}{key}", self.prefix)
+    }
+
+    fn view(&self) -> View {
+        Operate::view_with(self.node, Read::Linearizable).expect("it serves")
+    }
+
+    /// Carries out a batch, and notes the keys that it has changed.
+    fn note(&self, batch: Batch, is_by_program: bool) -> BatchResult {
+        let result = Operate::batch(self.node, batch).expect("it serves");
+        let view = self.view();
+        for (key, states) in self.states.borrow_mut().iter_mut().enumerate() {
+            let value = view.get(self.key(key).as_bytes()).map(|found| found.value.clone());
+            if states.last().is_none_or(|last| last.value != value) {
+                states.push(State { since: result.revision, value, is_by_program });
+            }
+        }
+        result
+    }
+
+    fn write(&self, write: Write) {
+        let value = |kind: &str| format!("{kind} {}", self.view().revision());
+        let ops = match write {
+            Write::Set(key) => vec![Op::set(self.key(key), value("plain"))],
+            Write::SetWithTtl(key) => {
+                vec![Op::set(self.key(key), value("ttl")).expires(Duration::from_secs(3600))]
+            }
+            Write::SetLeased(key) => vec![Op::set(self.key(key), value("leased")).expires(self.lease)],
+            Write::Delete(key) => vec![Op::delete(self.key(key))],
+            Write::Flood => vec![Op::set("flood", vec![0; 2 * HISTORY_BYTES]), Op::delete("flood")],
+        };
+        for op in ops {
+            assert!(self.note(op.into(), true).applied);
+        }
+    }
+
+    fn let_programs_write(&self) {
+        let writes = self.meanwhile.borrow_mut().pop_front();
+        writes.into_iter().flatten().for_each(|write| self.write(write));
+    }
+
+    fn ask(&self, line: &str) -> String {
+        Line::parse(line.as_bytes()).expect("valid").expect("a command").answer(self)
+    }
+
+    fn delete_prefix(&self, saves_copy: bool, meanwhile: Vec<Vec<Write>>) -> Option<Deletion> {
+        let after = self.view().revision();
+        self.meanwhile.replace(meanwhile.into());
+        let answer = self.ask(&format!(
+            "delete --prefix {} {}",
+            self.prefix,
+            if saves_copy { "" } else { "--no-copy" }
+        ));
+        self.meanwhile.take();
+        let ["ok", until, count] = answer.split(' ').collect::<Vec<_>>()[..] else { panic!("{answer}") };
+        (count != "0").then(|| Deletion {
+            after,
+            until: until.parse().expect("a number"),
+            has_copy: saves_copy,
+        })
+    }
+
+    /// Returns whether the copies were needed.
+    fn undo(&self, &Deletion { after, until, has_copy }: &Deletion) -> bool {
+        let before = self.states.borrow().clone();
+        let said = self.ask(&format!("undo {} {after} {until}", self.prefix));
+        let answer: Value = serde_json::from_str(&said).unwrap_or_default();
+        assert!(answer.is_object() || !has_copy && said.contains("nothing was changed"), "{said}");
+        for (key, states) in before.iter().enumerate() {
+            let name = Value::from(self.key(key));
+            let is_in = |list: &Value| list.as_array().is_some_and(|keys| keys.contains(&name));
+            let is_restored = is_in(&answer["restored"]) || is_in(&answer["restoredWithTtl"]);
+            let is_listed = answer.as_object().is_none_or(|lists| lists.values().any(is_in));
+            let now = self.states.borrow()[key].last().cloned().unwrap_or_default().value;
+            let context = format!("{name} after {after} until {until}: {states:?}, now {now:?}: {said}");
+            let is_in_range = |state: &State| after < state.since && state.since <= until;
+            let last = states.last().expect("a state");
+            let deleted = states.windows(2).rfind(|pair| pair[1].value.is_none() && is_in_range(&pair[1]));
+            let Some([earlier, deletion]) = deleted else {
+                assert!(!is_restored && now == last.value, "{context}");
+                continue;
+            };
+            let is_last = deletion.since == last.since;
+            let has = |kind: &[u8]| earlier.value.as_ref().is_some_and(|value| value.starts_with(kind));
+            if is_restored {
+                assert!(is_last && now == earlier.value && !has(b"leased"), "{context}");
+                assert_eq!(is_in(&answer["restoredWithTtl"]), has(b"ttl"), "{context}");
+                continue;
+            }
+            assert!(now == last.value, "{context}");
+            // A copy knows nothing of the keys that programs have deleted.
+            assert!(
+                is_listed || now == earlier.value || deletion.is_by_program && answer["fromCopy"] == true,
+                "{context}"
+            );
+            let is_untouched = !states.iter().any(|state| state.is_by_program && is_in_range(state));
+            assert!(!(is_last && is_untouched && !has(b"leased") && answer.is_object()), "{context}");
+        }
+        answer["fromCopy"] == true
+    }
+}
+
+/// Passes calls on to the node.
+macro_rules! forward {
+    ($($name:ident($($argument:ident: $kind:ty),*) -> $result:ty;)*) => {
+        $(fn $name(&self, $($argument: $kind),*) -> $result { Operate::$name(self.node, $($argument),*) })*
+    };
+}
+
+impl Operate for Observed<'_> {
+    fn batch(&self, batch: Batch) -> Result<BatchResult, Error> {
+        self.let_programs_write();
+        let result = self.note(batch, false);
+        self.let_programs_write();
+        Ok(result)
+    }
+
+    forward! {
+        id() -> &NodeId;
+        submit(command: Command) -> Result<Outcome, Error>;
+        get_with(key: Bytes, read: Read) -> Result<Option<Versioned>, Error>;
+        view() -> Result<View, Error>;
+        view_with(read: Read) -> Result<View, Error>;
+        watched(range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
+        backup() -> Result<BackupStream, Error>;
+        peers() -> Vec<Peer>;
+        members() -> Result<Vec<MemberStatus>, Error>;
+        leader_id() -> Option<NodeId>;
+        status() -> Result<Status, Error>;
+        metrics() -> Metrics;
+        snapshot() -> Result<u64, Error>;
+        transfer_leadership(to: Option<&NodeId>, timeout: Duration) -> Result<(), Error>;
+        submit_change(change: MemberChange, timeout: Duration) -> Result<u64, Error>;
+        recover_accepting_data_loss(timeout: Duration) -> Result<u64, Error>;
+        reload() -> Result<(), RenewalError>;
+        ready() -> bool;
+        wait_ready(timeout: Duration) -> Result<(), Error>;
+        is_stopping() -> bool;
+        quit() -> ();
+    }
+}
+
+#[test]
+fn each_key_is_restored_exactly_or_listed() {
+    let dir = Scratch::new();
+    let mut config = Config::new("n1").expect("a name").listen("127.0.0.1", 0).alone().persist(dir.path());
+    (config.limits.history_bytes, config.proposal_timeout) = (HISTORY_BYTES, PATIENCE);
+    let node = Node::start(config).expect("it starts");
+    node.wait_ready(PATIENCE).expect("it serves");
+    let lease = node.lease(Duration::from_secs(86_400)).expect("it serves");
+    let (cases, sources) = (RefCell::new(0..), RefCell::new([false; 2]));
+    let mut runner = TestRunner::new(Cases { cases: 100, failure_persistence: None, ..Cases::default() });
+    let ran = runner.run(&vec(action(), 10..30), |actions| {
+        let prefix = format!("{}/", cases.borrow_mut().next().expect("a number"));
+        let observed = Observed {
+            node: &node,
+            lease: &lease,
+            prefix,
+            states: RefCell::default(),
+            meanwhile: RefCell::default(),
+        };
+        let mut deletions = Vec::new();
+        observed.write(Write::Delete(0));
+        for action in actions {
+            match action {
+                Action::Write(write) => observed.write(write),
+                Action::DeletePrefix { saves_copy, meanwhile } => {
+                    deletions.extend(observed.delete_prefix(saves_copy, meanwhile))
+                }
+                Action::Snapshot => assert!(observed.ask("snapshot").starts_with("ok ")),
+                Action::Undo(_) if deletions.is_empty() => {}
+                Action::Undo(which) => {
+                    sources.borrow_mut()[usize::from(observed.undo(which.get(&deletions)))] = true
+                }
+            }
+        }
+        Ok(())
+    });
+    ran.unwrap_or_else(|failure| panic!("{failure}"));
+    assert_eq!(sources.take(), [true; 2], "the history and the copies were both used");
+}
