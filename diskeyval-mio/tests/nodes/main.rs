@@ -18,6 +18,7 @@ mod examples;
 mod exports;
 mod functions;
 mod guarantees;
+mod import_between;
 mod machines;
 mod manual;
 mod mistakes;

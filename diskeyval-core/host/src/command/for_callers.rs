@@ -1,5 +1,7 @@
 //! The commands that use the files of their caller, or print more than one line. The command `diskeyval` carries them out.
 
+use super::Arguments;
+
 /// A command that a node cannot answer with one line. The file `-` is the standard input or output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs)] // The table says what each does.
@@ -9,8 +11,14 @@ pub enum CallerCommand {
     SetFile { key: Vec<u8>, file: String },
     Export { prefix: Vec<u8>, file: String, is_local: bool },
     Import { file: String, is_literal: bool },
+    ImportBetween { file: String, after: u64, until: u64, is_dry_run: bool },
     Backup { file: String },
     Record { file: String },
+}
+
+pub(super) fn import_between(given: &Arguments) -> CallerCommand {
+    let [after, until] = [0, 1].map(|place| given.number(place).unwrap_or_default());
+    CallerCommand::ImportBetween { file: given.file(2), after, until, is_dry_run: given.has("--dry-run") }
 }
 
 #[cfg(test)]
@@ -31,6 +39,10 @@ mod tests {
             ("setfile k my file", CallerCommand::SetFile { key: "k".into(), file: "my file".into() }),
             ("export a", CallerCommand::Export { prefix: "a".into(), file: "-".into(), is_local: false }),
             ("import a b --literal", CallerCommand::Import { file: "a b".into(), is_literal: true }),
+            (
+                "import --between 4 7 a b --dry-run",
+                CallerCommand::ImportBetween { file: "a b".into(), after: 4, until: 7, is_dry_run: true },
+            ),
             ("backup -", CallerCommand::Backup { file: "-".into() }),
         ] {
             assert_eq!(parse(line), Ok(Some(command)), "{line}");

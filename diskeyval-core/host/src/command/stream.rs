@@ -47,7 +47,10 @@ impl<'n> Stream<'n> {
                     "refused: this node has no flight recorder: `limits.flightBytes` is 0".into(),
                 ),
             }),
-            CallerCommand::GetRaw { .. } | CallerCommand::SetFile { .. } | CallerCommand::Import { .. } => {
+            CallerCommand::GetRaw { .. }
+            | CallerCommand::SetFile { .. }
+            | CallerCommand::Import { .. }
+            | CallerCommand::ImportBetween { .. } => {
                 Ok(Stream::of_line(error_reply("this command has no long answer")))
             }
         };

@@ -6,7 +6,7 @@ use super::row::Access::{self, AnyReads, AnyWrites, OperatorReads, OperatorWrite
 use super::row::Group::{self, Keys, Locks, Members, Moving, Node, Prefixes};
 use super::row::{Action, Row};
 use super::syntax::QUOTED;
-use super::{CallerCommand, Command, batch, help, history, kinds, reports, undo, usage};
+use super::{CallerCommand, Command, batch, for_callers, help, history, kinds, reports, undo, usage};
 
 const fn row(
     form: &'static str,
@@ -37,7 +37,8 @@ pub(super) static TABLE: &[Row] = &[
     row("delete K", Keys, AnyWrites, "removes K", "ok REVISION found | ok REVISION absent",
         Action::Request(|given| Ok(Request::Delete { key: given.bytes(0) }))),
     row("cas K OLD NEW", Keys, AnyWrites, "sets K to NEW if it is OLD (-: absent)", "ok REVISION | mismatch REVISION|absent",
-        Action::Request(request::cas)),
+        Action::Request(request::cas))
+        .notes("like `set`, it removes the TTL of K"),
     row("add K BY", Keys, AnyWrites, "adds BY to the number in K", "ok REVISION VALUE",
         Action::Request(|given| Ok(Request::Add { key: given.bytes(0), by: given.parsed(1)? }))),
     row("batch JSON", Keys, AnyWrites, "all or none of [{\"set\":\"K\",\"value\":\"V\"},{\"delete\":\"K\"}]", "JSON",
@@ -54,7 +55,8 @@ pub(super) static TABLE: &[Row] = &[
         .notes("it shows 100 values unless LIMIT is given, as far as the history of this node reaches"),
     row("lock K SECONDS", Locks, AnyWrites, "waits that long for the lock K, and holds it until `unlock`", "ok TOKEN",
         Action::Request(|given| Ok(Request::Lock { name: given.bytes(0), ttl: given.ttl(1)? })))
-        .notes("with a program and its arguments after SECONDS, `ctl` and `client` hold the lock while that runs"),
+        .notes("SECONDS, but at least 2, is also the TTL: the lock is lost if its holder cannot renew it for so long; \
+            with a program and its arguments after SECONDS, `ctl` and `client` hold the lock while that runs"),
     row("unlock K", Locks, AnyWrites, "releases the lock K", "ok TOKEN",
         Action::Request(|given| Ok(Request::Unlock { name: given.bytes(0) }))),
     row("locks", Locks, AnyReads, "holders and waiters of all locks", "JSON",
@@ -79,8 +81,9 @@ pub(super) static TABLE: &[Row] = &[
         .notes("--dry-run only counts the keys; the node keeps a copy for `undo` for up to a day, unless --no-copy is given"),
     row("undo PREFIX REVISION [UNTIL] [--dry-run] [--overwrite]", Prefixes, OperatorWrites, "brings back the keys that were deleted after REVISION", "JSON",
         Action::Run(undo::undo))
-        .notes("keys that were written since stay as they are, unless --overwrite resets them, too; with UNTIL, \
-            only what happened up to that revision is undone; --dry-run shows what would be done"),
+        .notes("`undo PREFIX REVISION UNTIL` takes back the deletions in that range, with `--overwrite` all its writes, and leaves \
+            alone every key that has changed since, has expired or had a lease. It knows only this node's history and safety copies, so \
+            a key returns if the node has forgotten that it was deleted again.; --dry-run shows what would be done"),
     row("backup FILE", Moving, OperatorReads, "writes all keys to a new file (-: stdout of `ctl`)", "ok REVISION",
         Action::Request(|given| Ok(Request::Backup { file: given.file(0) }))),
     row("export PREFIX [FILE] [--local]", Moving, AnyReads, "keys with their values and TTLs, to a new file or stdout", "ok COUNT",
@@ -90,6 +93,10 @@ pub(super) static TABLE: &[Row] = &[
         Action::Caller(|given| CallerCommand::Import { file: given.file(0), is_literal: given.has("--literal") }))
         .notes("FILE (-: stdin) comes from `export`, `etcdctl get -w json` or `consul kv export`, or is \
             redis://[USER@]HOST[:PORT][/DATABASE], with the password in REDISCLI_AUTH; --literal takes \\xNN in lines of JSON for text"),
+    row("import --between REVISION UNTIL FILE [--dry-run]", Moving, AnyWrites, "sets only the keys whose last write lies in that range", "ok REVISION COUNT",
+        Action::Caller(for_callers::import_between))
+        .notes("FILE comes from `diskeyval backup export`; the range begins after REVISION, and includes UNTIL; no key is created or \
+            deleted; --dry-run lists the keys that would be set, each after the revision of its last write"),
     row("quoted COMMAND \"K\"", Keys, AnyReads, "in a line: a command with K as a JSON string", "as COMMAND",
         Action::Request(|_| Err(QUOTED.into()))),
     row("state", Prefixes, OperatorReads, "all keys and values as this node knows them", "JSON",

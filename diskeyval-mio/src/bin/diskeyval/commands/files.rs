@@ -8,7 +8,7 @@ use diskeyval_host::command::{Call, CallerCommand, Piece, Stream, text};
 use diskeyval_host::{io_error_text, save_chunks};
 use diskeyval_mio::{BackupError, Bytes};
 
-use super::import::{self, Pair};
+use super::import::{self, Between, Pair};
 use super::{Source, Target, outcome, print, print_data};
 use crate::exit::Failure;
 use crate::paths;
@@ -32,7 +32,10 @@ pub(super) fn run(target: &mut impl Target, command: &CallerCommand, source: Sou
             import::write(target, &[Pair { key: key.clone(), value, seconds: None }])?
                 .map_or_else(|answer| answer, |revision| format!("ok {revision}"))
         }
-        CallerCommand::Import { file, is_literal } => import::run(target, file, *is_literal, source)?,
+        CallerCommand::Import { file, is_literal } => import::run(target, file, *is_literal, None, source)?,
+        CallerCommand::ImportBetween { file, after, until, is_dry_run } => {
+            import::run(target, file, false, Some(Between::new(*after, *until, *is_dry_run)?), source)?
+        }
     };
     let answer = (answer + "\n").into_bytes();
     let printed = print_data(&answer);

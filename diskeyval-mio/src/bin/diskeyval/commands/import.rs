@@ -1,5 +1,6 @@
 //! `import`: sets the keys of an export, or of another store.
 
+mod between;
 mod documents;
 mod json_lines;
 mod long_strings;
@@ -14,6 +15,7 @@ use super::files::{Input, LARGEST_VALUE, open, unreadable};
 use super::{Source, Target};
 use crate::exit::Failure;
 use crate::lines;
+pub(super) use between::Between;
 use writer::Writer;
 pub(super) use writer::write;
 
@@ -46,17 +48,18 @@ pub(super) fn run(
     target: &mut impl Target,
     name: &str,
     is_literal: bool,
+    between: Option<Between>,
     source: Source,
 ) -> Result<String, Failure> {
     if let Some(server) = redis::Server::of(name)? {
-        return Writer::new(target, None).write_all(|sink| server.copy(sink));
+        return Writer::new(target, None, between).write_all(|sink| server.copy(sink));
     }
     let (copy, input) = twice(open(name, source)?).map_err(|error| unreadable(name, &error))?;
     let total = copy.map(|copy| count(copy, name, is_literal)).transpose()?;
     if let Input::File(file) = &input {
         (&*file).rewind().map_err(|error| unreadable(name, &error))?;
     }
-    Writer::new(target, total).write_all(|sink| read(input.into_reader(), name, is_literal, sink))
+    Writer::new(target, total, between).write_all(|sink| read(input.into_reader(), name, is_literal, sink))
 }
 
 /// Returns a reader for the check, and the input for the writes. A long pipe is only checked if there is a temporary directory.

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use diskeyval_host::command::{Call, Retries, text, to_hex};
 use diskeyval_host::is_lock_key;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{Item, Pair, Sink};
+use super::{Between, Item, Pair, Sink};
 use crate::commands::Target;
 use crate::commands::files::LARGEST_VALUE;
 use crate::exit::Failure;
@@ -26,6 +28,8 @@ const TOO_LARGE: &str =
 
 pub(super) struct Writer<'t, T> {
     target: &'t mut T,
+    /// `None`: all keys are set.
+    between: Option<Between>,
     batch: Vec<Pair>,
     bytes: usize,
     retries: Retries,
@@ -35,17 +39,20 @@ pub(super) struct Writer<'t, T> {
     too_large: u64,
     /// The answer that has ended the import.
     refusal: Option<String>,
-    progress: Progress,
+    progress: Option<Progress>,
 }
 
 impl<'t, T: Target> Writer<'t, T> {
-    pub(super) fn new(target: &'t mut T, total: Option<u64>) -> Writer<'t, T> {
+    pub(super) fn new(target: &'t mut T, total: Option<u64>, between: Option<Between>) -> Writer<'t, T> {
         let (written, of_all) =
             (Counter::default(), total.map(|total| format!(" of {total}")).unwrap_or_default());
         let shown = written.clone();
-        let progress = Progress::start(move || format!("{}{of_all} keys are written", shown.get()));
+        // The list of a dry run shows its progress.
+        let progress = (!between.as_ref().is_some_and(|between| between.is_dry_run))
+            .then(|| Progress::start(move || format!("{}{of_all} keys are written", shown.get())));
         Writer {
             target,
+            between,
             batch: Vec::new(),
             bytes: 0,
             retries: Retries::default(),
@@ -83,7 +90,10 @@ impl<'t, T: Target> Writer<'t, T> {
                 "unknown: {are_written}, and {} too large: store such values elsewhere, or raise `maxValue`",
                 count(self.too_large, "is", "are")
             )),
-            (None, Ok(())) => Ok(format!("ok {} {written}", self.revision)),
+            (None, Ok(())) => Ok(match self.between.filter(|between| between.is_dry_run) {
+                Some(between) => format!("count {}", between.listed),
+                None => format!("ok {} {written}", self.revision),
+            }),
         }
     }
 
@@ -106,7 +116,9 @@ impl<'t, T: Target> Writer<'t, T> {
             }
             Item::Warning(warning) => log::warning(&warning),
         }
-        if self.batch.len() >= BATCH_KEYS || self.bytes >= BATCH_BYTES { self.flush() } else { Ok(()) }
+        // A check doubles the operations for a key.
+        let most = if self.between.is_some() { BATCH_KEYS / 2 } else { BATCH_KEYS };
+        if self.batch.len() >= most || self.bytes >= BATCH_BYTES { self.flush() } else { Ok(()) }
     }
 
     fn leave_out(&mut self, key: &[u8], why: &str) {
@@ -123,10 +135,14 @@ impl<'t, T: Target> Writer<'t, T> {
     /// Writes pairs, in halves if the node takes no batch of their size.
     fn write(&mut self, pairs: &[Pair]) -> Result<(), Failure> {
         loop {
-            match write(self.target, pairs)? {
-                Ok(revision) => {
+            let done = match &mut self.between {
+                Some(between) => between.write(self.target, pairs)?,
+                None => write(self.target, pairs)?.map(|revision| (revision, pairs.len())),
+            };
+            match done {
+                Ok((revision, count)) => {
                     self.revision = revision;
-                    self.written.add(pairs.len());
+                    self.written.add(count);
                     self.retries.succeeded();
                     return Ok(());
                 }
@@ -151,16 +167,36 @@ pub(in crate::commands) fn write(
     target: &mut impl Target,
     pairs: &[Pair],
 ) -> Result<Result<u64, String>, Failure> {
-    let operations: Value = pairs.iter().map(operation).collect();
-    let answer = target.request(&Call::of("batch", &[operations.to_string().as_bytes()])?)?;
-    let revision = serde_json::from_slice::<Value>(&answer).ok().and_then(|done| done["revision"].as_u64());
-    Ok(revision.ok_or_else(|| match answer.starts_with(b"error: the line is longer") {
+    Ok(send_batch(target, pairs.iter().map(operation).collect())?.map(|done| done.revision))
+}
+
+/// The answer to a batch.
+#[derive(Deserialize)]
+pub(super) struct Decided {
+    pub(super) revision: u64,
+    pub(super) applied: bool,
+}
+
+pub(super) fn send_batch(
+    target: &mut impl Target,
+    operations: Value,
+) -> Result<Result<Decided, String>, Failure> {
+    ask(target, &Call::of("batch", &[operations.to_string().as_bytes()])?)
+}
+
+/// Returns the JSON that a command answers, or else its answer as text.
+pub(super) fn ask<A: DeserializeOwned>(
+    target: &mut impl Target,
+    call: &Call,
+) -> Result<Result<A, String>, Failure> {
+    let answer = target.request(call)?;
+    Ok(serde_json::from_slice(&answer).map_err(|_| match answer.starts_with(b"error: the line is longer") {
         true => TOO_LARGE.into(),
         false => String::from_utf8_lossy(answer.trim_ascii_end()).into_owned(),
     }))
 }
 
-fn operation(Pair { key, value, seconds }: &Pair) -> Value {
+pub(super) fn operation(Pair { key, value, seconds }: &Pair) -> Value {
     let mut operation =
         json!({"set": text::name(key), "value": (value.len() <= 1 << 20).then(|| text::name(value))});
     // A node takes lines of twice the largest value, and escapes can take more.

@@ -1,0 +1,126 @@
+//! `import --between`: sets only the keys whose last write lies in a range of revisions, such as that of a bad deploy.
+//!
+//! It needs no history, since each key has the revision of its last write. It uses only commands that older nodes know.
+
+use std::collections::BTreeMap;
+
+use diskeyval_host::command::{Call, text};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::Pair;
+use super::writer::{ask, operation, send_batch};
+use crate::commands::{Target, print_part};
+use crate::exit::Failure;
+
+pub(in crate::commands) struct Between {
+    after: u64,
+    until: u64,
+    pub(super) is_dry_run: bool,
+    /// The keys that a dry run has listed.
+    pub(super) listed: usize,
+}
+
+#[derive(Deserialize)]
+struct Page {
+    revision: u64,
+    pairs: Vec<Found>,
+    more: bool,
+}
+
+#[derive(Deserialize)]
+struct Found {
+    key: String,
+    value: String,
+    revision: u64,
+}
+
+/// The pairs to set, each with the revision that its key has.
+struct Plan<'p> {
+    /// The revision of the last read.
+    revision: u64,
+    pairs: Vec<(&'p Pair, u64)>,
+}
+
+impl Between {
+    pub(in crate::commands) fn new(after: u64, until: u64, is_dry_run: bool) -> Result<Between, Failure> {
+        match after < until {
+            true => Ok(Between { after, until, is_dry_run, listed: 0 }),
+            false => Err(Failure::input(
+                "the range begins after REVISION, so UNTIL has to be higher: check the numbers",
+            )),
+        }
+    }
+
+    /// Sets those of the pairs that are due in one write. Returns its revision and their number, or the answer that has failed.
+    pub(super) fn write(
+        &mut self,
+        target: &mut impl Target,
+        pairs: &[Pair],
+    ) -> Result<Result<(u64, usize), String>, Failure> {
+        // A key that fails its check has left the range, so this ends.
+        loop {
+            let Plan { revision, pairs: due } = match self.plan(target, pairs)? {
+                Ok(plan) => plan,
+                Err(answer) => return Ok(Err(answer)),
+            };
+            if self.is_dry_run || due.is_empty() {
+                self.listed += due.len();
+                let line =
+                    |(pair, revision): &(&Pair, u64)| format!("{revision} {}\n", text::escape(&pair.key));
+                print_part(due.iter().map(line).collect::<String>().as_bytes())?;
+                return Ok(Ok((revision, 0)));
+            }
+            let operations = due.iter().flat_map(|(pair, revision)| {
+                [json!({"check": text::name(&pair.key), "revision": revision}), operation(pair)]
+            });
+            match send_batch(target, operations.collect())? {
+                Ok(done) if !done.applied => {}
+                done => return Ok(done.map(|done| (done.revision, due.len()))),
+            }
+        }
+    }
+
+    /// Reads the keys, and keeps those that were last written in the range, with another value.
+    fn plan<'p>(
+        &mut self,
+        target: &mut impl Target,
+        pairs: &'p [Pair],
+    ) -> Result<Result<Plan<'p>, String>, Failure> {
+        // Of several lines for a key, the last one counts.
+        let mut unread = BTreeMap::new();
+        pairs.iter().for_each(|pair| _ = unread.insert(&pair.key[..], pair));
+        let mut plan = Plan { revision: 0, pairs: Vec::new() };
+        while let Some((&first, &last)) = unread.keys().next().zip(unread.keys().next_back()) {
+            // A range lacks its end, and a key after the last one may be too long.
+            let call = match first == last {
+                true => Call::of("scan", &[first, b"1"]),
+                false => Call::of("range", &[first, last, unread.len().to_string().as_bytes()]),
+            };
+            let page: Page = match ask(target, &call?)? {
+                Ok(page) => page,
+                Err(answer) => return Ok(Err(answer)),
+            };
+            // What is written from now on is no part of the mistake.
+            (plan.revision, self.until) = (page.revision, self.until.min(page.revision));
+            if self.until <= self.after {
+                return Ok(Err(format!(
+                    "refused: this cluster is only at revision {}: check the numbers",
+                    page.revision
+                )));
+            }
+            let mut read_to = first.to_vec();
+            for found in page.pairs {
+                read_to = text::named(&found.key).unwrap_or_default();
+                let is_in_range = self.after < found.revision && found.revision <= self.until;
+                let is_due = |pair: &&Pair| is_in_range && text::name(&pair.value) != found.value;
+                plan.pairs
+                    .extend(unread.remove(&read_to[..]).filter(is_due).map(|pair| (pair, found.revision)));
+            }
+            // The keys that the page has passed are absent.
+            unread
+                .retain(|key, _| *key > first && if page.more { *key > &read_to[..] } else { *key == last });
+        }
+        Ok(Ok(plan))
+    }
+}
