@@ -43,6 +43,11 @@ impl Reader {
         Reader { title: title.into(), shell, steps: steps(text), welcome: Vec::new() }
     }
 
+    /// Puts the reader's own numbers into the remaining commands.
+    pub(crate) fn replace(&mut self, printed: &str, own: &str) {
+        self.steps.iter_mut().for_each(|(command, _)| *command = command.replace(printed, own));
+    }
+
     /// Runs the remaining commands, of which there is at least one.
     pub(crate) fn follow_all(&mut self) {
         (0..self.steps.len().max(1)).for_each(|_| self.follow());

@@ -1,5 +1,6 @@
 //! Incidents of three replicas with discovery. The commands that solve them are read from the manual's runbooks.
 
+mod moves;
 mod with_observers;
 
 use std::fs;
@@ -31,11 +32,16 @@ struct Fleet {
     dir: Scratch,
     ports: [u16; 3],
     redis: [u16; 3],
+    more: &'static [&'static str],
 }
 
 impl Fleet {
     fn start() -> Fleet {
-        let mut fleet = Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports() };
+        Fleet::with(&[])
+    }
+
+    fn with(more: &'static [&'static str]) -> Fleet {
+        let mut fleet = Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports(), more };
         fleet.nodes = (0..3).map(|which| fleet.replica(which)).collect();
         settle(&mut fleet.nodes);
         fleet
@@ -59,7 +65,7 @@ impl Fleet {
             "--proposal-timeout-ms",
             "5s",
         ];
-        replica(&self.dir, &self.ports, self.ports[which], &options)
+        replica(&self.dir, &self.ports, self.ports[which], &[&options, self.more].concat())
     }
 
     fn lose(&mut self, which: usize) {
@@ -175,6 +181,70 @@ fn all_replicas_are_lost() {
     let mut runbook = fleet.runbook("Restore a backup");
     runbook.follow();
     (0..3).for_each(|which| fleet.nodes[which] = fleet.replica(which));
+    runbook.follow_all();
+    settle(&mut fleet.nodes);
+    fleet.has_everywhere(&settings);
+}
+
+#[test]
+fn a_bad_deploy_is_taken_back_without_the_good_writes() {
+    let mut fleet = Fleet::with(&["--history-bytes", "64Ki"]);
+    fleet.configure(320, "blue");
+    fleet.runbook("Take a backup").follow_all();
+    let set = |number: usize, value: &str| {
+        let answer = fleet.ctl(1, &["set", &format!("config/app/{number:03}"), value]);
+        answer.trim_start_matches("ok ").trim_end().parse::<u64>().expect("a revision")
+    };
+    set(300, "before");
+    let [first, _, _, last] =
+        [(1, "broken"), (2, "broken"), (17, "during"), (3, "broken")].map(|(key, value)| set(key, value));
+    set(2, "repaired");
+    set(301, "after");
+    let expected =
+        fleet.ctl(0, &["export", "config/"]).replacen("broken", "blue 1", 1).replacen("broken", "blue 3", 1);
+    (0..3).for_each(|_| fleet.nodes[0].set("traffic", &"x".repeat(100_000)));
+
+    let mut runbook = fleet.runbook("Undo a bad deploy");
+    runbook.replace("410 414", &format!("{} {last}", first - 1));
+    runbook.follow_all();
+    fleet.has_everywhere(&expected);
+}
+
+#[test]
+fn volumes_are_mounted_after_the_start() {
+    let mut fleet = Fleet::start();
+    let settings = fleet.configure(320, "blue");
+    // A rename hides a directory as a mount does, and needs no root.
+    let rename = |fleet: &Fleet, from: &str, to: &str| {
+        let path = |name: &str, which: usize| fleet.dir.file(&format!("{name}-{which}"));
+        (0..3).for_each(|which| fs::rename(path(from, which), path(to, which)).expect("a directory"));
+    };
+    let files = |fleet: &Fleet| {
+        text(&Command::new("ls").args(["-lR", &fleet.data(0)]).output().expect("it runs").stdout)
+    };
+    fleet.nodes.clear();
+    rename(&fleet, "data", "volume");
+    fleet.nodes = (0..3).map(|which| fleet.replica(which)).collect();
+    settle(&mut fleet.nodes);
+    rename(&fleet, "data", "below");
+    rename(&fleet, "volume", "data");
+    let untouched = files(&fleet);
+
+    for node in &mut fleet.nodes {
+        node.error_with("no longer leads to the directory");
+        until("health names the path", || node.ask("health").contains("no longer leads to the directory"));
+        node.set("new/key", "lies below the mount");
+        for line in ["delete --prefix new/", "snapshot"] {
+            until(line, || node.ask(line).starts_with("ok "));
+        }
+    }
+    assert!(fs::exists(fleet.dir.file("below-0/deleted")).expect("a directory"));
+    let mut runbook = fleet.runbook("A volume was mounted late");
+    runbook.follow();
+    fleet.nodes.iter().for_each(|node| node.signal(Signal::TERM));
+    fleet.nodes.drain(..).for_each(|mut node| assert!(node.ended().success()));
+    assert_eq!(files(&fleet), untouched);
+    fleet.nodes = (0..3).map(|which| fleet.replica(which)).collect();
     runbook.follow_all();
     settle(&mut fleet.nodes);
     fleet.has_everywhere(&settings);
