@@ -5,6 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use diskeyval_proto::KeyRange;
+use diskeyval_proto::internal::SmallSort;
 
 use super::expiry;
 use super::row::{Action, Kind, Row};
@@ -64,7 +65,7 @@ impl Arguments {
         values: Vec<Vec<u8>>,
     ) -> Result<Arguments, Mistake> {
         flags.retain(|flag| Some(*flag) != row.required_flag());
-        flags.sort_unstable();
+        flags.small_sort();
         flags.dedup();
         let mut given = Arguments { row, flags, values };
         for ((kind, _), value) in

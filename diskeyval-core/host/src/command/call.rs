@@ -91,7 +91,7 @@ impl Call {
     }
 
     /// Carries out the command at a node or client of this process.
-    pub fn answer(&self, node: &impl Operate) -> Response {
+    pub fn answer(&self, node: &dyn Operate) -> Response {
         self.clone()
             .into_command()
             .map_or_else(|why| error_reply(&why).into(), |command| command.answer_while(node, &|| true))

@@ -105,7 +105,7 @@ pub(crate) fn help(call: &Call, is_client: bool) -> Option<Result<(), Failure>> 
 }
 
 /// Carries out a command, and prints its answer.
-pub(crate) fn run(target: &mut impl Target, call: &Call, source: Source) -> Result<(), Failure> {
+pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Result<(), Failure> {
     call.warning.iter().for_each(|warning| log::warning(warning));
     if let Some(command) = &call.for_caller {
         return files::run(target, command, source);
@@ -144,7 +144,7 @@ fn has_failed_addition(answer: &[u8]) -> bool {
 }
 
 /// Carries out all commands on stdin. The first one that fails determines the exit code.
-pub(crate) fn run_stdin(target: &mut impl Target) -> Result<(), Failure> {
+pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
     if terminal::is_stdin_a_null_device() {
         return Err(Failure::input(
             "there is no command: give one as arguments, or on stdin; `--help` lists them",

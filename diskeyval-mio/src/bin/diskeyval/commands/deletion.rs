@@ -18,7 +18,7 @@ pub(super) struct Deletion {
 
 /// Warns if a deletion will have no copy. Returns `None` for other commands, and if the cluster does not serve, which the deletion is
 /// going to say.
-pub(super) fn begin(target: &mut impl Target, call: &Call) -> Result<Option<Deletion>, Failure> {
+pub(super) fn begin(target: &mut dyn Target, call: &Call) -> Result<Option<Deletion>, Failure> {
     let prefix = if call.given.row.form.starts_with("delete --prefix") {
         call.given.bytes(0)
     } else {
@@ -53,7 +53,7 @@ impl Deletion {
         Some(Progress::start(move || format!("deleting; the way back: {line}")))
     }
 
-    pub(super) fn say_how_to_undo(self, target: &mut impl Target, answer: &[u8], source: Source) {
+    pub(super) fn say_how_to_undo(self, target: &mut dyn Target, answer: &[u8], source: Source) {
         let mut arguments = vec![&self.prefix[..], self.before.as_bytes()];
         let changes = Call::of("changes", &arguments).ok().filter(|_| self.copy.is_none());
         match answer.trim_ascii_end().split(|byte| *byte == b' ').collect::<Vec<_>>()[..] {

@@ -17,7 +17,7 @@ use crate::progress::{Counter, Progress};
 /// No node takes a larger value, whatever its limits are.
 pub(super) const LARGEST_VALUE: u64 = 16 << 20;
 
-pub(super) fn run(target: &mut impl Target, command: &CallerCommand, source: Source) -> Result<(), Failure> {
+pub(super) fn run(target: &mut dyn Target, command: &CallerCommand, source: Source) -> Result<(), Failure> {
     let answer = match command {
         CallerCommand::Keys { .. } => return send(target, command, "-"),
         CallerCommand::Backup { file } => {
@@ -43,7 +43,7 @@ pub(super) fn run(target: &mut impl Target, command: &CallerCommand, source: Sou
 }
 
 /// Prints a value and nothing else. Every other answer goes to stderr.
-fn get_raw(target: &mut impl Target, key: &[u8]) -> Result<(), Failure> {
+fn get_raw(target: &mut dyn Target, key: &[u8]) -> Result<(), Failure> {
     let answer = target.request(&Call::of("get", &[key])?)?;
     let escaped =
         str::from_utf8(&answer).ok().and_then(|line| line.strip_prefix("value ")?.strip_suffix('\n'));
@@ -147,7 +147,7 @@ impl Destination {
     }
 }
 
-fn send(target: &mut impl Target, command: &CallerCommand, file: &str) -> Result<(), Failure> {
+fn send(target: &mut dyn Target, command: &CallerCommand, file: &str) -> Result<(), Failure> {
     let is_text = matches!(command, CallerCommand::Keys { .. } | CallerCommand::Export { .. });
     let mut first = Some(command);
     save(

@@ -45,7 +45,7 @@ type Sink<'s> = &'s mut dyn FnMut(Item) -> Result<(), Failure>;
 
 /// Checks all of a file, and then writes its keys. Returns the answer.
 pub(super) fn run(
-    target: &mut impl Target,
+    target: &mut dyn Target,
     name: &str,
     is_literal: bool,
     between: Option<Between>,

@@ -7,19 +7,19 @@ use super::{Answer, Target};
 use crate::exit::Failure;
 use crate::log;
 
-pub(crate) struct InProcess<'n, N> {
-    node: &'n N,
+pub(crate) struct InProcess<'n> {
+    node: &'n dyn Operate,
     /// The answer that comes in pieces now.
     stream: Option<Stream<'n>>,
 }
 
-impl<'n, N> InProcess<'n, N> {
-    pub(crate) fn new(node: &'n N) -> InProcess<'n, N> {
+impl<'n> InProcess<'n> {
+    pub(crate) fn new(node: &'n dyn Operate) -> InProcess<'n> {
         InProcess { node, stream: None }
     }
 }
 
-impl<N: Operate> Target for InProcess<'_, N> {
+impl Target for InProcess<'_> {
     fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
         match call.request() {
             // The owner of the node or client ends it.

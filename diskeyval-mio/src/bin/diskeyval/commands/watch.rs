@@ -36,7 +36,7 @@ impl Watch {
     }
 
     /// Waits for updates, and returns a line for each.
-    pub(crate) fn next_lines(&mut self, target: &mut impl Target, seconds: u64) -> Result<String, Failure> {
+    pub(crate) fn next_lines(&mut self, target: &mut dyn Target, seconds: u64) -> Result<String, Failure> {
         let call =
             Call::of("changes", &[&self.prefix, self.position.as_bytes(), seconds.to_string().as_bytes()])?;
         let answer = target.request(&call)?;

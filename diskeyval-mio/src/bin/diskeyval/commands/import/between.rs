@@ -55,7 +55,7 @@ impl Between {
     /// Sets those of the pairs that are due in one write. Returns its revision and their number, or the answer that has failed.
     pub(super) fn write(
         &mut self,
-        target: &mut impl Target,
+        target: &mut dyn Target,
         pairs: &[Pair],
     ) -> Result<Result<(u64, usize), String>, Failure> {
         // A key that fails its check has left the range, so this ends.
@@ -84,7 +84,7 @@ impl Between {
     /// Reads the keys, and keeps those that were last written in the range, with another value.
     fn plan<'p>(
         &mut self,
-        target: &mut impl Target,
+        target: &mut dyn Target,
         pairs: &'p [Pair],
     ) -> Result<Result<Plan<'p>, String>, Failure> {
         // Of several lines for a key, the last one counts.

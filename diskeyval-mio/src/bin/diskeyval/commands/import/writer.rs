@@ -26,8 +26,8 @@ const TEN_YEARS: f64 = 315_360_000.0;
 const TOO_LARGE: &str =
     "refused: the key or the value is larger than this node allows (`maxKey`, `maxValue`)";
 
-pub(super) struct Writer<'t, T> {
-    target: &'t mut T,
+pub(super) struct Writer<'t> {
+    target: &'t mut dyn Target,
     /// `None`: all keys are set.
     between: Option<Between>,
     batch: Vec<Pair>,
@@ -42,8 +42,12 @@ pub(super) struct Writer<'t, T> {
     progress: Option<Progress>,
 }
 
-impl<'t, T: Target> Writer<'t, T> {
-    pub(super) fn new(target: &'t mut T, total: Option<u64>, between: Option<Between>) -> Writer<'t, T> {
+impl<'t> Writer<'t> {
+    pub(super) fn new(
+        target: &'t mut dyn Target,
+        total: Option<u64>,
+        between: Option<Between>,
+    ) -> Writer<'t> {
         let (written, of_all) =
             (Counter::default(), total.map(|total| format!(" of {total}")).unwrap_or_default());
         let shown = written.clone();
@@ -164,7 +168,7 @@ impl<'t, T: Target> Writer<'t, T> {
 
 /// Sets keys in one write. Returns its revision, or the answer if it has failed.
 pub(in crate::commands) fn write(
-    target: &mut impl Target,
+    target: &mut dyn Target,
     pairs: &[Pair],
 ) -> Result<Result<u64, String>, Failure> {
     Ok(send_batch(target, pairs.iter().map(operation).collect())?.map(|done| done.revision))
@@ -178,7 +182,7 @@ pub(super) struct Decided {
 }
 
 pub(super) fn send_batch(
-    target: &mut impl Target,
+    target: &mut dyn Target,
     operations: Value,
 ) -> Result<Result<Decided, String>, Failure> {
     ask(target, &Call::of("batch", &[operations.to_string().as_bytes()])?)
@@ -186,7 +190,7 @@ pub(super) fn send_batch(
 
 /// Returns the JSON that a command answers, or else its answer as text.
 pub(super) fn ask<A: DeserializeOwned>(
-    target: &mut impl Target,
+    target: &mut dyn Target,
     call: &Call,
 ) -> Result<Result<A, String>, Failure> {
     let answer = target.request(call)?;
