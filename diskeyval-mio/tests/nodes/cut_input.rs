@@ -1,13 +1,17 @@
 //! Input that ends in the middle of a request has no effect, at whichever byte it ends.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
-use std::net::Shutdown;
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::os::unix::net::UnixStream;
 use std::process::Stdio;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
 
 use serde_json::{Map, Value, json};
 
 use crate::common::redis::connect;
+use crate::common::replicas::{replica, scratch};
 use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
 
 /// Each request would do something else if its end were missing. `#` stands for a number of three digits.
@@ -84,6 +88,55 @@ fn on_the_standard_input() {
         output.shutdown(Shutdown::Both).expect("closed");
         ctl.wait().expect("it ends with its input");
     });
+}
+
+/// Passes bytes on, until more arrive than are allowed.
+fn pass_on(mut from: &TcpStream, mut to: &TcpStream, allowed: &AtomicUsize) {
+    let mut buffer = [0; 4096];
+    while let Ok(read @ 1..) = from.read(&mut buffer) {
+        let left = allowed.fetch_sub(read, Ordering::Relaxed);
+        if to.write_all(&buffer[..read.min(left)]).is_err() || left < read {
+            return;
+        }
+    }
+}
+
+#[test]
+fn at_the_port_of_peers_and_clients() {
+    let (dir, [port]) = (scratch(), ports());
+    let mut node = replica(
+        &dir,
+        &[port],
+        port,
+        &["--voters", "1", "--allow-client", "web", "--proposal-timeout-ms", "60s"],
+    );
+    node.set("serves", "yes");
+    let is_enough = |cut: &usize| {
+        let proxy = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let address = proxy.local_addr().expect("an address").to_string();
+        let options =
+            ["client", "--name", "web", "--connect", &address, "--timeout-ms", "60s", "--secret-file"];
+        let mut client = Node::of(diskeyval().args(options).arg(dir.file("secret")));
+        let (near, far) =
+            (Arc::new(proxy.accept().expect("a client").0), Arc::new(connect(port).expect("the port")));
+        let allowed = Arc::new(AtomicUsize::new(usize::MAX));
+        let [forth, _back] = [(&near, &far, allowed.clone()), (&far, &near, Arc::new(usize::MAX.into()))]
+            .map(|(from, to, allowed)| {
+                let (from, to) = (from.clone(), to.clone());
+                thread::spawn(move || pass_on(&from, &to, &allowed))
+            });
+        client.set("serves", "yes");
+        allowed.store(*cut, Ordering::Relaxed);
+        client.input.as_mut().expect("open").write_all(b"set key whole\n").expect("sent");
+        until("the request is cut or answered", || forth.is_finished() || client.try_answer().is_some());
+        drop(client);
+        far.shutdown(Shutdown::Both).expect("closed");
+        let found = node.ask("get key");
+        assert!(found == "absent" || found == "value whole", "{cut}: {found}");
+        found != "absent"
+    };
+    let enough = (0..1000).find(is_enough).expect("the request has an end");
+    assert!(enough > "keywhole".len(), "{enough}");
 }
 
 #[test]
