@@ -4,6 +4,7 @@
 #![allow(dead_code)]
 
 use std::net::TcpListener;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use diskeyval_core::host::dev_cluster;
@@ -12,6 +13,21 @@ use smol::Timer;
 
 /// How long anything may take on a busy machine. No test waits for it to pass.
 pub(crate) const AGES: Duration = Duration::from_secs(60);
+
+/// Runs the calling test in a process of its own, with more variables in its environment.
+///
+/// A test needs that to see that an address is free: while another test starts a program, the child has all sockets of this process.
+pub(crate) fn in_own_process(variables: &[(&str, &str)], test: impl FnOnce()) {
+    const MARK: &str = "TEST_HAS_ITS_OWN_PROCESS";
+    if std::env::var_os(MARK).is_some() {
+        return test();
+    }
+    let mut command = Command::new(std::env::current_exe().expect("it runs"));
+    command.args(["--exact", std::thread::current().name().expect("the name of the test")]);
+    let output = command.env(MARK, "1").envs(variables.iter().copied()).output().expect("it runs again");
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
+}
 
 /// Returns the path of a directory in a temporary one.
 pub(crate) fn path(scratch: &tempfile::TempDir, name: &str) -> String {

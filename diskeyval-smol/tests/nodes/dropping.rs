@@ -13,7 +13,7 @@ use diskeyval_smol::{
 };
 use smol::{Executor, block_on};
 
-use crate::common::{AGES, members, path, until};
+use crate::common::{AGES, in_own_process, members, path, until};
 
 /// A future that is given up after so many polls: `None` if it was not done by then.
 struct Polled<F> {
@@ -383,7 +383,7 @@ fn a_start_that_is_dropped_anywhere_leaves_address_and_directory_free() {
 
 #[test]
 fn a_driver_that_is_dropped_leaves_nobody_waiting() {
-    block_on(async {
+    let test = async {
         // Alone, it can never commit anything.
         let (listener, config) = members(3, |config| config).remove(0);
         let executor = Executor::new();
@@ -403,7 +403,8 @@ fn a_driver_that_is_dropped_leaves_nobody_waiting() {
         node.end().await;
         let refused = std::net::TcpStream::connect(node.local_addr());
         assert!(refused.is_err(), "nobody listens any more");
-    });
+    };
+    in_own_process(&[], || block_on(test));
 }
 
 #[test]
@@ -420,7 +421,7 @@ fn a_driver_that_was_never_polled_can_be_dropped() {
 
 #[test]
 fn the_address_is_free_once_a_dropped_driver_has_ended() {
-    for _ in 0..300 {
+    let round = || {
         let (listener, config) = members(1, |config| config).remove(0);
         let (node, driver) = block_on(Node::with_driver_on(listener, config)).expect("it starts");
         let dropping = std::thread::spawn(|| drop(driver));
@@ -428,7 +429,8 @@ fn the_address_is_free_once_a_dropped_driver_has_ended() {
         let refused = std::net::TcpStream::connect(node.local_addr());
         assert!(refused.is_err(), "somebody listens still");
         dropping.join().expect("it is dropped");
-    }
+    };
+    in_own_process(&[], || (0..300).for_each(|_| round()));
 }
 
 /// The drivers are dropped: no goodbye, no last flush. As if the process had been killed.
