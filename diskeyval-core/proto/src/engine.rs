@@ -59,10 +59,9 @@ use applying::Applying;
 use autopilot::Autopilot;
 pub use autopilot::HANDOVER_LIMIT;
 use clients::{Clients, Server};
-use lifecycle::Phase;
 pub use local_reads::{LocalState, Reader};
 use opening::Disk;
-use own::{EngineSettings, Own, OwnSeat};
+use own::{EngineSettings, Own, OwnSeat, Phase};
 use parts::parts;
 use recovery::Recovery;
 use reported::Reported;
@@ -188,7 +187,7 @@ impl Engine {
             self.observer.wake(parts!(self));
         }
         self.state.clock.advance(self.now, self.settings.election_timeout, self.state.kv.expiries());
-        if let Some(opener) = &mut self.disk.opening {
+        if let Phase::Opening(opener) = &mut self.phase {
             self.has_begun = true;
             opener.opening.wake(self.now);
             return Turn::of(self);
@@ -212,7 +211,7 @@ impl Engine {
         if !self.has_begun {
             return Some(Deadline { at: Instant::ZERO, why: Timer::Dial });
         }
-        if self.is_damaged() {
+        if self.phase.is_damaged() {
             return [
                 self.transport.deadline(),
                 self.recovery.deadline(),
@@ -224,7 +223,7 @@ impl Engine {
         }
         let request =
             earlier(earlier(self.requests.deadline(), self.admin.deadline()), self.state.deadline());
-        if let Some(opener) = &self.disk.opening {
+        if let Phase::Opening(opener) = &self.phase {
             let request = request.map(|at| Deadline { at, why: Timer::Request });
             let disk = opener.opening.deadline().map(|at| Deadline { at, why: Timer::Disk });
             return [disk, request, self.recovery.deadline()].into_iter().flatten().min();
@@ -232,7 +231,7 @@ impl Engine {
         let stop = if let Phase::Stopping { give_up_at, .. } = self.phase {
             Some(give_up_at)
         } else {
-            self.autopilot.handover.as_ref().and(self.autopilot.check_at)
+            self.phase.handover().and(self.autopilot.check_at)
         };
         let tick = self.state.clock.tick_at(self.now, &self.raft, &self.state.kv);
         let own =
@@ -308,7 +307,7 @@ impl Engine {
     #[cfg(any(test, feature = "record"))]
     pub(crate) fn consensus(&self) -> Option<(&Raft, Index)> {
         let takes_part =
-            self.has_begun && self.disk.opening.is_none() && !self.is_damaged() && !self.is_over();
+            self.has_begun && !self.phase.is_opening() && !self.phase.is_damaged() && !self.is_over();
         takes_part.then(|| (&self.raft, self.state.kv.applied()))
     }
 
@@ -336,7 +335,7 @@ impl Engine {
             self.pass_to_observer(input);
             return;
         }
-        let is_damaged = self.is_damaged();
+        let is_damaged = self.phase.is_damaged();
         match input {
             Input::Ask { ticket, request, budget } => self.ask(ticket.into(), request, budget),
             Input::Listen { changes } => self.reported.listening = changes,
@@ -368,8 +367,9 @@ impl Engine {
 
     #[inline(always)]
     fn facts(&self) -> parts::Facts<'_> {
-        let Engine { now, own, settings, seat, snapshots, raft, transport, requests, state, .. } = self;
-        parts::Facts { now: *now, own, settings, seat, snapshots, raft, transport, requests, state }
+        let Engine { now, phase, own, settings, seat, snapshots, raft, transport, requests, state, .. } =
+            self;
+        parts::Facts { now: *now, phase, own, settings, seat, snapshots, raft, transport, requests, state }
     }
 
     /// Returns `true` if the program gets the state of this node: it is admitted, or an observer with a state.
@@ -389,7 +389,7 @@ impl Engine {
     }
 
     pub(crate) fn is_handing_over(&self) -> bool {
-        self.autopilot.handover.is_some()
+        self.phase.handover().is_some()
     }
 
     /// Returns the requests of clients, and the parts of this node that serve them.
@@ -407,12 +407,8 @@ impl Engine {
         let most_pinned = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
         self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
-            Phase::Running
-                if self.disk.opening.is_none() && self.is_member() && !self.observer.is_active() =>
-            {
-                None
-            }
-            Phase::Running => Some(CloseReason::NotServing),
+            Phase::Serving | Phase::HandingOver(_) if self.is_member() && !self.observer.is_active() => None,
+            Phase::Opening(_) | Phase::Serving | Phase::HandingOver(_) => Some(CloseReason::NotServing),
             Phase::Stopping { .. } | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
                 Some(CloseReason::Stopping)
             }
@@ -422,7 +418,7 @@ impl Engine {
             let is_fit = self.feeds.is_fit(lags, self.now, self.settings.election_timeout);
             self.transport.serve_observers(refusal.clone().or((!is_fit).then_some(CloseReason::NotServing)));
         }
-        self.transport.serve_clients(if self.autopilot.handover.is_some() {
+        self.transport.serve_clients(if self.is_handing_over() {
             Some(CloseReason::Stopping)
         } else if has_leader {
             refusal
@@ -449,12 +445,11 @@ impl Engine {
             self.reset_outsider();
         }
         self.admit_clients();
-        if self.disk.opening.is_some() {
+        if self.phase.is_opening() {
             self.state.answer_watches(self.now, &mut self.requests);
             self.expire();
-            self.finish_stop();
             self.take_disk_ops();
-        } else if self.is_damaged() {
+        } else if self.phase.is_damaged() {
             self.transport.tick();
             // A tick brings up no link, so these are not messages.
             while self.transport.next_delivery().is_some() {}

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use core::time::Duration;
 
 use super::Engine;
-use super::lifecycle::Phase;
+use super::own::Phase;
 use super::parts::parts;
 use super::standing::refusal;
 use crate::client::Uplink;
@@ -97,21 +97,25 @@ impl Engine {
 
     /// Returns an error if this node refuses a request in its present phase, or in any.
     pub(super) fn check_request(&self, request: &Request, is_of_client: bool) -> Result<(), Error> {
-        match (&self.phase, request.needs()) {
+        let needs = request.needs();
+        match &self.phase {
             // The observers of a member stay until it stops: all other members may be ending, too.
-            (Phase::Running, Needs::Cluster)
-                if self.autopilot.handover.is_some()
+            Phase::HandingOver(_)
+                if matches!(needs, Needs::Cluster)
                     && !is_of_client
                     && !self.requests.ends_spared_lease(request) =>
             {
                 return Err(Refusal::Stopped.into());
             }
-            (Phase::Running, _) | (_, Needs::Nothing) | (Phase::Stopping { .. }, Needs::Node) => {}
+            Phase::Opening(_) | Phase::Serving | Phase::HandingOver(_) => {}
+            Phase::Stopping { .. } | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..)
+                if matches!(needs, Needs::Nothing) => {}
+            Phase::Stopping { .. } if matches!(needs, Needs::Node) => {}
             // It recovers by itself, and the other members link to it.
-            (Phase::Damaged(..), _) if matches!(request, Request::Recover | Request::RenewLinks) => {}
-            (Phase::Stopping { .. } | Phase::Stopped, _) => return Err(Refusal::Stopped.into()),
-            (Phase::Halted(fault), _) => return Err(Refusal::Halted(fault.clone()).into()),
-            (Phase::Damaged(damage, _), _) => return Err(Refusal::Damaged(damage.clone()).into()),
+            Phase::Damaged(..) if matches!(request, Request::Recover | Request::RenewLinks) => {}
+            Phase::Stopping { .. } | Phase::Stopped => return Err(Refusal::Stopped.into()),
+            Phase::Halted(fault) => return Err(Refusal::Halted(fault.clone()).into()),
+            Phase::Damaged(damage, _) => return Err(Refusal::Damaged(damage.clone()).into()),
         }
         match request {
             Request::Get { key, .. } => Ok(check_part("key", key.len(), self.settings.limits.max_key)?),

@@ -15,6 +15,7 @@ use core::time::Duration;
 
 use super::observer::Observer;
 use crate::client::Uplink;
+use crate::engine::own::Phase;
 use crate::engine::parts::{Facts, Parts};
 use crate::fleet::founding::{FORGETS_CLUSTER, Founding};
 use crate::fleet::handover::{CatchUps, Notice};
@@ -27,7 +28,6 @@ use crate::types::{
     Address, Discovery, Instant, NodeId, SILENT_GRACE_FACTOR, Seat, Settings, StorageKind, is_machine,
     is_zone,
 };
-use ending::Ending;
 pub use ending::HANDOVER_LIMIT;
 use members::{Observations, Outlook};
 
@@ -55,7 +55,6 @@ pub(super) struct Autopilot {
     catch_ups: CatchUps,
     /// The disk operations of this node up to the last check.
     disk_ops: u64,
-    pub(super) handover: Option<Ending>,
     /// Since when the program is asked to release its locks. That wait is a part of the time for the handover.
     pub(super) ending_since: Option<Instant>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
@@ -77,7 +76,6 @@ impl Autopilot {
             introductions: SmallMap::new(),
             host_names: SmallMap::new(),
             departures: SmallMap::new(),
-            handover: None,
             catch_ups: CatchUps::default(),
             disk_ops: 0,
             ending_since: None,
@@ -124,8 +122,8 @@ impl Autopilot {
         }
     }
 
-    pub(super) fn schedule_check(&mut self, at: Instant) {
-        let is_needed = self.discovery.is_some() || !self.departures.is_empty() || self.handover.is_some();
+    pub(super) fn schedule_check(&mut self, at: Instant, phase: &Phase) {
+        let is_needed = self.discovery.is_some() || !self.departures.is_empty() || phase.handover().is_some();
         self.check_at = is_needed.then_some(at);
     }
 

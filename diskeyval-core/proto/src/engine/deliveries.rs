@@ -14,7 +14,7 @@ impl Engine {
     pub(super) fn deliver(&mut self, delivery: Delivery) {
         match delivery {
             // Before the storage is open, there is no term and no log to answer with.
-            Delivery::Raft(..) | Delivery::Service(..) if self.disk.opening.is_some() => {}
+            Delivery::Raft(..) | Delivery::Service(..) if self.phase.is_opening() => {}
             Delivery::Up(peer, incarnation) => {
                 self.check_bootstrap();
                 self.raft.note_priority(&peer, self.transport.priority_of(&peer).unwrap_or_default());
@@ -80,7 +80,7 @@ impl Engine {
             Delivery::Removed { by, .. } => {
                 self.seat.removed_by = Some(by);
                 // With discovery, the leader admits the node again.
-                if self.autopilot.discovery.is_none() && self.autopilot.handover.is_none() {
+                if self.autopilot.discovery.is_none() && !self.is_handing_over() {
                     self.effects.push_back(Effect::Event(Event::Removed));
                 }
             }

@@ -16,7 +16,7 @@ impl Engine {
 
     /// Returns `true` if the election timer of such a node is not due at `now`, but would be with less jitter.
     pub fn may_time_out(&self, now: Instant) -> bool {
-        self.has_begun && self.disk.opening.is_none() && self.raft.may_time_out(now)
+        self.has_begun && !self.phase.is_opening() && self.raft.may_time_out(now)
     }
 
     /// Makes the election timer due, if it [may be](Engine::may_time_out).
@@ -57,7 +57,7 @@ impl Engine {
     /// Returns `true` while the directory is being read.
     #[cfg(test)]
     pub(crate) fn is_opening(&self) -> bool {
-        self.disk.opening.is_some() || !self.has_begun
+        self.phase.is_opening() || !self.has_begun
     }
 
     /// Returns the members in force; `None` before the bootstrap.

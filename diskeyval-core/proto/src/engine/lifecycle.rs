@@ -11,7 +11,7 @@ use super::autopilot::Autopilot;
 use super::clients::Clients;
 use super::damaged::{NextIncarnation, take_reset_permission};
 use super::opening::{Disk, Opener, origin};
-use super::own::{EngineSettings, Own, OwnSeat};
+use super::own::{EngineSettings, Own, OwnSeat, Phase};
 use super::parts::parts;
 use super::recovery::{Recovery, check_healthy, nothing, restored, whole_state, why_nothing};
 use super::reported::Reported;
@@ -29,25 +29,9 @@ use crate::storage::{NoRecovery, Recoverer};
 use crate::store::{Opening, Origin};
 use crate::transport::{PeerState, Transport};
 use crate::types::{
-    Asker, CloseReason, Damage, Doubt, Error, Fault, Incarnation, Instant, OpId, Owner, Refusal, Settings,
-    StorageFault, StorageKind,
+    Asker, CloseReason, ClusterId, Damage, Doubt, Error, Fault, Incarnation, Instant, OpId, Owner, Refusal,
+    Settings, StorageFault, StorageKind,
 };
-
-/// What has become of a node.
-#[derive(Clone, Debug, Hash)]
-pub(super) enum Phase {
-    Running,
-    /// Leadership is being transferred and the log is being sealed. Then the node stops and answers these
-    /// requests.
-    Stopping {
-        tickets: Vec<Asker>,
-        give_up_at: Instant,
-    },
-    Stopped,
-    Halted(Fault),
-    /// The node has damaged files and does not take part in the cluster until it may reset its storage.
-    Damaged(Damage, Box<NextIncarnation>),
-}
 
 impl Engine {
     /// Opens a node. All random numbers come from `seed`, including the incarnation, so a real node needs a
@@ -67,7 +51,7 @@ impl Engine {
             engine.transport.set_not_ready(CloseReason::Starting);
             let opening = Opening::new(origin(&settings, incarnation, &mut prng))
                 .may_stay_empty(settings.discovery.is_some());
-            engine.disk.opening = Some(Box::new(Opener::new(opening, NextIncarnation { settings, prng })));
+            engine.enter(Phase::Opening(Box::new(Opener::new(opening, NextIncarnation { settings, prng }))));
         }
         engine
     }
@@ -96,7 +80,7 @@ impl Engine {
             reported: Reported::default(),
             announced: Announced::default(),
             disk: Disk::default(),
-            phase: Phase::Running,
+            phase: Phase::Serving,
             effects: VecDeque::new(),
             peer_facts: Default::default(),
             slow_leaders: Default::default(),
@@ -104,6 +88,17 @@ impl Engine {
             rosters: Default::default(),
             applying: super::Applying::new(settings),
         }
+    }
+
+    /// Changes the phase, and returns the former one. No other function does.
+    fn enter(&mut self, next: Phase) -> Phase {
+        debug_assert!(self.phase.leads_to(&next), "no node goes from {:?} to {next:?}", self.phase);
+        if next.is_ending()
+            && let Some(replicas) = self.transport.replicas_mut()
+        {
+            replicas.placement.is_ending = true;
+        }
+        core::mem::replace(&mut self.phase, next)
     }
 
     /// Starts all timers except for those of the disk.
@@ -118,21 +113,19 @@ impl Engine {
     /// Handles a completed disk operation.
     pub(super) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
         self.disk.times.done(op, self.now);
-        match &mut self.disk.opening {
-            None => self.raft.store_mut().done(op, result),
-            Some(opener) => match opener.done(op, result) {
-                Ok(()) => {
-                    self.report_reset();
-                    self.continue_opening();
-                }
-                Err(fault) => self.storage_is_unusable(fault),
-            },
+        let Phase::Opening(opener) = &mut self.phase else { return self.raft.store_mut().done(op, result) };
+        match opener.done(op, result) {
+            Ok(()) => {
+                self.report_reset();
+                self.continue_opening();
+            }
+            Err(fault) => self.storage_is_unusable(fault),
         }
     }
 
     /// Completes the start once everything that was read is durable for this process run.
     fn continue_opening(&mut self) {
-        let Some(opener) = &mut self.disk.opening else { return };
+        let Phase::Opening(opener) = &mut self.phase else { return };
         let base = opener.base();
         match self.raft.open(&mut opener.opening, base) {
             None => {}
@@ -141,7 +134,9 @@ impl Engine {
                 {
                     self.disk.found = Some(self.raft.durable_records());
                 }
-                if let Some(snapshot) = self.disk.opening.take().and_then(|opener| opener.snapshot) {
+                if let Phase::Opening(opener) = self.enter(Phase::Serving)
+                    && let Some(snapshot) = opener.snapshot
+                {
                     self.state.kv = snapshot.machine;
                     self.state.clock.follow(&self.raft, &self.state.kv);
                     self.reported.resync_pending = true;
@@ -167,10 +162,12 @@ impl Engine {
 
     /// The storage cannot be trusted: a damaged node waits for a reset permission, any other halts.
     fn storage_is_unusable(&mut self, fault: StorageFault) {
-        let Some(opener) = self.disk.opening.take() else { return };
+        let Phase::Opening(opener) = &self.phase else { return };
         self.own.incarnation = opener.opening.incarnation().unwrap_or(self.own.incarnation);
         match fault {
-            StorageFault::Damaged(damage) => self.enter_damaged_state(damage, *opener),
+            StorageFault::Damaged(damage) => {
+                self.enter_damaged_state(damage, opener.opening.cluster(), opener.next_incarnation.clone());
+            }
             fault => self.halt(Fault::Storage(fault)),
         }
     }
@@ -195,15 +192,21 @@ impl Engine {
         if self.settings.storage == StorageKind::Memory {
             return;
         }
-        let is_open = self.disk.opening.is_none() && !self.is_damaged();
-        if is_open {
-            self.repair();
-        }
-        let ops = match (&mut self.disk.opening, &mut self.recovery.salvaging) {
-            (Some(opener), _) => opener.opening.take_ops(),
-            (None, Some(recoverer)) => recoverer.take_ops(),
-            (None, None) if is_open => self.raft.store_mut().take_ops(),
-            (None, None) => return,
+        let ops = match (&mut self.phase, &mut self.recovery.salvaging) {
+            (Phase::Opening(opener), _) => opener.opening.take_ops(),
+            (Phase::Damaged(..), Some(recoverer)) => recoverer.take_ops(),
+            (Phase::Damaged(..), None) => return,
+            (
+                Phase::Serving
+                | Phase::HandingOver(_)
+                | Phase::Stopping { .. }
+                | Phase::Stopped
+                | Phase::Halted(_),
+                _,
+            ) => {
+                self.repair();
+                self.raft.store_mut().take_ops()
+            }
         };
         self.disk.next_op = ops.last().map_or(self.disk.next_op, |(op, _)| op.0 + 1);
         self.disk.times.requested(&ops, self.now);
@@ -212,44 +215,52 @@ impl Engine {
 
     /// Stops the node. It hands its role over first if it leaves, or uses discovery.
     pub(super) fn end(&mut self, asker: Asker, departure: Departure) {
-        let takes_part = matches!(self.phase, Phase::Running) && self.disk.opening.is_none();
-        if !self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure, takes_part) {
-            self.stop(asker);
+        match &mut self.phase {
+            Phase::Serving => {
+                match self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure) {
+                    Some(ending) => drop(self.enter(Phase::HandingOver(Box::new(ending)))),
+                    None => self.begin_stop(alloc::vec![asker]),
+                }
+            }
+            Phase::HandingOver(ending) => ending.tickets.push(asker),
+            Phase::Stopping { tickets, .. } => tickets.push(asker),
+            Phase::Opening(_) => {
+                self.close_requests(&Refusal::Stopped, None);
+                self.close(Phase::Stopped);
+                self.requests.answer(asker, Answer::Stopped);
+            }
+            // Only a recovery is left of its requests.
+            Phase::Halted(_) | Phase::Damaged(..) => {
+                self.recovery.close(Error::Unknown(Doubt::Stopped), &mut self.requests);
+                self.observer.end_feed(parts!(self), &CloseReason::Stopping);
+                self.close(Phase::Stopped);
+                self.requests.answer(asker, Answer::Stopped);
+            }
+            Phase::Stopped => self.requests.answer(asker, Answer::Stopped),
         }
     }
 
     /// Runs the checks of the autopilot. Heartbeats, probes and the election timer cause enough turns for them.
     #[inline(never)]
     pub(super) fn check_autopilot(&mut self) {
-        self.autopilot
-            .continue_handover(parts!(self), &self.observer)
-            .into_iter()
-            .for_each(|asker| self.stop(asker));
-        if matches!(self.phase, Phase::Running) {
-            let may_observe = self.autopilot.handover.is_none() && !self.recovery.is_under_way();
+        if self.autopilot.continue_handover(parts!(self), &self.observer)
+            && let Some(ending) = self.phase.handover()
+        {
+            self.begin_stop(ending.tickets.clone());
+        }
+        if self.phase.takes_part() {
+            let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
             let node = parts!(self);
             self.autopilot.check_founding(node, &self.observer);
             self.autopilot.report_progress(node, self.disk.next_op);
             self.observer.check_observing(node, may_observe);
             self.autopilot.steer(node, &self.observer);
         }
-        self.autopilot.schedule_check(self.now + self.settings.heartbeat / 2);
+        self.autopilot.schedule_check(self.now + self.settings.heartbeat / 2, &self.phase);
     }
 
-    /// Stops the node: a running one first ends the leases of the program, and transfers leadership. Both take an election
-    /// timeout at most.
-    pub(super) fn stop(&mut self, asker: Asker) {
-        match &mut self.phase {
-            Phase::Running => {}
-            Phase::Stopping { tickets, .. } => return tickets.push(asker),
-            Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
-                self.recovery.close(Error::Unknown(Doubt::Stopped), &mut self.requests);
-                self.observer.end_feed(parts!(self), &CloseReason::Stopping);
-                self.transport.stop();
-                self.phase = Phase::Stopped;
-                return self.requests.answer(asker, Answer::Stopped);
-            }
-        }
+    /// Ends the leases of the program, and transfers leadership. Both take an election timeout at most.
+    fn begin_stop(&mut self, tickets: Vec<Asker>) {
         let timeout = self.settings.election_timeout;
         // The rest of the time is for the log.
         if self.requests.end_leases(self.now + timeout / 2) {
@@ -258,14 +269,14 @@ impl Engine {
         }
         self.state.clock.write_time(&self.settings, &mut self.raft, &self.state.kv);
         self.raft.hand_over();
-        self.phase = Phase::Stopping { tickets: alloc::vec![asker], give_up_at: self.now + timeout };
+        self.enter(Phase::Stopping { tickets, give_up_at: self.now + timeout });
     }
 
     /// Stops the node once its leases have ended, its leadership is transferred and its log is durable, or the time for that is
     /// over.
     pub(super) fn finish_stop(&mut self) {
         let Phase::Stopping { give_up_at, .. } = &self.phase else { return };
-        let patient = self.disk.opening.is_none() && self.now < *give_up_at;
+        let patient = self.now < *give_up_at;
         if patient && (self.raft.is_handing_over() || self.requests.are_leases_ending()) {
             return;
         }
@@ -274,9 +285,7 @@ impl Engine {
             return;
         }
         self.close_requests(&Refusal::Stopped, None);
-        self.transport.stop();
-        self.answer_stops();
-        self.phase = Phase::Stopped;
+        self.close(Phase::Stopped);
     }
 
     pub(super) fn check_fault(&mut self) {
@@ -287,10 +296,8 @@ impl Engine {
 
     fn halt(&mut self, fault: Fault) {
         self.close_requests(&Refusal::Halted(fault.clone()), Some(&fault));
-        self.transport.stop();
-        self.effects.push_back(Effect::Halt { fault: fault.clone() });
-        self.answer_stops();
-        self.phase = Phase::Halted(fault);
+        self.close(Phase::Halted(fault.clone()));
+        self.effects.push_back(Effect::Halt { fault });
     }
 
     /// Ends all requests, except for those to stop.
@@ -304,17 +311,12 @@ impl Engine {
         self.recovery.close(Error::Unknown(doubt), &mut self.requests);
     }
 
-    /// Answers all requests to stop. Returns `true` if there were any.
-    fn answer_stops(&mut self) -> bool {
-        let tickets = match &mut self.phase {
-            Phase::Stopping { tickets, .. } => core::mem::take(tickets),
-            _ if self.autopilot.handover.is_some() => self.autopilot.take_handover_tickets(),
-            _ => return false,
-        };
-        for ticket in tickets {
+    /// Enters a last phase: closes all connections, and answers the requests to stop.
+    fn close(&mut self, last: Phase) {
+        self.transport.stop();
+        for ticket in self.enter(last).into_tickets() {
             self.requests.answer(ticket, Answer::Stopped);
         }
-        true
     }
 
     // Another state, or other members.
@@ -442,22 +444,18 @@ impl Engine {
 
     // A node with damaged files.
 
-    pub(super) fn is_damaged(&self) -> bool {
-        matches!(self.phase, Phase::Damaged(..))
-    }
-
     /// Stops taking part in the cluster. The cluster id comes from the superblock.
-    fn enter_damaged_state(&mut self, damage: Damage, opener: Opener) {
+    fn enter_damaged_state(
+        &mut self,
+        damage: Damage,
+        cluster: Option<ClusterId>,
+        next: Box<NextIncarnation>,
+    ) {
         let fault = Fault::Storage(StorageFault::Damaged(damage.clone()));
         self.close_requests(&Refusal::Damaged(damage.clone()), Some(&fault));
         self.effects.push_back(Effect::Event(Event::Damaged(damage.clone())));
-        if self.answer_stops() {
-            self.transport.stop();
-            self.phase = Phase::Stopped;
-            return;
-        }
-        self.transport.set_ready_as_damaged(self.own.incarnation, opener.opening.cluster());
-        self.phase = Phase::Damaged(damage, opener.next_incarnation);
+        self.transport.set_ready_as_damaged(self.own.incarnation, cluster);
+        self.enter(Phase::Damaged(damage, next));
         if is(Mutant::BeginsAnewUnasked) {
             self.restart_with(Opening::reset);
         }
@@ -474,7 +472,7 @@ impl Engine {
     /// Resets a replica that has no place in its cluster: its files are damaged, or that cluster is gone.
     #[cold]
     pub(super) fn reset_outsider(&mut self) {
-        if self.is_damaged() {
+        if self.phase.is_damaged() {
             return self.restart_with(Opening::reset);
         }
         let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
@@ -523,19 +521,18 @@ impl Engine {
             self.disk.found = None;
         }
         self.transport.restart(self.own.boot, CloseReason::Starting);
-        self.phase = Phase::Running;
         if settings.storage == StorageKind::Memory {
             self.transport.set_ready(incarnation);
             return self.begin();
         }
         let mut opening = open(origin, self.disk.next_op);
         opening.wake(self.now);
-        self.disk.opening = Some(Box::new(Opener::new(opening, next_incarnation)));
+        self.enter(Phase::Opening(Box::new(Opener::new(opening, next_incarnation))));
     }
 
     /// Reports a completed reset.
     fn report_reset(&mut self) {
-        let Some(opener) = &mut self.disk.opening else { return };
+        let Phase::Opening(opener) = &mut self.phase else { return };
         // A recovery has its own report.
         if let Some(completed_reset) =
             opener.opening.take_completed_reset().filter(|completed_reset| !completed_reset.goes_on)
@@ -579,7 +576,7 @@ impl Engine {
 
     /// Starts a new single-node cluster with the keys of a backup. Only a new node can do that.
     pub(super) fn restore(&mut self, ticket: Asker, backup: Backup, above: u64, deadline: Instant) {
-        let is_new = self.disk.opening.is_none()
+        let is_new = !self.phase.is_opening()
             && !self.raft.is_bootstrapped()
             && !self.recovery.is_under_way()
             && !self.snapshots.is_installing();

@@ -81,8 +81,7 @@ impl Engine {
 
     /// Returns the keys, unless this node is opening or would refuse a read.
     pub(crate) fn reader(&self) -> Option<Reader> {
-        let serves = matches!(self.phase, Phase::Running) && self.autopilot.handover.is_none();
-        (serves && self.disk.opening.is_none()).then(|| Reader {
+        matches!(self.phase, Phase::Serving).then(|| Reader {
             keys: self.state.kv.shared_keys(),
             max_key: self.settings.limits.max_key,
             lease_until: self.raft.lease_until().filter(|_| self.state.kv.applied() >= self.raft.commit()),

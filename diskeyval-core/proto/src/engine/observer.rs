@@ -98,9 +98,9 @@ impl Observer {
             && may_begin
             && let Some(cluster) = self.cluster_to_observe(node.facts())
         {
-            self.subscribe(node, cluster, node.is_damaged);
+            self.subscribe(node, cluster, node.phase.is_damaged());
         }
-        if !node.is_damaged {
+        if !node.phase.is_damaged() {
             self.check_cluster(node);
         }
         let (Some(observer), Some(replicas)) = (&mut self.active, node.transport.replicas()) else {
@@ -194,7 +194,7 @@ impl Observer {
     pub(super) fn must_reset(&self, node: Facts<'_>) -> bool {
         self.active.as_ref().is_some_and(|observer| observer.must_reset)
             && node.is_outside()
-            && node.transport.replicas().is_some_and(|replicas| !replicas.placement.is_ending)
+            && !node.phase.is_ending()
     }
 
     /// Ends the feed of a cluster that is gone. Its sessions and leases mean nothing in another one.
@@ -267,7 +267,7 @@ impl Observer {
         let status = feed.advance(&mut subscriber);
         feed.keep_connected(&mut subscriber);
         let (is_damaged, is_called) =
-            (node.is_damaged, node.facts().is_member() && node.raft.has_living_leader());
+            (node.phase.is_damaged(), node.facts().is_member() && node.raft.has_living_leader());
         node.transport.set_outside(node.facts().is_outside());
         let Some(Observing { feed, unknown_before, must_reset, .. }) = self.active.as_deref_mut() else {
             return;

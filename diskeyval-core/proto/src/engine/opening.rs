@@ -58,8 +58,6 @@ impl Opener {
 pub(super) struct Disk {
     /// The last [`Input::Volume`](crate::Input::Volume).
     pub(super) volume: Option<u64>,
-    /// Opens the storage at the start; `None` once that is done.
-    pub(super) opening: Option<Box<Opener>>,
     /// The number of the next disk operation.
     pub(super) next_op: u64,
     /// How long fsyncs take, for the status.
@@ -67,13 +65,6 @@ pub(super) struct Disk {
     /// The records that were read from the storage.
     #[cfg(any(test, feature = "inspect"))]
     pub(super) found: Option<Vec<Record>>,
-}
-
-impl Disk {
-    /// Returns `true` if the node cannot start for lack of room on its disk.
-    pub(super) fn lacks_room(&self) -> bool {
-        self.opening.as_ref().is_some_and(|opener| opener.opening.lacks_room())
-    }
 }
 
 /// Returns the identity for new storage.

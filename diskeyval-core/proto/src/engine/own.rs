@@ -1,9 +1,12 @@
-//! What a node knows about itself: its identity, its options, and whether it is a member.
+//! What a node knows about itself: its identity, its options, its phase, and whether it is a member.
+
+mod phase;
 
 use alloc::string::ToString;
 use core::time::Duration;
 
 use crate::types::{Description, Incarnation, Index, Limits, NodeId, Settings, StorageKind};
+pub(super) use phase::{Ending, Phase};
 
 /// The identity of this node.
 #[derive(Clone, Debug, Hash)]

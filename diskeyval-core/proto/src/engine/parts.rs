@@ -3,7 +3,7 @@
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
-use super::own::{EngineSettings, Own, OwnSeat};
+use super::own::{EngineSettings, Own, OwnSeat, Phase};
 use super::state::State;
 use crate::io::{Effect, Event};
 use crate::raft::Raft;
@@ -19,6 +19,7 @@ const DECISIONS: usize = 8;
 #[derive(Clone, Copy)]
 pub(super) struct Facts<'e> {
     pub(super) now: Instant,
+    pub(super) phase: &'e Phase,
     pub(super) own: &'e Own,
     pub(super) settings: &'e EngineSettings,
     pub(super) seat: &'e OwnSeat,
@@ -58,7 +59,7 @@ impl<'e> Facts<'e> {
 /// A node, to act on.
 pub(super) struct Parts<'e> {
     pub(super) now: Instant,
-    pub(super) is_damaged: bool,
+    pub(super) phase: &'e mut Phase,
     pub(super) own: &'e Own,
     pub(super) settings: &'e EngineSettings,
     pub(super) seat: &'e OwnSeat,
@@ -73,8 +74,8 @@ pub(super) struct Parts<'e> {
 
 impl Parts<'_> {
     pub(super) fn facts(&self) -> Facts<'_> {
-        let Parts { now, own, settings, seat, snapshots, raft, transport, requests, state, .. } = self;
-        Facts { now: *now, own, settings, seat, snapshots, raft, transport, requests, state }
+        let Parts { now, phase, own, settings, seat, snapshots, raft, transport, requests, state, .. } = self;
+        Facts { now: *now, phase, own, settings, seat, snapshots, raft, transport, requests, state }
     }
 
     /// Reports a decision to the program, and keeps it for the status.
@@ -92,7 +93,7 @@ macro_rules! parts {
     ($engine:ident) => {
         &mut $crate::engine::parts::Parts {
             now: $engine.now,
-            is_damaged: matches!($engine.phase, $crate::engine::Phase::Damaged(..)),
+            phase: &mut $engine.phase,
             own: &$engine.own,
             settings: &$engine.settings,
             seat: &$engine.seat,

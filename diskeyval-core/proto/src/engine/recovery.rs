@@ -202,7 +202,7 @@ pub(super) fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
     let nothing = |why: &str| Err(nothing(why));
     let is_alone = || raft.configuration().is_majority(0, |id| *id == engine.own.id);
     match engine.leader() {
-        _ if engine.disk.opening.is_some() => nothing("it still reads what it has kept"),
+        _ if engine.phase.is_opening() => nothing("it still reads what it has kept"),
         _ if engine.recovery.is_under_way() => nothing("it is being done already"),
         _ if !raft.is_bootstrapped() => nothing("this node holds nothing of any cluster"),
         _ if is_alone() => nothing("this node is the only voter already"),

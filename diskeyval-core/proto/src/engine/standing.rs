@@ -4,7 +4,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::Engine;
-use super::lifecycle::Phase;
+use super::own::Phase;
 use crate::bootstrap::BootstrapStatus;
 use crate::client::Uplink;
 use crate::small::SmallSort;
@@ -89,7 +89,7 @@ pub(super) fn status(engine: &Engine) -> Status {
         state_hash: engine.state.kv.hash(),
         members,
         trouble: engine
-            .disk
+            .phase
             .lacks_room()
             .then(|| NO_ROOM.into())
             .or_else(|| engine.memory_trouble())
@@ -138,8 +138,7 @@ fn as_observed(
 }
 
 fn slow_disks(engine: &Engine) -> SlowDisks {
-    let takes_part = matches!(engine.phase, Phase::Running) && engine.disk.opening.is_none();
-    if !takes_part || engine.settings.storage == StorageKind::Memory {
+    if !engine.phase.takes_part() || engine.settings.storage == StorageKind::Memory {
         return SlowDisks::default();
     }
     let leads = engine.raft.is_leader().then(|| engine.raft.term());
@@ -233,10 +232,9 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
 
 pub(super) fn standing(engine: &Engine) -> Standing {
     match &engine.phase {
-        Phase::Running if engine.disk.opening.is_some() => return Standing::Opening,
-        Phase::Running if engine.autopilot.handover.is_some() => return Standing::Stopping,
-        Phase::Running => {}
-        Phase::Stopping { .. } | Phase::Stopped => return Standing::Stopping,
+        Phase::Opening(_) => return Standing::Opening,
+        Phase::Serving => {}
+        Phase::HandingOver(_) | Phase::Stopping { .. } | Phase::Stopped => return Standing::Stopping,
         Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
     }
@@ -292,7 +290,7 @@ pub(super) fn standing(engine: &Engine) -> Standing {
 /// Returns the reason why an expired request could not be served.
 pub(super) fn refusal(engine: &Engine) -> Refusal {
     match standing(engine) {
-        Standing::Opening if engine.disk.lacks_room() => Refusal::NotAdmitted { why: NO_ROOM.into() },
+        Standing::Opening if engine.phase.lacks_room() => Refusal::NotAdmitted { why: NO_ROOM.into() },
         Standing::Opening => Refusal::NotAdmitted { why: "it still reads what it has kept".into() },
         Standing::Founding(why) => Refusal::NoQuorum { why },
         Standing::Waiting(why) if engine.observer.uplink().is_some() && engine.serves_its_state() => {

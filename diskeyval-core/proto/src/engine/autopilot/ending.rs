@@ -6,25 +6,19 @@ use core::time::Duration;
 
 use super::{Autopilot, is_temporary};
 use crate::engine::observer::Observer;
+use crate::engine::own::{Ending, Phase};
 use crate::engine::parts::{Facts, Parts};
 use crate::fleet::handover::{CatchUps, Departure, Handover, Notice, Sighting, Situation, Step, Voters};
 use crate::io::Answer;
 use crate::mutants::{Mutant, is};
 use crate::transport::Service;
-use crate::types::{Asker, Instant, NodeId, Seat, default_handover};
+use crate::types::{Asker, NodeId, Seat, default_handover};
 
 /// How long a node waits for its removal while no successor makes progress, unless its discovery sets another time.
 pub const HANDOVER_LIMIT: Duration = default_handover();
 
 /// The time to end the leases of the program, so that nobody waits for their times to live. It covers a failover.
 const LEASES_END_WITHIN: Duration = Duration::from_secs(2);
-
-#[derive(Clone, Debug, Hash)]
-pub(in crate::engine) struct Ending {
-    handover: Handover,
-    tickets: Vec<Asker>,
-    leases_end_by: Instant,
-}
 
 impl Autopilot {
     /// Lets the locks that the program still holds outlast the stop that follows, unless no other process could take them.
@@ -36,33 +30,26 @@ impl Autopilot {
         node.requests.spare_leases(asker, locks);
     }
 
-    /// Begins the handover if the node leaves, or uses discovery. Returns `false` if it can stop at once.
+    /// Begins the handover of a serving node that leaves, or uses discovery. Returns `None` if the node can stop at once.
     pub(in crate::engine) fn begin_handover(
         &mut self,
         node: &mut Parts<'_>,
         observer: &Observer,
         asker: Asker,
         departure: Departure,
-        takes_part: bool,
-    ) -> bool {
-        if let Some(ending) = &mut self.handover {
-            ending.tickets.push(asker);
-            return true;
-        }
-        node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.placement.is_ending = true);
+    ) -> Option<Ending> {
         let hands_over = self.discovery.is_some() || departure == Departure::Leave;
         let has_a_part = !node.facts().is_outside() || observer.uplink().is_some();
-        if !hands_over || !takes_part || !has_a_part || is(Mutant::EndsWithoutHandover) {
-            return false;
+        if !hands_over || !has_a_part || is(Mutant::EndsWithoutHandover) {
+            return None;
         }
         let limit = self.discovery.as_ref().map_or(HANDOVER_LIMIT, |discovery| discovery.handover);
         let leases_end_by =
             node.now + LEASES_END_WITHIN.min(limit / 4).max(node.settings.election_timeout / 2);
         node.requests.end_leases(leases_end_by);
         let handover = Handover::new(departure, self.ending_since.unwrap_or(node.now), limit);
-        (self.handover, self.check_at) =
-            (Some(Ending { handover, tickets: vec![asker], leases_end_by }), Some(node.now));
-        true
+        self.check_at = Some(node.now);
+        Some(Ending { handover, tickets: vec![asker], leases_end_by })
     }
 
     /// Returns `true` if this node is the only member, and no other replica can appear.
@@ -77,7 +64,7 @@ impl Autopilot {
     /// Returns `true` if a member is linked to this node, or is this node, and is not ending.
     fn stays(&self, node: Facts<'_>, seat: &Seat) -> bool {
         if seat.id == node.own.id {
-            return self.handover.is_none();
+            return node.phase.handover().is_none();
         }
         node.raft
             .linked_incarnation(&seat.id)
@@ -95,7 +82,7 @@ impl Autopilot {
 
     /// Returns `true` if this node is a voter that ends, and has to know whether a replica waits.
     pub(super) fn looks_for_successor(&self, node: Facts<'_>) -> bool {
-        self.handover.is_some()
+        node.phase.handover().is_some()
             && node.raft.configuration().counts(&node.own.id, node.own.incarnation)
             && !self.has_successor_among_learners(node)
     }
@@ -152,16 +139,12 @@ impl Autopilot {
         }
     }
 
-    /// Takes the steps that are due. Returns the requests to stop once the handover is over.
-    pub(in crate::engine) fn continue_handover(
-        &mut self,
-        node: &mut Parts<'_>,
-        observer: &Observer,
-    ) -> Vec<Asker> {
-        let Some(ending) = &self.handover else { return Vec::new() };
+    /// Takes the steps that are due. Returns `true` once the handover is over.
+    pub(in crate::engine) fn continue_handover(&mut self, node: &mut Parts<'_>, observer: &Observer) -> bool {
+        let Some(ending) = node.phase.handover() else { return false };
         let situation = self.situation(node.facts(), observer, ending);
-        while let Some(step) =
-            self.handover.as_mut().and_then(|ending| ending.handover.step(node.now, situation))
+        while let Phase::HandingOver(ending) = node.phase
+            && let Some(step) = ending.handover.step(node.now, situation)
         {
             match step {
                 Step::Notify => {
@@ -170,21 +153,16 @@ impl Autopilot {
                 }
                 Step::Stop(why) => {
                     node.decide(why.into());
-                    return self.take_handover_tickets();
+                    return true;
                 }
             }
         }
-        Vec::new()
-    }
-
-    /// Ends the handover, and returns its requests to stop.
-    pub(in crate::engine) fn take_handover_tickets(&mut self) -> Vec<Asker> {
-        self.handover.take().map(|ending| ending.tickets).unwrap_or_default()
+        false
     }
 
     pub(in crate::engine) fn notice_of(&self, node: Facts<'_>, id: &NodeId) -> Option<Notice> {
         if *id == node.own.id {
-            self.handover.as_ref()?.handover.notice
+            node.phase.handover()?.handover.notice
         } else {
             self.departures.get(id).copied()
         }
@@ -193,8 +171,7 @@ impl Autopilot {
     /// Sends the notice of this node to a member, if it is ending.
     pub(in crate::engine) fn tell_handover(&self, node: &mut Parts<'_>, peer: &NodeId) {
         // The notice outlasts the handover: a leader may admit a replica that is writing its last entries, and must not promote it.
-        let is_stopping = self.handover.is_none()
-            && node.transport.replicas().is_some_and(|replicas| replicas.placement.is_ending);
+        let is_stopping = matches!(node.phase, Phase::Stopping { .. }) && self.discovery.is_some();
         let last =
             is_stopping.then_some(Notice { departure: Departure::End, since: node.now, is_overdue: false });
         let Some(notice) = self.notice_of(node.facts(), &node.own.id).or(last) else { return };
@@ -237,10 +214,10 @@ impl Autopilot {
     }
 
     pub(in crate::engine) fn note_progress(&mut self, node: &mut Parts<'_>, from: &NodeId) {
-        if node.raft.leader() == Some(from) {
-            self.handover.iter_mut().for_each(|ending| ending.handover.note_progress(node.now));
-        } else {
+        if node.raft.leader() != Some(from) {
             node.raft.note_report(from);
+        } else if let Phase::HandingOver(ending) = node.phase {
+            ending.handover.note_progress(node.now);
         }
     }
 
@@ -254,7 +231,7 @@ impl Autopilot {
         {
             node.transport.send_service(leader, Service::Progress, &[]);
         }
-        if self.departures.is_empty() && self.handover.is_none() {
+        if self.departures.is_empty() && node.phase.handover().is_none() {
             return self.catch_ups = CatchUps::default();
         }
         let Some(members) = node.facts().members().filter(|_| self.discovery.is_some()) else { return };

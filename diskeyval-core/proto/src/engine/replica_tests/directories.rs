@@ -15,7 +15,7 @@ impl Fleet {
         self.kill(node);
         self.disks[node].files.retain(|file, _| !matches!(file, FileName::Snapshot(_)));
         self.run(node);
-        self.until(|fleet| fleet.engine(node).is_damaged());
+        self.until(|fleet| fleet.engine(node).phase.is_damaged());
     }
 }
 
@@ -99,7 +99,7 @@ fn a_damaged_observer_resets_once_a_leader_confirms_that_it_has_no_place() {
     (0..2).for_each(|node| fleet.kill(node));
     fleet.restart_damaged(10);
     fleet.pass(Duration::from_secs(5));
-    assert!(fleet.engine(10).is_damaged() && fleet.disks[10].aside.is_empty());
+    assert!(fleet.engine(10).phase.is_damaged() && fleet.disks[10].aside.is_empty());
     (0..2).for_each(|node| fleet.run(node));
     fleet.until_it_is(10, &Standing::Observer);
     assert_eq!(fleet.get(10, "k", Read::Local), Some("v".into()));

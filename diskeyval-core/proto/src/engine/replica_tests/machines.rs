@@ -1,6 +1,7 @@
 //! Replicas that are short of memory or stop, and watches that are ahead.
 
 use super::*;
+use crate::engine::own::Phase;
 use crate::explain::problems::problems;
 use crate::types::MemoryUsage;
 
@@ -67,7 +68,9 @@ fn a_replica_that_stops_without_a_handover_notifies_each_member_that_links() {
         (1..10).find(|node| fleet.engine(*node).status().standing == Standing::Learner).expect("a learner");
     for is_ending in [false, true] {
         let engine = fleet.world.nodes[learner].engine.as_mut().expect("it runs");
-        engine.transport.replicas_mut().expect("discovery").placement.is_ending = is_ending;
+        if is_ending {
+            engine.phase = Phase::Stopping { tickets: Vec::new(), give_up_at: engine.now + BUDGET };
+        }
         engine.autopilot.tell_handover(parts!(engine), &id("n00"));
         fleet.world.ask(learner, Request::Status, BUDGET);
         fleet.pass(STEP * 2);
