@@ -16,7 +16,7 @@ use core::time::Duration;
 use super::observer::Observer;
 use crate::client::Uplink;
 use crate::engine::own::Phase;
-use crate::engine::parts::{Facts, Parts};
+use crate::engine::parts::{Belonging, Facts, Parts};
 use crate::fleet::founding::{FORGETS_CLUSTER, Founding};
 use crate::fleet::handover::{CatchUps, Notice};
 use crate::fleet::ranking::Profile;
@@ -224,7 +224,8 @@ impl Autopilot {
             answer.is_some_and(|one| node.now.since(one.since) < replicas.interval() * PATIENCE);
         let has_yielded =
             replicas.yielded_at.is_some_and(|at| node.now.since(at) < replicas.interval() * PATIENCE);
-        let is_outside = !node.facts().is_named() && (replicas.met.is_some() || node.raft.is_bootstrapped());
+        let is_outside = node.facts().belonging() < Belonging::Expected
+            && (replicas.met.is_some() || node.raft.is_bootstrapped());
         let pace = if self.looks_for_successor(node.facts()) {
             Pace::All
         } else if node.raft.has_living_leader() || is_outside && has_just_found {

@@ -21,7 +21,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::client::Uplink;
-use crate::engine::parts::{Facts, Parts};
+use crate::engine::parts::{Belonging, Facts, InLog, Parts};
 use crate::fleet::replicas::Replica;
 use crate::io::{Input, Origin};
 use crate::kv::Snapshot;
@@ -93,7 +93,7 @@ impl Observer {
     /// Begins the feed if this replica needs one, and looks after its members.
     pub(super) fn check_observing(&mut self, node: &mut Parts<'_>, may_begin: bool) {
         node.requests.check_former_session(&node.state.kv);
-        node.requests.narrow_window(!node.facts().is_member() || self.active.is_some());
+        node.requests.narrow_window(node.facts().belonging() != Belonging::Member || self.active.is_some());
         if self.active.is_none()
             && may_begin
             && let Some(cluster) = self.cluster_to_observe(node.facts())
@@ -125,7 +125,7 @@ impl Observer {
 
     /// Turns to another cluster under the name once no member of the observed one answers, and back if one does.
     fn check_cluster(&mut self, node: &mut Parts<'_>) {
-        let (is_outside, transport) = (node.facts().is_outside(), &*node.transport);
+        let (is_outside, transport) = (node.facts().belonging() == Belonging::Outside, &*node.transport);
         let Some(Observing { feed, doubts_since, .. }) = self.active.as_deref_mut() else { return };
         let found = || transport.found_members().map(|(.., cluster)| cluster);
         let (own, answers) = (transport.own_probe().cluster(), found().any(|its| its == feed.cluster));
@@ -164,7 +164,9 @@ impl Observer {
             })
         };
         let is_called = node.raft.has_living_leader() && !is_dismissed
-            || node.is_member() && !node.transport.has_no_member_link() && !is_outdated();
+            || node.belonging() == Belonging::Member
+                && !node.transport.has_no_member_link()
+                && !is_outdated();
         if is_called || node.transport.original().is_some() || is(Mutant::NobodyObserves) {
             return None;
         }
@@ -178,8 +180,8 @@ impl Observer {
         // A learner that has given its place to another replica need not wait for a probe.
         let was_full = matches!(node.raft.configuration(), Configuration::Seats(_, members) if members.learners.len() + 1 >= MAX_LEARNERS);
         by_probe
-            .or(own.filter(|_| was_full && node.is_outside()))
-            .filter(|_| !(node.is_named() && is(Mutant::RemovedFounderWaits)))
+            .or(own.filter(|_| was_full && node.belonging() == Belonging::Outside))
+            .filter(|_| !(node.belonging() >= Belonging::Expected && is(Mutant::RemovedFounderWaits)))
     }
 
     /// Returns the addresses that have to answer before this replica knows whether its cluster is gone.
@@ -193,7 +195,7 @@ impl Observer {
     #[inline]
     pub(super) fn must_reset(&self, node: Facts<'_>) -> bool {
         self.active.as_ref().is_some_and(|observer| observer.must_reset)
-            && node.is_outside()
+            && node.belonging() == Belonging::Outside
             && !node.phase.is_ending()
     }
 
@@ -266,9 +268,11 @@ impl Observer {
         let Some((feed, mut subscriber)) = self.subscription(node) else { return };
         let status = feed.advance(&mut subscriber);
         feed.keep_connected(&mut subscriber);
-        let (is_damaged, is_called) =
-            (node.phase.is_damaged(), node.facts().is_member() && node.raft.has_living_leader());
-        node.transport.set_outside(node.facts().is_outside());
+        let (is_damaged, is_called) = (
+            node.phase.is_damaged(),
+            node.facts().belonging() == Belonging::Member && node.raft.has_living_leader(),
+        );
+        node.transport.set_outside(node.facts().belonging() == Belonging::Outside);
         let Some(Observing { feed, unknown_before, must_reset, .. }) = self.active.as_deref_mut() else {
             return;
         };
@@ -290,9 +294,11 @@ impl Observer {
             return self.end_feed(node, &CloseReason::Replaced);
         }
         // A member that has restarted has not applied its admission yet.
-        let has_seat = matches!(node.raft.configuration(), Configuration::Seats(_, members)
-            if members.names(&node.own.id, node.own.incarnation));
-        if unknown_before.is_none() && !node.seat.admitted && !has_seat && !feed.is_inquiry {
+        if unknown_before.is_none()
+            && !node.seat.admitted
+            && node.facts().in_log() != InLog::Incarnation
+            && !feed.is_inquiry
+        {
             node.requests.begin_observing(feed.uplink.route());
             *unknown_before = Some(node.requests.metrics.writes_unknown);
             node.decide("serves through a member, since the cluster has no place for it".into());

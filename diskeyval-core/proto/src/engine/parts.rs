@@ -1,5 +1,7 @@
 //! The parts of a node that the autopilot and the observer borrow.
 
+mod belonging;
+
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
@@ -11,6 +13,7 @@ use crate::requests::PendingRequests;
 use crate::snapshot::Snapshots;
 use crate::transport::Transport;
 use crate::types::{Configuration, Instant, Membership};
+pub(super) use belonging::{Belonging, InLog};
 
 /// The status has so many of the latest decisions.
 const DECISIONS: usize = 8;
@@ -39,20 +42,20 @@ impl<'e> Facts<'e> {
         }
     }
 
-    pub(super) fn is_member(self) -> bool {
-        self.seat.is_member(self.state.kv.applied())
+    /// Returns what the stored log has of this node, whatever others have reported.
+    pub(super) fn in_log(self) -> InLog {
+        let (id, incarnation) = (&self.own.id, self.own.incarnation);
+        if self.members().is_some_and(|members| members.names(id, incarnation)) {
+            InLog::Incarnation
+        } else if self.raft.configuration().has_name(id) && self.raft.log().genesis().is_some() {
+            InLog::Id
+        } else {
+            InLog::Nothing
+        }
     }
 
-    /// Returns `true` if the cluster may count on this node.
-    pub(super) fn is_named(self) -> bool {
-        let is_in_log =
-            self.raft.configuration().has_name(&self.own.id) && self.raft.log().genesis().is_some();
-        self.is_member() || is_in_log && self.seat.removed_by.is_none()
-    }
-
-    /// Returns `true` if the log gives this replica no place.
-    pub(super) fn is_outside(self) -> bool {
-        !self.is_named() && !self.raft.may_still_be_needed()
+    pub(super) fn belonging(self) -> Belonging {
+        Belonging::of(self.seat, self.state.kv.applied(), self.in_log(), self.raft.may_still_be_needed())
     }
 }
 

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use super::Engine;
 use super::own::Phase;
+use super::parts::Belonging;
 use crate::bootstrap::BootstrapStatus;
 use crate::client::Uplink;
 use crate::small::SmallSort;
@@ -222,7 +223,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();
     members.small_sort_by(|left, right| left.node_id.cmp(&right.node_id));
-    match engine.observer.uplink().filter(|_| !engine.facts().is_named()) {
+    match engine.observer.uplink().filter(|_| engine.facts().belonging() < Belonging::Expected) {
         Some(uplink) => {
             as_observed(engine, members, uplink.node(), reported.map_or(&[], |status| &status.members))
         }

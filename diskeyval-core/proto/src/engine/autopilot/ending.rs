@@ -7,7 +7,7 @@ use core::time::Duration;
 use super::{Autopilot, is_temporary};
 use crate::engine::observer::Observer;
 use crate::engine::own::{Ending, Phase};
-use crate::engine::parts::{Facts, Parts};
+use crate::engine::parts::{Belonging, Facts, InLog, Parts};
 use crate::fleet::handover::{CatchUps, Departure, Handover, Notice, Sighting, Situation, Step, Voters};
 use crate::io::Answer;
 use crate::mutants::{Mutant, is};
@@ -39,7 +39,7 @@ impl Autopilot {
         departure: Departure,
     ) -> Option<Ending> {
         let hands_over = self.discovery.is_some() || departure == Departure::Leave;
-        let has_a_part = !node.facts().is_outside() || observer.uplink().is_some();
+        let has_a_part = node.facts().belonging() != Belonging::Outside || observer.uplink().is_some();
         if !hands_over || !has_a_part || is(Mutant::EndsWithoutHandover) {
             return None;
         }
@@ -123,13 +123,16 @@ impl Autopilot {
         let is_busy =
             node.requests.are_leases_ending() || observer.uplink().is_some() && node.requests.has_writes();
         // The leader may have begun to promote any other learner.
-        let is_admitted =
-            node.members().is_some_and(|members| members.names(&node.own.id, node.own.incarnation));
-        let is_waiting = !is_admitted
-            && !node.is_member()
+        let belonging = node.belonging();
+        let is_waiting = node.in_log() != InLog::Incarnation
+            && belonging != Belonging::Member
             && !node.raft.may_still_be_needed()
             && !node.raft.has_living_leader();
-        let is_removed = !node.is_named() && (node.seat.removed_by.is_some() || node.is_outside());
+        let is_removed = match belonging {
+            Belonging::Outside => true,
+            Belonging::Needed => node.seat.removed_by.is_some(),
+            Belonging::Expected | Belonging::Seated | Belonging::Member => false,
+        };
         Situation {
             is_busy: is_busy
                 && node.now < ending.leases_end_by

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use super::{Autopilot, PATIENCE};
 use crate::engine::observer::Observer;
-use crate::engine::parts::{Facts, Parts};
+use crate::engine::parts::{Belonging, Facts, Parts};
 use crate::fleet::founding::{duplicate, mismatch};
 use crate::fleet::replicas::{Replicas, Target};
 use crate::io::{Effect, Event};
@@ -59,7 +59,7 @@ impl Autopilot {
                 node.own.id
             )));
         }
-        if node.is_member() {
+        if node.belonging() == Belonging::Member {
             return None;
         }
         if observer.uplink().is_some() {
