@@ -1,49 +1,25 @@
 //! The type that drivers, the simulator and the fuzz targets call. It connects the parts and makes no
 //! decisions of its own.
 
-mod announced;
-mod applying;
-mod asking;
+// Each part may name only those before it. `tests/tidy/dependencies.rs` checks this order: disk, own, clients, state, parts, peers,
+// observer, autopilot, wiring.
 mod autopilot;
 mod clients;
-mod damaged;
-mod deliveries;
-#[cfg(test)]
-pub(crate) mod harness;
-#[cfg(any(test, feature = "inspect"))]
-mod inspect;
-mod lifecycle;
-#[cfg(test)]
-mod limit_tests;
-mod local_reads;
-mod memory;
-mod messages;
+mod disk;
 mod observer;
-mod opening;
 mod own;
 mod parts;
-mod peer_facts;
-mod quota;
-mod recovery;
-#[cfg(test)]
-mod replica_tests;
-mod reported;
-mod rosters;
-mod scans;
-mod slow_disks;
-mod slow_leaders;
-mod standing;
+mod peers;
 mod state;
 #[cfg(test)]
-mod strangers;
-mod ticks;
+pub(crate) mod tests;
+mod wiring;
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
 use crate::bootstrap::Bootstrap;
-use crate::io::{Answer, Change, Effect, Event, Input};
-use crate::kv::Applied;
+use crate::io::{Answer, Effect, Event, Input};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::requests::{AdminRequests, PendingRequests};
@@ -51,22 +27,24 @@ use crate::snapshot::Snapshots;
 use crate::transport::Transport;
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, CloseReason, Configuration, Deadline, Index, Instant, Membership, Metrics, NodeId, Payload,
-    Standing, Status, Term, Timer, Update, earlier,
+    Asker, CloseReason, Configuration, Deadline, Index, Instant, Membership, Metrics, NodeId, Standing,
+    Status, Term, Timer, earlier,
 };
-use announced::Announced;
-use applying::Applying;
 use autopilot::Autopilot;
 pub use autopilot::HANDOVER_LIMIT;
 use clients::{Clients, Server};
-pub use local_reads::{LocalState, Reader};
-use opening::Disk;
+use disk::Disk;
 use own::{EngineSettings, Own, OwnSeat, Phase};
 use parts::parts;
-use recovery::Recovery;
-use reported::Reported;
-use standing::{is_refused_admission, refusal, standing};
+use peers::announced::Announced;
+use peers::{peer_facts, rosters, slow_leaders};
 use state::State;
+use state::applying::Applying;
+use state::reported::Reported;
+use wiring::committed::Advance;
+pub use wiring::local_reads::{LocalState, Reader};
+use wiring::recovery::Recovery;
+use wiring::standing::{self, is_refused_admission, refusal, standing};
 
 /// One node: consensus, key/value state, links and pending requests, without any I/O.
 ///
@@ -151,16 +129,6 @@ enum Pass {
     Complete,
     /// Something changed that earlier steps depend on, so another pass may find more to do.
     Partial,
-}
-
-/// What was applied in a pass.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Advance {
-    None,
-    /// Only writes to the store.
-    Writes,
-    /// Members, sessions, or the first entry of a leader: steps that were held back may be possible now.
-    Other,
 }
 
 impl TakeTurns for Engine {
@@ -587,97 +555,6 @@ impl Engine {
         self.reported.not_admitted = true;
         if let Standing::Waiting(why) | Standing::Removed(why) = standing(self) {
             self.effects.push_back(Effect::Event(Event::NotAdmitted { why }));
-        }
-    }
-
-    /// Applies the committed entries.
-    fn apply_committed(&mut self) -> Advance {
-        let mut advance = Advance::None;
-        self.report_resync();
-        let mut touched = 0;
-        let limit = self.applying.limit(&self.raft, self.state.kv.applied());
-        while self.applying.has_budget(&self.raft, &self.state.kv)
-            && let Some((index, mut payload)) = self.raft.take_committed(limit)
-        {
-            // Alone, an entry would only be looked up twice.
-            if touched == 0 && index < self.raft.commit() {
-                touched = self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));
-            }
-            touched = touched.saturating_sub(1);
-            // Entries of an earlier run were already reported as events. Entries before the admission of
-            // this node are no changes for the program.
-            let is_reported = index <= self.raft.recalled();
-            let is_silent = is_reported || !self.serves_its_state();
-            self.reported.resync_pending |= is_reported || (is_silent && payload.is_write());
-            if let Payload::Write(write) = &mut payload
-                && !self.raft.is_leader()
-                && is(Mutant::FollowersKeepNoAnswers)
-            {
-                write.floor = write.seq;
-            }
-            advance = advance.max(if payload.is_write() { Advance::Writes } else { Advance::Other });
-            if matches!(payload, Payload::Noop) && !is(Mutant::PauseOutlivesElection) {
-                self.requests.leader_is_established();
-            }
-            match self.state.apply(index, payload, &self.raft) {
-                Applied::Nothing => {}
-                Applied::Members => self.members_applied(),
-                Applied::Session { .. } if self.observer.uplink().is_some() => {}
-                Applied::Session { owner, id } => {
-                    if owner.node == self.own.id && owner.boot == self.own.boot {
-                        self.requests.session_opened(id);
-                    } else if owner.node == self.own.id && id.is_some() {
-                        if self.seat.admitted {
-                            self.requests.session_replaced();
-                        } else {
-                            self.requests.session_ended();
-                        }
-                    }
-                }
-                Applied::Write { session, seq, decision, update } => {
-                    if let Some(update) = update {
-                        self.report_update(update, is_silent);
-                    }
-                    self.requests.decided(session, seq, decision);
-                }
-                Applied::Batch { session, seq, decision, updates } => {
-                    updates.into_iter().for_each(|update| self.report_update(update, is_silent));
-                    self.requests.decided(session, seq, decision);
-                }
-                Applied::Expired { updates } => {
-                    updates.into_iter().for_each(|update| self.report_update(update, is_silent));
-                }
-            }
-            self.raft.note_applied(self.state.kv.checkpoint());
-            self.report_resync();
-        }
-        self.note_cluster();
-        if self.state.quota.is_open()
-            && self.serves_its_state()
-            && let Some(raised) =
-                self.state.quota.choose(self.own.incarnation, &self.raft, &self.state.kv, &mut self.transport)
-        {
-            self.effects.push_back(Effect::Event(raised));
-        }
-        self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
-        advance
-    }
-
-    fn report_update(&mut self, update: Update, is_silent: bool) {
-        let follows = matches!(self.effects.back(), Some(Effect::Event(Event::Change(_))));
-        if self.reported.listening && !is_silent && !(follows && is(Mutant::EventsMerged)) {
-            self.effects.push_back(Effect::Event(Event::Change(Change::from(&update))));
-        }
-        self.state.handovers.note(&update, &self.state.kv);
-        self.state.watches.history.push(update);
-    }
-
-    /// Reports one `Resync` in place of all changes before, once this node serves and has applied
-    /// everything that an earlier run has stored.
-    fn report_resync(&mut self) {
-        let applied = self.state.kv.applied();
-        if self.reported.resync_pending && self.serves_its_state() && applied >= self.raft.recalled() {
-            self.effects.extend(self.reported.resync(applied).map(Effect::Event));
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use crate::code::strangers;
+use crate::code::{is_word, strangers};
 use crate::{ENGINE, report, root, sources};
 
 /// For each package: all its dependencies for programs, and the reason. Tests may use others.
@@ -164,6 +164,12 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
 /// These may use everything: the engine connects all parts, and `inspect` reads all of them.
 const MAY_NAME_ALL: &[&str] = &["engine", "inspect"];
 
+/// The parts of `engine/`. Each may name only those before it.
+const ENGINE_ORDER: &[&str] = &["disk", "own", "clients", "state", "parts", "peers", "observer", "autopilot"];
+
+/// The part that names `Engine`, and so all others.
+const WIRING: &str = "wiring";
+
 /// Everything may use these: the mutants, which have no code outside the tests of the simulator, and plain containers.
 pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants", "small"];
 
@@ -212,6 +218,43 @@ fn the_modules_of_the_engine_follow_the_dependency_map() {
         }
     }
     report(&broken);
+}
+
+#[test]
+fn the_parts_of_the_engine_keep_their_order() {
+    let folder = format!("{ENGINE}engine/");
+    let check = |(path, code): &(String, String)| {
+        let upward = upward_names(&path[folder.len()..], code).into_iter();
+        upward.map(|name| format!("{path} names `{name}`, against ENGINE_ORDER")).collect::<Vec<String>>()
+    };
+    let files = sources(&[&folder]);
+    assert!(files.len() > 20, "the files were not found");
+    report(&files.into_iter().flat_map(check).collect::<Vec<String>>());
+}
+
+/// Returns what a file of `engine/` names without permission. For a part that is not in the order, that is the part itself.
+fn upward_names(path: &str, code: &str) -> Vec<String> {
+    let part = path.split(['/', '.']).next().unwrap_or_default();
+    let allowed = match ENGINE_ORDER.iter().position(|one| *one == part) {
+        Some(place) => &ENGINE_ORDER[..=place],
+        None if part == WIRING => return Vec::new(),
+        None => return vec![part.to_owned()],
+    };
+    // This many steps lead from the file to `engine.rs`.
+    let relative = "super::".repeat(path.split('/').count());
+    let named = code.split("crate::engine::").skip(1).chain(code.split(&relative).skip(1));
+    let names = named.map(|rest| rest.chars().take_while(|c| is_word(*c)).collect::<String>());
+    names.filter(|name| !allowed.contains(&name.as_str())).collect()
+}
+
+#[test]
+fn a_later_part_is_found_by_any_path() {
+    let code = "use crate::engine::own::Own;\nuse crate::engine::parts::Parts;\nuse super::Engine;\n";
+    assert_eq!(upward_names("state.rs", code), ["parts", "Engine"]);
+    assert_eq!(upward_names("state/quota.rs", code), ["parts"]);
+    assert_eq!(upward_names("state/quota.rs", "use super::super::{peers, own};"), [""]);
+    assert_eq!(upward_names("new.rs", ""), ["new"]);
+    assert!(upward_names("wiring/asking.rs", code).is_empty());
 }
 
 #[test]

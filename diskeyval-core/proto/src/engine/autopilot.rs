@@ -13,8 +13,8 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 use core::time::Duration;
 
-use super::observer::Observer;
 use crate::client::Uplink;
+use crate::engine::observer::Observer;
 use crate::engine::own::Phase;
 use crate::engine::parts::{Belonging, Facts, Parts};
 use crate::fleet::founding::{FORGETS_CLUSTER, Founding};

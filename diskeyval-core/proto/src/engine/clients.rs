@@ -5,6 +5,7 @@
 //! has sent it by other nodes before (`kv/clients.rs`).
 
 mod permissions;
+mod scans;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -15,7 +16,6 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::scans::{KeptScans, NoRoom, Worth};
 use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::{Mutant, is};
@@ -29,6 +29,7 @@ use crate::types::{
     Entry, Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, Lookups, MAX_FRAME,
     MAX_OPERATIONS, Measured, Op, OpResult, Operations, Payload, Refusal, Tally, Update, Write,
 };
+use scans::{KeptScans, NoRoom, Worth};
 
 /// The longest time that a request may take.
 const MOST_TIME: Duration = Duration::from_secs(60);
@@ -629,27 +630,5 @@ impl From<PartOfScan> for Scan {
         let scan = if reversed { scan.reversed() } else { scan };
         let scan = if keys_only { scan.keys_only() } else { scan };
         if count_only { scan.count_only() } else { scan }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::engine::Engine;
-    use crate::io::{Effect, Input};
-    use crate::types::{Command, Config, Ticket};
-
-    #[test]
-    fn a_driver_may_use_any_ticket() {
-        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
-        let mut engine = Engine::open(settings, crate::prng::Seed::from_u64(1));
-        let tickets = [0, 1, (1 << 63) + 1, u64::MAX].map(Ticket);
-        let mut turn = engine.turn(Instant::ZERO);
-        for ticket in tickets {
-            let request = Request::Write(Command::set("k", "v"));
-            turn.input(Input::Ask { ticket, request, budget: MOST_TIME });
-        }
-        let answered = |effect| if let Effect::Answer { ticket, .. } = effect { Some(ticket) } else { None };
-        assert!(turn.end().filter_map(answered).eq(tickets));
     }
 }

@@ -5,8 +5,8 @@ mod belonging;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
-use super::own::{EngineSettings, Own, OwnSeat, Phase};
-use super::state::State;
+use crate::engine::own::{EngineSettings, Own, OwnSeat, Phase};
+use crate::engine::state::State;
 use crate::io::{Effect, Event};
 use crate::raft::Raft;
 use crate::requests::PendingRequests;

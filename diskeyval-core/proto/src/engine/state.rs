@@ -1,16 +1,23 @@
 //! The state of the store at a node, and the watches that wait for it to change.
 
+pub(super) mod applying;
+pub(super) mod memory;
+pub(super) mod quota;
+pub(super) mod reported;
+pub(super) mod room;
+pub(super) mod ticks;
+
 use alloc::boxed::Box;
 use core::time::Duration;
 
-use super::memory::Memory;
-use super::quota::Quota;
-use super::ticks::ExpiryClock;
 use crate::io::{Answer, Watched};
 use crate::kv::{Applied, Journal, JournalScope, Machine, View};
 use crate::raft::Raft;
 use crate::requests::{PendingRequests, PendingWatch, Wanted, Watches};
 use crate::types::{Asker, Content, Index, Instant, Limits, Payload, Refusal, Write};
+use memory::Memory;
+use quota::Quota;
+use ticks::ExpiryClock;
 
 /// The time limit of the read that checks the positions of watches. It is repeated.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! Narrow links: a leader stays while bytes flow, unless a majority is much faster without it (`engine/slow_leaders.rs`).
+//! Narrow links: a leader stays while bytes flow, unless a majority is much faster without it (`engine/peers/slow_leaders.rs`).
 //!
 //! Heartbeats and their answers wait for the bytes that were sent before them, and one entry can take longer than an election timeout.
 //!

@@ -1,5 +1,5 @@
 //! Leadership transfer: because the leader stops, on request, because another member is preferred, or
-//! because the leader has a full disk (`room.rs`) or is slow (`engine/slow_leaders.rs`).
+//! because the leader has a full disk (`room.rs`) or is slow (`engine/peers/slow_leaders.rs`).
 //!
 //! 1. The successor is a linked voter. It gets `TimeoutNow` once its log is as long as the leader's, which
 //!    accepts no proposals meanwhile. It may write the time once.

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use bytes::Bytes;
 
-use crate::engine::harness::Node;
+use crate::engine::tests::harness::Node;
 use crate::identity::Identity;
 use crate::inspect::forge::{self, Mask};
 use crate::inspect::state::State;

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use crate::engine::peer_facts::LAG_INTERVAL;
+use crate::engine::peers::peer_facts::LAG_INTERVAL;
 use crate::kv::{Encoder, Machine};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;

@@ -3,8 +3,8 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use crate::engine::damaged::NextIncarnation;
-use crate::engine::opening::Opener;
+use crate::engine::disk::damaged::NextIncarnation;
+use crate::engine::disk::opening::Opener;
 use crate::fleet::handover::Handover;
 use crate::types::{Asker, Damage, Fault, Instant};
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::*;
 use crate::engine::Engine;
-use crate::engine::harness::Node;
+use crate::engine::tests::harness::Node;
 use crate::io::{Answer, Effect, Input, Request};
 use crate::kv::View;
 use crate::store::folder::Folder;

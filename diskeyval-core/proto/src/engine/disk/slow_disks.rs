@@ -1,0 +1,165 @@
+//! Notices disks that are too slow for the election timeout. This is for the status: no decision of a node depends on it.
+//!
+//! An election has to end within the timeout, and takes two fsyncs, one after the other: the candidate stores its term, then a voter
+//! stores its vote. A leader steps down if one fsync takes a whole timeout.
+//!
+//! A node measures its own fsyncs. No message has those of its peers, but the time until a vote or an acknowledgement arrives
+//! includes one.
+
+#[cfg(test)]
+mod tests;
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::io::DiskOp;
+use crate::raft::{Directive, Outgoing, Pledge};
+use crate::types::{EntryId, Index, Instant, NodeId, OpId, SlowDisks, Term};
+
+/// A measurement counts for so many election timeouts, and at least so long. An idle node takes no new one.
+const VALID_TIMEOUTS: u32 = 10;
+const VALID_AT_LEAST: Duration = Duration::from_secs(5);
+
+/// How many unanswered vote requests to one peer are remembered.
+const MOST_ASKED: usize = 16;
+
+/// How long the fsyncs of this node take, and the answers of its peers that need one.
+#[derive(Clone, Debug, Default)]
+pub(in crate::engine) struct DiskTimes {
+    /// The fsyncs that have not ended, each with the time of its request. They end in this order.
+    syncs: VecDeque<(OpId, Instant)>,
+    /// The last fsync, and the one before.
+    own: [Measurement; 2],
+    /// The linked peers, ordered by id.
+    peers: Vec<(NodeId, Peer)>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Peer {
+    /// The vote requests without an answer.
+    asked: VecDeque<(Term, Instant)>,
+    /// One append without an acknowledgement: its term and its last index.
+    appended: Option<(EntryId, Instant)>,
+    answer: Measurement,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Measurement {
+    took: Duration,
+    ended: Instant,
+}
+
+impl Measurement {
+    fn new(began: Instant, ended: Instant) -> Measurement {
+        Measurement { took: ended.since(began), ended }
+    }
+
+    /// Returns how long it took, or zero if that is too long ago.
+    fn recent(self, now: Instant, timeout: Duration) -> Duration {
+        let is_recent = now.since(self.ended) < VALID_AT_LEAST.max(timeout * VALID_TIMEOUTS);
+        if is_recent { self.took } else { Duration::ZERO }
+    }
+}
+
+impl DiskTimes {
+    pub(in crate::engine) fn requested(&mut self, ops: &[(OpId, DiskOp)], now: Instant) {
+        let syncs = ops.iter().filter(|(_, what)| matches!(what, DiskOp::Sync { .. }));
+        self.syncs.extend(syncs.map(|(op, _)| (*op, now)));
+    }
+
+    pub(in crate::engine) fn done(&mut self, op: OpId, now: Instant) {
+        while let Some((sync, requested)) = self.syncs.pop_front_if(|(sync, _)| sync.0 <= op.0) {
+            // The wait for the fsync before does not count. Nor does an fsync whose result comes together with that one.
+            let began = requested.max(self.own[0].ended);
+            if sync == op && (began < now || requested == now) {
+                self.own = [Measurement::new(began, now), self.own[0]];
+            }
+        }
+    }
+
+    pub(in crate::engine) fn link_up(&mut self, peer: &NodeId) {
+        self.link_down(peer);
+        let place = self.peers.partition_point(|(id, _)| id < peer);
+        self.peers.insert(place, (peer.clone(), Peer::default()));
+    }
+
+    pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
+        self.peers.retain(|(id, _)| id != peer);
+    }
+
+    #[inline]
+    fn peer(&mut self, wanted: &NodeId) -> Option<&mut Peer> {
+        self.peers.iter_mut().find_map(|(id, peer)| (id == wanted).then_some(peer))
+    }
+
+    pub(in crate::engine) fn sent(&mut self, to: &NodeId, message: &Outgoing, now: Instant) {
+        if matches!(message, Outgoing::Pledge(Pledge::Appended { .. })) {
+            // Most messages of a follower: the peer need not be looked up.
+            return;
+        }
+        let Some(peer) = self.peer(to) else { return };
+        match message {
+            Outgoing::Pledge(Pledge::VoteRequest(request)) if !request.pre => {
+                if peer.asked.len() == MOST_ASKED {
+                    peer.asked.pop_front();
+                }
+                peer.asked.push_back((request.term, now));
+            }
+            Outgoing::Directive(Directive::Append(append), count @ 1..)
+                if peer.appended.is_none_or(|(last, _)| last.term != append.term) =>
+            {
+                let index = Index(append.prev.index.0.saturating_add(*count as u64));
+                peer.appended = Some((EntryId { index, term: append.term }, now));
+            }
+            Outgoing::Pledge(_) | Outgoing::Directive(..) => {}
+        }
+    }
+
+    #[inline(always)]
+    pub(in crate::engine) fn received(&mut self, from: &NodeId, pledge: &Pledge, now: Instant) {
+        let Some(peer) = self.peer(from) else { return };
+        let began = match pledge {
+            // A pre-vote or a refusal may need no fsync.
+            Pledge::VoteReply { term, pre: false, granted: true } => {
+                peer.asked.retain(|(asked, _)| asked >= term);
+                peer.asked.pop_front_if(|(asked, _)| asked == term).map(|(_, at)| at)
+            }
+            Pledge::Appended { term, matched } => peer
+                .appended
+                .take_if(|(last, _)| last.term == *term && last.index <= *matched)
+                .map(|(_, at)| at),
+            // The time that a follower needs to catch up says nothing about its disk.
+            Pledge::Conflict { .. } | Pledge::Received { .. } => return peer.appended = None,
+            Pledge::VoteRequest(_) | Pledge::VoteReply { .. } | Pledge::Confirmed { .. } => None,
+        };
+        peer.answer = began.map_or(peer.answer, |began| Measurement::new(began, now));
+    }
+
+    /// Returns what is too slow for this election timeout. `leads` is the term in which this node leads, if it does.
+    pub(in crate::engine) fn too_slow(
+        &self,
+        now: Instant,
+        timeout: Duration,
+        leads: Option<Term>,
+    ) -> SlowDisks {
+        let [last, before] = self.own;
+        let waiting = self.syncs.front().map(|(_, requested)| now.since((*requested).max(last.ended)));
+        // A single fsync that lets a leader stay is no reason to act.
+        let least = if before.took >= timeout / 2 { timeout / 2 } else { timeout };
+        let took = Some(last.recent(now, timeout)).filter(|took| *took >= least);
+        let fsync = took.max(waiting.filter(|waiting| *waiting >= timeout));
+        let slow = |(id, peer): &(NodeId, Peer)| {
+            let waiting =
+                peer.appended.filter(|(last, _)| Some(last.term) == leads).map(|(_, at)| now.since(at));
+            let took = peer.answer.recent(now, timeout).max(waiting.unwrap_or_default());
+            (took >= timeout).then(|| (id.clone(), took))
+        };
+        SlowDisks { election_timeout: timeout, fsync, peers: self.peers.iter().filter_map(slow).collect() }
+    }
+}
+
+/// These times decide nothing, so engines that differ only in them have the same hash.
+impl core::hash::Hash for DiskTimes {
+    fn hash<H: core::hash::Hasher>(&self, _: &mut H) {}
+}

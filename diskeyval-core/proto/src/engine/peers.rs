@@ -1,0 +1,6 @@
+//! What members tell each other and measure of each other, besides consensus.
+
+pub(super) mod announced;
+pub(super) mod peer_facts;
+pub(super) mod rosters;
+pub(super) mod slow_leaders;

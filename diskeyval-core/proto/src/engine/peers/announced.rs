@@ -1,0 +1,88 @@
+//! What a node tells the other members besides consensus: whether its disk is full, whether programs watch for changes, whether it
+//! uses lease reads, and which entries all members hold.
+
+use core::time::Duration;
+
+use crate::engine::peers::peer_facts::VERSION;
+use crate::raft::Raft;
+use crate::transport::{Service, Transport};
+use crate::types::{Index, Instant, NodeId, StorageKind};
+
+/// A memory-only leader reports what all members hold each time it has applied so many bytes of log. A log of this size stays in
+/// the caches of a processor.
+const REPLICATED_EVERY: u64 = 256 << 10;
+
+/// What the other members know.
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::engine) struct Announced {
+    disk_full: bool,
+    /// Programs of this node watch for changes.
+    watching: bool,
+    /// When there was a watch last.
+    watched_at: Instant,
+    /// The last entry that all members were reported to hold, and the bytes of log that were applied at the last look.
+    replicated: (Index, u64),
+}
+
+impl Announced {
+    /// Notifies the members when the disk of this node becomes full, and when it has room again. Returns `true` if it has.
+    pub(in crate::engine) fn room(&mut self, is_full: bool, transport: &mut Transport) -> bool {
+        let is_news = is_full != self.disk_full;
+        if is_news {
+            self.disk_full = is_full;
+            transport.send_to_all(|| Service::Room { is_full });
+        }
+        is_news
+    }
+
+    /// Tells the members when programs of this node begin to watch for changes. Then the leader does not postpone
+    /// its commit messages. The end is only reported after a time without watches, since a program that has got an
+    /// update usually waits for the next.
+    pub(in crate::engine) fn watching(
+        &mut self,
+        has_watches: bool,
+        now: Instant,
+        pause: Duration,
+        transport: &mut Transport,
+    ) {
+        if has_watches {
+            self.watched_at = now;
+        }
+        let is_over = || now.since(self.watched_at) >= pause;
+        let is_watching = has_watches || (self.watching && !is_over());
+        if is_watching != self.watching {
+            self.watching = is_watching;
+            transport.send_to_all(|| Service::Watching { is_watching });
+        }
+    }
+
+    /// As a memory-only leader, tells the members from time to time up to which entry all of them hold the log, and returns that
+    /// entry. No member ever needs these entries again: a process that restarts has lost everything, and gets a snapshot.
+    #[inline]
+    pub(in crate::engine) fn replicated(&mut self, raft: &Raft, transport: &mut Transport) -> Option<Index> {
+        let (reported, looked_at) = &mut self.replicated;
+        let applied = raft.log().total_taken_bytes();
+        if applied - *looked_at < REPLICATED_EVERY {
+            return None;
+        }
+        *looked_at = applied;
+        let up_to =
+            raft.held_by_all().filter(|held| held > reported && raft.storage() == StorageKind::Memory)?;
+        *reported = up_to;
+        transport.send_to_all(|| Service::Replicated { up_to });
+        Some(up_to)
+    }
+
+    /// Tells a newly linked peer. Without these messages, it assumes that there is room, that nobody watches, and that this node
+    /// uses lease reads.
+    pub(in crate::engine) fn tell(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
+        let program = Service::Program { version: VERSION, uses_lease_reads: raft.uses_lease_reads() };
+        transport.send_service(peer, program, &[]);
+        if self.disk_full {
+            transport.send_service(peer, Service::Room { is_full: true }, &[]);
+        }
+        if self.watching {
+            transport.send_service(peer, Service::Watching { is_watching: true }, &[]);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! What members tell each other for their status: the version of each program, and the lags that the leader sees. A member that lags
+//! sends its observers away.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::raft::Raft;
+use crate::small::SmallMap;
+use crate::transport::{Service, Transport};
+use crate::types::{Instant, NodeId, Term};
+
+/// The major, minor and patch version of this program.
+pub(in crate::engine) const VERSION: [u16; 3] = [
+    number(env!("CARGO_PKG_VERSION_MAJOR")),
+    number(env!("CARGO_PKG_VERSION_MINOR")),
+    number(env!("CARGO_PKG_VERSION_PATCH")),
+];
+
+const fn number(text: &str) -> u16 {
+    match u16::from_str_radix(text, 10) {
+        Ok(number) => number,
+        Err(_) => panic!("a part of a version is a small number"),
+    }
+}
+
+/// How often a leader looks at the lags.
+pub(in crate::engine) const LAG_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The members that have not caught up, each with the committed entries that it lacks, if the leader knows that.
+type Lags = Vec<(NodeId, Option<u64>)>;
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::engine) struct PeerFacts {
+    /// The versions of linked members.
+    versions: SmallMap<NodeId, [u16; 3]>,
+    /// The last report of a leader, this node included, with its term. A cluster whose members keep up has no reports.
+    lags: (Term, Lags),
+    look_at: Instant,
+}
+
+impl PeerFacts {
+    pub(in crate::engine) fn note_version(&mut self, peer: &NodeId, version: [u16; 3]) {
+        self.versions.insert(peer.clone(), version);
+    }
+
+    pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
+        self.versions.remove(peer);
+    }
+
+    /// Returns the version of a linked member. Earlier releases tell only the version of their protocol.
+    pub(in crate::engine) fn version_of(&self, peer: &NodeId, transport: &Transport) -> Option<String> {
+        match (self.versions.get(peer), transport.version_of(peer)) {
+            (Some([major, minor, patch]), _) => Some(format!("{major}.{minor}.{patch}")),
+            (None, 1 | 2) => Some("0.1.0".into()),
+            (None, 3) => Some("0.1.1 or 0.1.2".into()),
+            (None, _) => None,
+        }
+    }
+
+    /// As a leader, tells the members when the lags have changed.
+    #[inline]
+    pub(in crate::engine) fn report_lags(&mut self, now: Instant, raft: &Raft, transport: &mut Transport) {
+        if now < self.look_at {
+            return;
+        }
+        self.look_at = now + LAG_INTERVAL;
+        let Some(lags) = raft.lags().filter(|lags| lags[..] != *self.lags_of_term(raft)) else { return };
+        transport.send_to_all(|| Service::Lags { lags: lags.clone() });
+        self.lags = (raft.term(), lags);
+    }
+
+    /// As a leader, repeats the last report for a member that has linked.
+    pub(in crate::engine) fn tell(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
+        if raft.is_leader() && self.lags.0 == raft.term() {
+            transport.send_service(peer, Service::Lags { lags: self.lags.1.clone() }, &[]);
+        }
+    }
+
+    /// Notes a report of the leader.
+    pub(in crate::engine) fn note_lags(&mut self, lags: Lags, raft: &Raft) {
+        self.lags = (raft.term(), lags);
+    }
+
+    fn lags_of_term(&self, raft: &Raft) -> &[(NodeId, Option<u64>)] {
+        if self.lags.0 == raft.term() { &self.lags.1 } else { &[] }
+    }
+
+    /// Returns whether the leader has reported that a member does not keep up; `None` without a leader.
+    pub(in crate::engine) fn is_lagging(&self, member: &NodeId, raft: &Raft) -> Option<bool> {
+        raft.leader().map(|_| self.lags_of_term(raft).iter().any(|(id, lag)| id == member && lag.is_some()))
+    }
+
+    /// Returns how many committed entries a member lacks, as far as a leader has told this node.
+    pub(in crate::engine) fn lag_of(
+        &self,
+        member: &NodeId,
+        raft: &Raft,
+        transport: &Transport,
+    ) -> Option<u64> {
+        let own = raft.lags();
+        let reports = Service::Lags { lags: Vec::new() }.version() <= transport.version_of(raft.leader()?);
+        let lags = own.as_deref().or(reports.then(|| self.lags_of_term(raft)))?;
+        lags.iter().find(|(id, _)| id == member).map_or(Some(0), |(_, lag)| *lag)
+    }
+}

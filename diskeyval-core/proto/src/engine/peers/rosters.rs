@@ -1,0 +1,130 @@
+//! Lets each member list all replicas, and notice a rotation of the secret that stands still.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::engine::own::Own;
+use crate::small::SmallMap;
+use crate::transport::{Service, Transport};
+use crate::types::{Description, Instant, MemberStatus, NodeId, Roster};
+
+/// The least time between two reports.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// A rotation stands still after so long without progress.
+const STANDSTILL: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::engine) struct Rosters {
+    own: Roster,
+    of_linked: SmallMap<NodeId, Roster>,
+    report_at: Instant,
+    rotation: Rotation,
+}
+
+impl Rosters {
+    pub(in crate::engine) fn note(&mut self, peer: &NodeId, roster: Roster) {
+        self.of_linked.insert(peer.clone(), Some(roster).filter(Roster::is_valid).unwrap_or_default());
+    }
+
+    pub(in crate::engine) fn link_up(&self, peer: &NodeId, transport: &mut Transport) {
+        if self.own != Roster::default() {
+            transport.send_service(peer, Service::Roster(self.own.clone()), &[]);
+        }
+    }
+
+    pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
+        self.of_linked.remove(peer);
+    }
+
+    /// Tells the members if the own roster has changed.
+    #[inline]
+    pub(in crate::engine) fn report(&mut self, now: Instant, own: &Own, transport: &mut Transport) {
+        if self.report_at <= now {
+            self.report_now(now, own, transport);
+        }
+    }
+
+    #[cold]
+    fn report_now(&mut self, now: Instant, own: &Own, transport: &mut Transport) {
+        self.report_at = now + INTERVAL;
+        let roster = Roster {
+            secrets: own.description.secrets.clone(),
+            observers: transport.clients.described_observers().collect(),
+        };
+        if roster != self.own {
+            transport.send_to_all(|| Service::Roster(roster.clone()));
+            self.own = roster;
+        }
+        let rosters = self.of_linked.values().chain([&self.own]);
+        let lists = rosters
+            .flat_map(|roster| roster.observers.iter().map(|(_, one)| &one.secrets).chain([&roster.secrets]));
+        self.rotation.note(lists, now);
+    }
+
+    pub(in crate::engine) fn secrets_of(&self, peer: &NodeId) -> Vec<String> {
+        self.of_linked.get(peer).map(|roster| roster.secrets.clone()).unwrap_or_default()
+    }
+
+    /// Returns the observers of all linked members. One that moves may be in two rosters.
+    pub(in crate::engine) fn observers(&self) -> Vec<MemberStatus> {
+        let all =
+            self.of_linked.values().chain([&self.own]).flat_map(|roster| roster.observers.iter().cloned());
+        all.collect::<SmallMap<NodeId, Description>>()
+            .into_iter()
+            .map(|(id, one)| one.into_observer(id))
+            .collect()
+    }
+
+    pub(in crate::engine) fn are_secrets_settled(&self, now: Instant) -> bool {
+        now.since(self.rotation.progressed_at) >= STANDSTILL
+    }
+}
+
+/// A rotation makes progress when a list of secrets appears or vanishes, or when one of several has fewer users than ever. So
+/// replicas that come and go cannot hide a standstill.
+#[derive(Clone, Debug, Default, Hash)]
+struct Rotation {
+    fewest_users: SmallMap<Vec<String>, usize>,
+    progressed_at: Instant,
+}
+
+impl Rotation {
+    fn note<'l>(&mut self, lists: impl Iterator<Item = &'l Vec<String>>, now: Instant) {
+        let mut users: SmallMap<&Vec<String>, usize> = SmallMap::new();
+        lists.filter(|list| !list.is_empty()).for_each(|list| *users.entry(list).or_default() += 1);
+        if !users.keys().copied().eq(self.fewest_users.keys()) {
+            self.fewest_users = users.into_iter().map(|(list, count)| (list.clone(), count)).collect();
+            self.progressed_at = now;
+        } else if users.len() > 1 {
+            for (fewest, count) in self.fewest_users.values_mut().zip(users.into_values()) {
+                if count < *fewest {
+                    (*fewest, self.progressed_at) = (count, now);
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_rollout_is_progress_and_scaling_is_not() {
+        let (mut rosters, mut now) = (Rosters::default(), Instant::ZERO);
+        let mut is_settled_with = |replicas: &str| {
+            let lists: Vec<Vec<String>> =
+                replicas.split(' ').map(|list| list.chars().map(String::from).collect()).collect();
+            rosters.rotation.note(lists.iter(), now);
+            now = now + STANDSTILL * 2 / 3;
+            rosters.are_secrets_settled(now)
+        };
+        assert_eq!(
+            ["ba ba ba ba", "b ba ba ba", "b b ba ba", "b b b ba"].map(&mut is_settled_with),
+            [false; 4]
+        );
+        assert_eq!(["b b b b ba", "b b ba", "b b ba ba", "b b ba"].map(is_settled_with), [true; 4]);
+    }
+}

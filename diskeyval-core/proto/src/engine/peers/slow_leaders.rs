@@ -1,0 +1,196 @@
+//! Leadership leaves a machine that is clearly worse than a majority: narrow, starved or far.
+//!
+//! 1. Each voter times round trips, and complains to all members while its leader is slow (`round_trips.rs`).
+//! 2. A leader yields when a majority of all voters complain. A higher priority holds, unless the calls of a voter fail.
+//! 3. The leader tries a transfer, and then steps down. If it still seems to lead after that, the other members close their links to
+//!    it: the bytes that are queued there would keep them loyal.
+//! 4. A loaded leader always looks worse than idle followers. So each change makes the voters more patient.
+//!
+//! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
+
+mod round_trips;
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::engine::parts::{Facts, Parts};
+use crate::mutants::{Mutant, is};
+use crate::small::SmallMap;
+use crate::transport::{Complaint, Service, Urgency};
+use crate::types::{Instant, NodeId, Term};
+use round_trips::{QUIET, RoundTrips};
+
+/// A new leader has so many election timeouts to bring its followers up to date.
+const GRACE_TIMEOUTS: u32 = 10;
+
+/// A complaint counts for so many election timeouts, unless it is repeated.
+const COMPLAINT_TIMEOUTS: u32 = 4;
+
+/// The status names a slow leader for so long afterwards. An alert needs a minute.
+const REPORTED_FOR: Duration = Duration::from_secs(120);
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::engine) struct SlowLeaders {
+    /// The last leader that this node has had, and its term. A follower of a slow leader often loses it for a while within that term.
+    leader: Option<(Term, NodeId)>,
+    round_trips: RoundTrips,
+    /// When the next round is due. Only a follower needs a timer for that.
+    round_at: Option<Instant>,
+    /// The last complaint of each voter, this node included, and when it has arrived.
+    complaints: SmallMap<NodeId, (Complaint, Instant)>,
+    /// The leader has to yield, and this is the time of the next step.
+    yields_at: Option<Instant>,
+    /// The last leader of which a majority has complained, a complaint, and its time.
+    reported: Option<(NodeId, Complaint, Instant)>,
+}
+
+impl SlowLeaders {
+    #[inline]
+    pub(in crate::engine) fn deadline(&self) -> Option<Instant> {
+        self.round_at
+    }
+
+    /// Begins to judge the leader of a new term. One that is elected again has not yielded, so what is known of it stays.
+    #[cold]
+    pub(in crate::engine) fn note_leader(&mut self, node: &mut Parts<'_>) {
+        let term = node.raft.term();
+        let Some(leader) = node.raft.leader().filter(|_| self.leader_of(term).is_none()).cloned() else {
+            return;
+        };
+        let former = self.leader.replace((term, leader.clone())).map(|(_, former)| former);
+        let (is_new, had_to_yield) = (former.as_ref() != Some(&leader), self.yields_at.take().is_some());
+        self.complaints.clear();
+        if is_new {
+            self.round_trips.forget_leader();
+        }
+        if let Some(former) = former.filter(|_| is_new && had_to_yield) {
+            node.raft.pass_over(&former, node.now + QUIET);
+            self.round_trips.back_off(node.now);
+        }
+        let pause = node.settings.election_timeout * if is_new { GRACE_TIMEOUTS } else { 1 };
+        self.round_at = (leader != node.own.id).then_some(node.now + pause);
+    }
+
+    fn leader_of(&self, term: Term) -> Option<NodeId> {
+        self.leader.clone().filter(|(its_term, _)| *its_term == term).map(|(_, leader)| leader)
+    }
+
+    pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
+        self.round_trips.link_down(peer);
+    }
+
+    pub(in crate::engine) fn note_echo(&mut self, from: &NodeId, now: Instant) {
+        self.round_trips.end(from, now);
+    }
+
+    /// Judges the round trips since the last round, and begins the next ones.
+    #[cold]
+    pub(in crate::engine) fn run_round(&mut self, node: &mut Parts<'_>) {
+        let (now, timeout, own) = (node.now, node.settings.election_timeout, &node.own.id);
+        let voters = node.raft.configuration();
+        // A majority of complaints has to be able to take over.
+        let could_lead = voters.counts(own, node.own.incarnation) && !node.raft.is_disk_full(own);
+        let Some(leader) = &self.leader_of(node.raft.term()) else { return self.round_at = None };
+        if !could_lead || !voters.is_majority(0, |id| id != leader) {
+            self.round_trips.forget_leader();
+            return self.round_at = Some(now + timeout * GRACE_TIMEOUTS);
+        }
+        let counted = &node.requests.metrics;
+        self.round_trips.note_failed_calls(
+            node.requests.overloads + counted.proposal_timeouts + counted.read_barriers_failed,
+            timeout,
+        );
+        let found = self.round_trips.judge(own, leader, voters, now, timeout);
+        let asks_all = self.round_trips.is_suspicious();
+        for peer in voters.names().filter(|id| *id == leader || asks_all && *id != own) {
+            if !self.round_trips.is_open(peer) && node.transport.send_service(peer, Service::EchoRequest, &[])
+            {
+                self.round_trips.begin(peer, now);
+            }
+        }
+        self.round_at = Some(now + self.round_trips.pause(now, timeout));
+        if let Some((round_trip_ms, urgency)) = found {
+            let complaint = Complaint { term: node.raft.term(), round_trip_ms, urgency };
+            node.transport.send_to_all(|| Service::Complaint(complaint));
+            self.note_complaint(node, &own.clone(), complaint);
+        }
+    }
+
+    /// Counts a complaint. Voters repeat theirs in each round, so the steps of yielding need no timer.
+    pub(in crate::engine) fn note_complaint(
+        &mut self,
+        node: &mut Parts<'_>,
+        from: &NodeId,
+        complaint: Complaint,
+    ) {
+        let (now, timeout, voters) = (node.now, node.settings.election_timeout, node.raft.configuration());
+        let is_current = complaint.term == node.raft.term();
+        let Some(leader) = self.leader_of(complaint.term).filter(|_| is_current && voters.has_name(from))
+        else {
+            return;
+        };
+        self.complaints.retain(|_, (_, at)| now.since(*at) < timeout * COMPLAINT_TIMEOUTS);
+        self.complaints.insert(from.clone(), (complaint, now));
+        let is_majority = |least| {
+            voters.is_majority(usize::from(is(Mutant::MinorityDeposesLeader)), |id| {
+                self.complaints.get(id).is_some_and(|(one, _)| one.urgency >= least)
+            })
+        };
+        let outranks = |(id, (one, _)): (&NodeId, &(Complaint, Instant))| {
+            one.urgency == Urgency::CallsFail
+                || node.raft.priority_of(id) >= node.raft.priority_of(&leader)
+                || is(Mutant::PreferredLeaderYields)
+        };
+        if !is_majority(Urgency::Patient) || !self.complaints.iter().any(outranks) {
+            return;
+        }
+        self.reported = Some((leader.clone(), complaint, now));
+        if is_majority(Urgency::Due) && !is(Mutant::SlowLeaderStays) {
+            self.take_step(node, &leader, complaint);
+        }
+    }
+
+    fn take_step(&mut self, node: &mut Parts<'_>, leader: &NodeId, complaint: Complaint) {
+        let timeouts = match (node.raft.is_leader(), self.yields_at) {
+            (_, Some(at)) if node.now < at => return,
+            (true, None) => {
+                node.decide(format!("gives up its leadership: {}", in_words(complaint)));
+                node.raft.yield_to(&self.complaints.keys().collect::<Vec<_>>());
+                1
+            }
+            (true, Some(_)) => return node.raft.step_aside(),
+            (false, None) => 3,
+            (false, Some(_)) => {
+                node.transport.reconnect(leader);
+                GRACE_TIMEOUTS
+            }
+        };
+        self.yields_at = Some(node.now + node.settings.election_timeout * timeouts);
+    }
+
+    /// Returns a member that is too slow to lead, or has lately been, and a description.
+    pub(in crate::engine) fn trouble(&self, node: Facts<'_>) -> Option<(NodeId, String)> {
+        let (slow, complaint, at) = self.reported.as_ref()?;
+        let (age, term) = (node.now.since(*at), node.raft.term());
+        let (what, lasts) = match complaint.term == term {
+            true => ("is a slow leader", node.settings.election_timeout * COMPLAINT_TIMEOUTS),
+            false => ("was too slow to stay leader", REPORTED_FOR),
+        };
+        (age < lasts && node.raft.configuration().has_name(slow)).then(|| {
+            let why = in_words(*complaint);
+            (
+                slow.clone(),
+                format!("{slow} {what}: {why}; check the network, the CPU limit and the load of its machine"),
+            )
+        })
+    }
+}
+
+fn in_words(complaint: Complaint) -> String {
+    format!(
+        "a round trip to it took {} ms, over four times as long as among the other voters",
+        complaint.round_trip_ms
+    )
+}

@@ -1,0 +1,88 @@
+//! When committed entries are applied. Messages leave at the end of a turn, so whatever a turn applies delays them.
+//!
+//! 1. A turn that has new entries to send or to acknowledge leaves committed entries to the next turn, which follows at once. The
+//!    other nodes work meanwhile.
+//! 2. A leader applies a long run of writes in parts, so that the program can react to the first answers, and its next writes can
+//!    travel while the rest is applied.
+//! 3. A turn ends once it has touched a number of bytes. That bounds its time and its events, also in the replay after a restart.
+//!
+//! This only delays applying, as a slow processor may. No rule of safety depends on it. It needs a driver that keeps every deadline.
+//! A program that drives an engine by hand may stop when no message is left, so adapters have to ask for it.
+
+use crate::kv::Machine;
+use crate::mutants::{Mutant, is};
+use crate::raft::Raft;
+use crate::types::{Index, Instant, Settings};
+
+/// A leader applies half of its unapplied log in a turn, but at least so many entries. Smaller parts cost more in messages than they
+/// save in waiting.
+const SMALLEST_PART: u64 = 32;
+
+#[derive(Clone, Debug, Hash)]
+pub(in crate::engine) struct Applying {
+    may_wait: bool,
+    /// How many bytes a turn may touch, and at which [`Machine::touched`] this one ends.
+    budget: u64,
+    ends_at: u64,
+    /// The last entry of the log, and the last applied one, when the turn began.
+    pub(in crate::engine) began_with: (Index, Index),
+    /// The turn before has left entries for this one.
+    is_continued: bool,
+    /// This turn leaves entries for the next, which is due at once.
+    is_due: bool,
+}
+
+impl Applying {
+    pub(in crate::engine) fn new(settings: &Settings) -> Applying {
+        let may_wait = settings.applies_later;
+        // Enough for all plain writes that can arrive at once, with the values that they replace.
+        let budget = if may_wait { 2 * settings.limits.append_window as u64 } else { u64::MAX };
+        Applying {
+            may_wait,
+            budget,
+            ends_at: budget,
+            began_with: Default::default(),
+            is_continued: false,
+            is_due: false,
+        }
+    }
+
+    pub(in crate::engine) fn begin_turn(&mut self, raft: &Raft, kv: &Machine) {
+        self.began_with = (raft.log().last().index, kv.applied());
+        self.ends_at = kv.touched().saturating_add(self.budget);
+        self.is_continued = core::mem::take(&mut self.is_due);
+    }
+
+    /// Returns up to which entry this turn applies.
+    #[inline]
+    pub(in crate::engine) fn limit(&mut self, raft: &Raft, applied: Index) -> Index {
+        let (commit, (last, first)) = (raft.commit(), self.began_with);
+        let has_news = raft.log().last().index > last;
+        // If entries of this turn are committed already, no other node waits for them.
+        let limit = if !self.may_wait || commit <= applied || commit > last {
+            commit
+        } else if has_news && !self.is_continued {
+            applied
+        } else if raft.is_leader() {
+            commit.min(Index(first.0 + SMALLEST_PART.max(last.0.saturating_sub(first.0) / 2)))
+        } else {
+            commit
+        };
+        self.is_due = limit < commit;
+        limit
+    }
+
+    /// Returns `true` if this turn may apply another entry.
+    #[inline]
+    pub(in crate::engine) fn has_budget(&mut self, raft: &Raft, kv: &Machine) -> bool {
+        let is_spent =
+            kv.touched() >= self.ends_at && kv.applied() < raft.commit() && !is(Mutant::TurnUnbounded);
+        self.is_due |= is_spent;
+        !is_spent
+    }
+
+    /// Returns when the next turn is due.
+    pub(in crate::engine) fn deadline(&self, now: Instant) -> Option<Instant> {
+        self.is_due.then_some(now)
+    }
+}

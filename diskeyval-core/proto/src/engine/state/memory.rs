@@ -1,0 +1,85 @@
+//! Keeps the real memory of the process near the model, and below its limit.
+//!
+//! An allocator keeps values of one size together in pages. After most of them are deleted, each survivor pins its page, and values
+//! of other sizes need new pages.
+//!
+//! 1. When the process has grown well beyond the model, all keys are copied, a slice at a time. The copies fill few pages, and
+//!    the others become free.
+//! 2. When an eighth of the node's memory is all that is left, the node lowers its quota to the size of the state. But the quota stays
+//!    above a half: the memory may belong to the program, and a small store cannot give it back.
+
+use core::time::Duration;
+
+use bytes::Bytes;
+
+use crate::kv::Machine;
+use crate::types::{Instant, MemoryUsage};
+
+/// A turn copies so many bytes, and the next slice follows after a pause.
+const SLICE: usize = 256 << 10;
+const PAUSE: Duration = Duration::from_millis(2);
+
+/// Less is not worth copying the keys.
+const LEAST_EXCESS: usize = 16 << 20;
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::engine) struct Memory {
+    /// The last measurement.
+    pub(in crate::engine) usage: Option<MemoryUsage>,
+    /// The least by which the process has exceeded the model since the keys were last copied.
+    usual_excess: usize,
+    /// [`Machine::touched`] when that copy began.
+    touched_then: u64,
+    /// The next key to copy, and when.
+    next: Option<(Bytes, Instant)>,
+    /// The bytes that may be copied until the next measurement. A view keeps the originals alive, so copies can cost memory.
+    allowance: usize,
+}
+
+impl Memory {
+    pub(in crate::engine) fn note(
+        &mut self,
+        usage: MemoryUsage,
+        model: usize,
+        limit: usize,
+        kv: &Machine,
+        now: Instant,
+    ) {
+        let excess = usage.resident_bytes.saturating_sub(model);
+        let is_first = self.usage.replace(usage).is_none();
+        self.usual_excess = if is_first { excess } else { self.usual_excess.min(excess) };
+        self.allowance = usage.available_bytes.saturating_sub(limit / 32) / 2;
+        let worth = LEAST_EXCESS.min(limit / 16).max(kv.bytes() / 2);
+        // Copying slows writes, which a process far below its limit need not pay for.
+        let has_grown = excess - self.usual_excess > worth && usage.resident_bytes > limit / 4;
+        let is_wasteful = has_grown || usage.available_bytes < limit / 4;
+        // Without changes of keys, the excess is not theirs.
+        if self.next.is_none() && is_wasteful && kv.touched().abs_diff(self.touched_then) > worth as u64 {
+            (self.next, self.usual_excess, self.touched_then) =
+                (Some((Bytes::new(), now)), excess, kv.touched());
+        }
+    }
+
+    /// Returns when the next slice is due.
+    #[inline]
+    pub(in crate::engine) fn deadline(&self) -> Option<Instant> {
+        self.next.as_ref().filter(|_| self.allowance > 0).map(|(_, at)| *at)
+    }
+
+    /// Copies the next slice if it is due.
+    #[inline]
+    pub(in crate::engine) fn tick(&mut self, now: Instant, kv: &mut Machine) {
+        if self.deadline().is_some_and(|at| at <= now) {
+            self.copy_slice(now, kv);
+        }
+    }
+
+    #[cold]
+    fn copy_slice(&mut self, now: Instant, kv: &mut Machine) {
+        if let Some((from, _)) = self.next.take() {
+            let (bytes, next) = kv.relocate(&from, SLICE);
+            self.allowance = self.allowance.saturating_sub(bytes);
+            self.next = next.map(|key| (key, now + PAUSE));
+        }
+    }
+}

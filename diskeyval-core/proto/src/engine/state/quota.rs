@@ -1,0 +1,299 @@
+//! The quota: the most bytes that the state may have.
+//!
+//! 1. Each member has its own, and reports it on each link. The least one counts. The quota of a member that is down still counts
+//!    for the nodes that have heard it. But a quota that is lowered for lack of memory ends with its link.
+//! 2. The leader refuses a write that adds a key or makes a value longer, unless the state stays within the quota even if that
+//!    write and all entries before it take effect. So no entry depends on a quota, and members with different ones agree.
+//! 3. A full store has to be able to clean itself up. So times to live, and batches that free as much as they add, may use a
+//!    reserve of an eighth. Locks always have an eighth, whatever the other keys take.
+//! 4. A node that starts with more data than these rules allow for its default quota has worked without that quota so far, and
+//!    takes a higher one. The steps are fixed, so a restart does not raise the quota again.
+
+use alloc::format;
+use alloc::string::String;
+use core::time::Duration;
+
+use crate::io::Event;
+use crate::kv::{Growth, Machine};
+use crate::mutants::{Mutant, is};
+use crate::raft::Raft;
+use crate::small::SmallMap;
+use crate::transport::{Service, Transport};
+use crate::types::{Content, EntryId, Incarnation, Instant, Level, Limits, MemberStatus, NodeId, Refusal};
+
+#[derive(Clone, Debug, Hash)]
+pub(in crate::engine) struct Quota {
+    own: OwnQuota,
+    /// The quota in force while memory is short (`memory.rs`).
+    lowered: Option<usize>,
+    log_bytes: usize,
+    peers: SmallMap<NodeId, Reported>,
+    /// The least quota of a member, and that member.
+    least: Option<(usize, NodeId)>,
+    /// The membership that `least` is for. `None`: it has to be found again.
+    checked: Option<EntryId>,
+}
+
+#[derive(Clone, Copy, Debug, Hash)]
+enum OwnQuota {
+    None,
+    /// The choice waits until the node has its data.
+    Open([usize; 3]),
+    Is(usize),
+}
+
+/// The limits that a peer has reported.
+#[derive(Clone, Debug, Hash)]
+struct Reported {
+    quota: usize,
+    /// The highest quota that the peer has reported on its present link.
+    configured: Option<usize>,
+    log_bytes: usize,
+    /// The peer has a new link, and may have restarted without a quota. The report ends at this time unless it is repeated.
+    ends_at: Option<Instant>,
+}
+
+impl Quota {
+    pub(in crate::engine) fn new(limits: &Limits) -> Quota {
+        let own = match (limits.state_bytes, limits.default_quotas()) {
+            (Some(quota), _) => OwnQuota::Is(quota),
+            (None, Some(quotas)) => OwnQuota::Open(quotas),
+            (None, None) => OwnQuota::None,
+        };
+        Quota {
+            own,
+            lowered: None,
+            log_bytes: limits.log_bytes,
+            peers: SmallMap::new(),
+            least: None,
+            checked: None,
+        }
+    }
+
+    /// Returns the quota of this node.
+    pub(in crate::engine) fn own(&self) -> Option<usize> {
+        if let OwnQuota::Is(quota) = self.own { self.lowered.or(Some(quota)) } else { None }
+    }
+
+    pub(in crate::engine) fn lowered(&self) -> Option<usize> {
+        self.lowered
+    }
+
+    /// Lowers the quota of this node, or restores it.
+    pub(in crate::engine) fn lower_to(&mut self, bytes: Option<usize>, transport: &mut Transport) {
+        let OwnQuota::Is(quota) = self.own else { return };
+        // Half of the quota, and room for the writes in progress.
+        let least = quota / 8 * 5;
+        let lowered = bytes.map(|bytes| bytes.clamp(least, self.lowered.unwrap_or(quota)));
+        if lowered != self.lowered {
+            (self.lowered, self.checked) = (lowered, None);
+            transport.send_to_all(|| self.report());
+        }
+    }
+
+    /// Returns the quota of a peer.
+    pub(in crate::engine) fn of(&self, peer: &NodeId) -> Option<usize> {
+        self.peers.get(peer).map(|reported| reported.quota)
+    }
+
+    /// Returns the `logBytes` of a peer.
+    pub(in crate::engine) fn log_bytes_of(&self, peer: &NodeId) -> Option<usize> {
+        self.peers.get(peer).map(|reported| reported.log_bytes)
+    }
+
+    /// Returns the quota of the cluster.
+    pub(in crate::engine) fn least(&self) -> Option<usize> {
+        self.least.as_ref().map(|(quota, _)| *quota)
+    }
+
+    /// Returns `true` until this member has chosen its quota.
+    pub(in crate::engine) fn is_open(&self) -> bool {
+        matches!(self.own, OwnQuota::Open(_))
+    }
+
+    /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members.
+    #[cold]
+    pub(in crate::engine) fn choose(
+        &mut self,
+        own: Incarnation,
+        raft: &Raft,
+        kv: &Machine,
+        transport: &mut Transport,
+    ) -> Option<Event> {
+        let OwnQuota::Open(quotas @ [default, .., highest]) = self.own else { return None };
+        if kv.applied() < raft.recalled().min(raft.log().last().index) {
+            return None;
+        }
+        let used = kv.bytes();
+        // Keys and values get into the reserve only if batches race. In a directory from before quotas, they have simply grown.
+        let has_had_quota = own.was_drawn_with(Level::Three);
+        let [all, pairs] = [used, kv.pair_bytes()].map(|bytes| bytes.saturating_sub(kv.lock_bytes()));
+        let allows = |quota: &usize| all <= with_reserve(*quota) && (pairs <= *quota || has_had_quota);
+        let quota = quotas.into_iter().find(allows).unwrap_or(highest);
+        (self.own, self.checked) = (OwnQuota::Is(quota), None);
+        transport.send_to_all(|| self.report());
+        (quota > default).then_some(Event::QuotaRaised { used, default, quota })
+    }
+
+    fn report(&self) -> Service {
+        Service::Limits { quota: self.own().map(|quota| quota as u64), log_bytes: self.log_bytes as u64 }
+    }
+
+    /// Reports the quota to a newly linked peer, and waits for the peer's report for this long.
+    pub(in crate::engine) fn link_up(
+        &mut self,
+        peer: &NodeId,
+        now: Instant,
+        wait: Duration,
+        transport: &mut Transport,
+    ) {
+        self.link_down(peer);
+        if let (OwnQuota::Is(quota), Some(_)) = (self.own, self.lowered) {
+            transport.send_service(
+                peer,
+                Service::Limits { quota: Some(quota as u64), log_bytes: self.log_bytes as u64 },
+                &[],
+            );
+        }
+        if !matches!(self.own, OwnQuota::None) {
+            transport.send_service(peer, self.report(), &[]);
+        }
+        if let Some(reported) = self.peers.get_mut(peer) {
+            reported.ends_at.get_or_insert(now + wait);
+            self.checked = None;
+        }
+    }
+
+    pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
+        if let Some(reported) = self.peers.get_mut(peer) {
+            (reported.quota, self.checked) = (reported.configured.take().unwrap_or(reported.quota), None);
+        }
+    }
+
+    /// Returns the peer that lowers the quota of the cluster, if one does, and a description.
+    pub(in crate::engine) fn trouble(&self) -> Option<(NodeId, String)> {
+        let (quota, peer) = self.least.as_ref()?;
+        let configured = self.peers.get(peer)?.configured.filter(|configured| configured > quota)?;
+        let [from, to] = [configured, *quota].map(|bytes| bytes >> 20);
+        Some((
+            peer.clone(),
+            format!(
+                "{peer} is short of memory, and has lowered its quota from {from} to {to} MiB: give it more memory, or stop it"
+            ),
+        ))
+    }
+
+    /// Handles the report of a peer.
+    pub(in crate::engine) fn receive(&mut self, from: &NodeId, quota: Option<u64>, log_bytes: u64) {
+        let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
+        let configured = quota.map(size).max(self.peers.get(from).and_then(|reported| reported.configured));
+        if let Some(quota) = quota.map(size).or(self.of(from)) {
+            self.peers.insert(
+                from.clone(),
+                Reported { quota, configured, log_bytes: size(log_bytes), ends_at: None },
+            );
+            self.checked = None;
+        }
+    }
+
+    /// Takes the quotas that the member of an observer knows, in place of all that no present link has reported.
+    pub(in crate::engine) fn take_over(&mut self, members: &[MemberStatus], own: &NodeId) {
+        let reported = |member: &MemberStatus| {
+            let reported = Reported {
+                quota: member.quota_bytes?,
+                configured: None,
+                log_bytes: self.log_bytes,
+                ends_at: None,
+            };
+            (member.node_id != *own).then(|| (member.node_id.clone(), reported))
+        };
+        self.peers.retain(|_, reported| reported.configured.is_some());
+        for (peer, reported) in members.iter().filter_map(reported) {
+            self.peers.entry(peer).or_insert(reported);
+        }
+        self.checked = None;
+    }
+
+    /// Finds the least quota again if reports or members have changed.
+    #[inline]
+    pub(in crate::engine) fn refresh(
+        &mut self,
+        own: &NodeId,
+        now: Instant,
+        raft: &Raft,
+        transport: &Transport,
+    ) {
+        if self.checked != Some(raft.configuration().entry()) {
+            self.find_least(own, now, raft, transport);
+        }
+    }
+
+    #[cold]
+    fn find_least(&mut self, own: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
+        let members = raft.configuration();
+        // A linked node may be about to become a member.
+        self.peers.retain(|peer, reported| {
+            reported.ends_at.is_none_or(|at| now < at)
+                && (members.has_name(peer) || transport.is_linked(peer))
+        });
+        let all = self.peers.iter().map(|(peer, reported)| (reported.quota, peer));
+        let all = all.chain(self.own().map(|quota| (quota, own)));
+        self.least =
+            all.filter(|(_, node)| members.has_name(node)).min().map(|(quota, node)| (quota, node.clone()));
+        let waits = self.peers.values().any(|reported| reported.ends_at.is_some());
+        self.checked = (!waits).then(|| members.entry());
+    }
+
+    /// Returns an error if a leader must not append a write.
+    #[inline]
+    pub(in crate::engine) fn check(
+        &self,
+        content: &Content,
+        raft: &Raft,
+        kv: &Machine,
+    ) -> Result<(), OverQuota> {
+        let Some((quota, member)) = &self.least else { return Ok(()) };
+        let pending = raft.log().untaken_growth();
+        // Far from the quota, no key has to be looked up.
+        let fits =
+            kv.bytes() + pending + content.most_growth() <= *quota || fits_near(*quota, content, pending, kv);
+        match fits || is(Mutant::QuotaIgnored) {
+            true => Ok(()),
+            false => Err(OverQuota { used: kv.bytes() as u64, quota: *quota as u64, member: member.clone() }),
+        }
+    }
+}
+
+fn with_reserve(quota: usize) -> usize {
+    quota.saturating_add(quota / 8)
+}
+
+/// Returns `true` if a write fits into a quota or its reserves. The entries before the write add at most `pending` bytes.
+#[cold]
+fn fits_near(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
+    let Growth { pairs, expiries, locks } = kv.growth(content);
+    let (growth, expected) = (pairs + expiries, kv.bytes() + pending);
+    if growth == 0 || expected + growth <= if pairs == 0 { with_reserve(quota) } else { quota } {
+        return true;
+    }
+    let is_in_reserve = if locks == growth {
+        expected + growth <= with_reserve(quota) || kv.lock_bytes() + pending + growth <= quota / 8
+    } else {
+        expected.saturating_sub(kv.lock_bytes()) <= with_reserve(quota) && kv.is_balanced(content)
+    };
+    is_in_reserve && !is(Mutant::NoReserve)
+}
+
+/// A write would take the state above the quota of a member.
+#[derive(Clone, Debug)]
+pub(in crate::engine) struct OverQuota {
+    pub(in crate::engine) used: u64,
+    pub(in crate::engine) quota: u64,
+    pub(in crate::engine) member: NodeId,
+}
+
+impl From<OverQuota> for Refusal {
+    fn from(OverQuota { used, quota, member }: OverQuota) -> Refusal {
+        Refusal::OutOfMemory { used, quota, member }
+    }
+}

@@ -1,0 +1,13 @@
+//! All that names [`Engine`](super::Engine): these modules connect the other parts.
+
+mod asking;
+pub(super) mod committed;
+mod deliveries;
+#[cfg(any(test, feature = "inspect"))]
+mod inspect;
+mod lifecycle;
+pub(super) mod local_reads;
+mod memory_reports;
+mod messages;
+pub(super) mod recovery;
+pub(super) mod standing;

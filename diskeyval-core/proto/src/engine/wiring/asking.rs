@@ -1,0 +1,170 @@
+//! Takes the requests of the program and of clients, and answers reads.
+
+use alloc::boxed::Box;
+use core::time::Duration;
+
+use crate::client::Uplink;
+use crate::engine::Engine;
+use crate::engine::own::Phase;
+use crate::engine::parts::parts;
+use crate::engine::wiring::standing::refusal;
+use crate::fleet::handover::Departure;
+use crate::io::{Answer, Needs, Read, Request};
+use crate::kv::BackupStream;
+use crate::requests::{AdminAction, PendingWatch, Wanted, check_part};
+use crate::snapshot::freeze;
+use crate::types::{Asker, Error, Instant, Refusal};
+
+const FOR_MEMBERS: &str = "this replica is an observer, and only members can do this: `status` names them";
+
+impl Engine {
+    pub(in crate::engine) fn ask(&mut self, ticket: Asker, request: Request, budget: Duration) {
+        if let Err(why) = self.check_request(&request, matches!(ticket, Asker::Client(_))) {
+            return self.requests.refuse(ticket, &request, why);
+        }
+        let deadline = self.now + budget;
+        match request {
+            Request::Write(command) => self.requests.write(ticket, command, deadline),
+            Request::Batch(batch) => self.requests.batch(ticket, batch, deadline),
+            Request::Lease { handle, ttl } => self.requests.lease(ticket, handle, ttl, deadline),
+            Request::EndLease { handle } => self.requests.end_lease(ticket, handle, None, deadline),
+            Request::Lock(entry) => {
+                self.requests.lock(ticket, *entry, self.observer.uplink().map(Uplink::session_ttl), deadline)
+            }
+            Request::Unlock(handle, key, revision) => {
+                self.requests.end_lease(ticket, handle, Some((key, revision)), deadline);
+            }
+            Request::Get { key, read } => self.read(ticket, Wanted::Key(key), read, deadline),
+            Request::LookUp(keys, read) => self.read(ticket, Wanted::Keys(keys), read, deadline),
+            Request::View => self.requests.answer(ticket, Answer::View(self.local_view())),
+            Request::ViewWith { read } | Request::ViewOf { read, .. } => {
+                self.read(ticket, Wanted::View, read, deadline);
+            }
+            Request::Scan { scan, read } => {
+                // The pages that follow are in the view of the first one.
+                let read = if scan.view().is_some() { Read::Local } else { read };
+                self.read(ticket, Wanted::Page(scan), read, deadline);
+            }
+            Request::Backup { read } => self.read(ticket, Wanted::Backup, read, deadline),
+            Request::Restore { backup, above } => self.restore(ticket, *backup, above, deadline),
+            Request::Watch { range, after, .. } => {
+                let watch = PendingWatch { range, after, deadline };
+                self.state.watch(ticket, watch, self.settings.limits.max_reads, &mut self.requests);
+            }
+            Request::Journal(scope) => self.state.read_journal(ticket, scope, deadline, &mut self.requests),
+            Request::Status => {
+                let mut status = Box::new(self.status());
+                if let Asker::Program(_) = ticket {
+                    crate::kv::count_locks(&self.state.kv, &mut status.activity);
+                }
+                self.requests.answer(ticket, Answer::Status(status));
+            }
+            Request::Snapshot => {
+                if !self.snapshots.ask(ticket, budget, &self.raft, &self.state.kv) {
+                    self.requests.refuse(ticket, &request, refusal(self));
+                }
+            }
+            Request::TransferLeadership { to } => {
+                self.admin.ask(ticket, AdminAction::TransferLeadership(to), deadline, &mut self.requests);
+            }
+            Request::ChangeMembers { change } => {
+                self.admin.ask(ticket, AdminAction::ChangeMembers(change), deadline, &mut self.requests);
+            }
+            Request::Recover => self.recover(ticket, deadline),
+            Request::RenewLinks => {
+                self.transport.renew();
+                self.observer.renew_uplink(parts!(self));
+                self.requests.answer(ticket, Answer::LinksRenewed);
+            }
+            Request::Discovered { addresses, trouble } => {
+                self.transport.discovered(addresses, trouble);
+                self.requests.answer(ticket, Answer::Discovered);
+            }
+            Request::OwnAddress(address) => {
+                if let Some(replicas) = self.transport.replicas_mut() {
+                    address
+                        .iter()
+                        .for_each(|address| self.own.description.address = alloc::format!("{address}"));
+                    replicas.names.own_address = address;
+                }
+                self.requests.answer(ticket, Answer::Discovered);
+            }
+            Request::SpareLeases(handles) => self.autopilot.prepare_end(parts!(self), ticket, handles),
+            Request::Stop => self.end(ticket, Departure::End),
+            Request::Leave => self.end(ticket, Departure::Leave),
+        }
+    }
+
+    /// Returns an error if this node refuses a request in its present phase, or in any.
+    pub(in crate::engine) fn check_request(
+        &self,
+        request: &Request,
+        is_of_client: bool,
+    ) -> Result<(), Error> {
+        let needs = request.needs();
+        match &self.phase {
+            // The observers of a member stay until it stops: all other members may be ending, too.
+            Phase::HandingOver(_)
+                if matches!(needs, Needs::Cluster)
+                    && !is_of_client
+                    && !self.requests.ends_spared_lease(request) =>
+            {
+                return Err(Refusal::Stopped.into());
+            }
+            Phase::Opening(_) | Phase::Serving | Phase::HandingOver(_) => {}
+            Phase::Stopping { .. } | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..)
+                if matches!(needs, Needs::Nothing) => {}
+            Phase::Stopping { .. } if matches!(needs, Needs::Node) => {}
+            // It recovers by itself, and the other members link to it.
+            Phase::Damaged(..) if matches!(request, Request::Recover | Request::RenewLinks) => {}
+            Phase::Stopping { .. } | Phase::Stopped => return Err(Refusal::Stopped.into()),
+            Phase::Halted(fault) => return Err(Refusal::Halted(fault.clone()).into()),
+            Phase::Damaged(damage, _) => return Err(Refusal::Damaged(damage.clone()).into()),
+        }
+        match request {
+            Request::Get { key, .. } => Ok(check_part("key", key.len(), self.settings.limits.max_key)?),
+            Request::Scan { scan, .. } => scan.check(),
+            Request::TransferLeadership { .. } | Request::ChangeMembers { .. }
+                if self.observer.uplink().is_some() && !self.is_member() =>
+            {
+                Err(Refusal::NotAdmitted { why: FOR_MEMBERS.into() }.into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn read(&mut self, ticket: Asker, what: Wanted, read: Read, deadline: Instant) {
+        match read {
+            Read::Local => {
+                let answer = self.find(what);
+                self.requests.answer(ticket, answer);
+            }
+            Read::Linearizable | Read::Lease => {
+                self.requests.read(ticket, what, read == Read::Lease, deadline);
+            }
+        }
+    }
+
+    /// Returns the result of a read in the present state.
+    fn find(&self, what: Wanted) -> Answer {
+        let state = &self.state;
+        match what {
+            Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).cloned())),
+            Wanted::Keys(keys) => Answer::LookedUp(Ok(state.kv.look_up(&keys))),
+            Wanted::View => Answer::Viewed(Ok(self.local_view())),
+            Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_some(&scan)))),
+            Wanted::Backup => {
+                let snapshot = freeze(&self.raft, &state.kv).ok_or_else(|| refusal(self).into());
+                Answer::Backup(snapshot.map(|frozen| BackupStream::new(frozen).frozen_at(state.clock.time())))
+            }
+        }
+    }
+
+    #[inline(never)]
+    pub(in crate::engine) fn answer_reads(&mut self) {
+        for (ticket, what) in self.requests.take_granted(self.state.kv.applied()) {
+            let answer = self.find(what);
+            self.requests.answer(ticket, answer);
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Applies committed entries, and reports their changes to the program.
+
+use crate::engine::Engine;
+use crate::io::{Change, Effect, Event};
+use crate::kv::Applied;
+use crate::mutants::{Mutant, is};
+use crate::types::{Payload, Update};
+
+/// What was applied in a pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::engine) enum Advance {
+    None,
+    /// Only writes to the store.
+    Writes,
+    /// Members, sessions, or the first entry of a leader: steps that were held back may be possible now.
+    Other,
+}
+
+impl Engine {
+    /// Loads the memory that a leader needs for a write that it has just sent. A driver calls this while it waits for the followers.
+    #[inline]
+    pub(crate) fn prepare_apply(&self) {
+        let last = self.raft.log().last().index;
+        // Several writes are loaded together when they are applied.
+        if self.raft.is_leader()
+            && last > self.applying.began_with.0
+            && last == self.state.kv.applied().next()
+        {
+            self.raft.log().next_up_to(last).for_each(|payload| self.state.kv.touch_one(payload));
+        }
+    }
+
+    /// Applies the committed entries.
+    pub(in crate::engine) fn apply_committed(&mut self) -> Advance {
+        let mut advance = Advance::None;
+        self.report_resync();
+        let mut touched = 0;
+        let limit = self.applying.limit(&self.raft, self.state.kv.applied());
+        while self.applying.has_budget(&self.raft, &self.state.kv)
+            && let Some((index, mut payload)) = self.raft.take_committed(limit)
+        {
+            // Alone, an entry would only be looked up twice.
+            if touched == 0 && index < self.raft.commit() {
+                touched = self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));
+            }
+            touched = touched.saturating_sub(1);
+            // Entries of an earlier run were already reported as events. Entries before the admission of
+            // this node are no changes for the program.
+            let is_reported = index <= self.raft.recalled();
+            let is_silent = is_reported || !self.serves_its_state();
+            self.reported.resync_pending |= is_reported || (is_silent && payload.is_write());
+            if let Payload::Write(write) = &mut payload
+                && !self.raft.is_leader()
+                && is(Mutant::FollowersKeepNoAnswers)
+            {
+                write.floor = write.seq;
+            }
+            advance = advance.max(if payload.is_write() { Advance::Writes } else { Advance::Other });
+            if matches!(payload, Payload::Noop) && !is(Mutant::PauseOutlivesElection) {
+                self.requests.leader_is_established();
+            }
+            match self.state.apply(index, payload, &self.raft) {
+                Applied::Nothing => {}
+                Applied::Members => self.members_applied(),
+                Applied::Session { .. } if self.observer.uplink().is_some() => {}
+                Applied::Session { owner, id } => {
+                    if owner.node == self.own.id && owner.boot == self.own.boot {
+                        self.requests.session_opened(id);
+                    } else if owner.node == self.own.id && id.is_some() {
+                        if self.seat.admitted {
+                            self.requests.session_replaced();
+                        } else {
+                            self.requests.session_ended();
+                        }
+                    }
+                }
+                Applied::Write { session, seq, decision, update } => {
+                    if let Some(update) = update {
+                        self.report_update(update, is_silent);
+                    }
+                    self.requests.decided(session, seq, decision);
+                }
+                Applied::Batch { session, seq, decision, updates } => {
+                    updates.into_iter().for_each(|update| self.report_update(update, is_silent));
+                    self.requests.decided(session, seq, decision);
+                }
+                Applied::Expired { updates } => {
+                    updates.into_iter().for_each(|update| self.report_update(update, is_silent));
+                }
+            }
+            self.raft.note_applied(self.state.kv.checkpoint());
+            self.report_resync();
+        }
+        self.note_cluster();
+        if self.state.quota.is_open()
+            && self.serves_its_state()
+            && let Some(raised) =
+                self.state.quota.choose(self.own.incarnation, &self.raft, &self.state.kv, &mut self.transport)
+        {
+            self.effects.push_back(Effect::Event(raised));
+        }
+        self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
+        advance
+    }
+
+    fn report_update(&mut self, update: Update, is_silent: bool) {
+        let follows = matches!(self.effects.back(), Some(Effect::Event(Event::Change(_))));
+        if self.reported.listening && !is_silent && !(follows && is(Mutant::EventsMerged)) {
+            self.effects.push_back(Effect::Event(Event::Change(Change::from(&update))));
+        }
+        self.state.handovers.note(&update, &self.state.kv);
+        self.state.watches.history.push(update);
+    }
+
+    /// Reports one `Resync` in place of all changes before, once this node serves and has applied
+    /// everything that an earlier run has stored.
+    pub(in crate::engine) fn report_resync(&mut self) {
+        let applied = self.state.kv.applied();
+        if self.reported.resync_pending && self.serves_its_state() && applied >= self.raft.recalled() {
+            self.effects.extend(self.reported.resync(applied).map(Effect::Event));
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! Passes what the transport delivers on to the parts of the engine: links that come and go, and messages.
+
+use crate::engine::Engine;
+use crate::engine::parts::parts;
+use crate::io::{Effect, Event};
+use crate::raft::Received;
+use crate::requests::Route;
+use crate::transport::Delivery;
+use crate::types::Fault;
+
+impl Engine {
+    // Most inputs deliver nothing, and need not set up its large frame.
+    #[inline(never)]
+    pub(in crate::engine) fn deliver(&mut self, delivery: Delivery) {
+        match delivery {
+            // Before the storage is open, there is no term and no log to answer with.
+            Delivery::Raft(..) | Delivery::Service(..) if self.phase.is_opening() => {}
+            Delivery::Up(peer, incarnation) => {
+                self.check_bootstrap();
+                self.raft.note_priority(&peer, self.transport.priority_of(&peer).unwrap_or_default());
+                self.raft.note_address(&peer, self.transport.address_of(&peer));
+                self.raft.note_version(&peer, self.transport.version_of(&peer));
+                self.raft.link_up(&peer, incarnation);
+                self.disk.times.link_up(&peer);
+                self.slow_leaders.link_down(&peer);
+                if self.state.kv.members().is_some_and(|members| !members.names(&peer, incarnation)) {
+                    self.introduce_to(&peer);
+                }
+                self.announced.tell(&peer, &self.raft, &mut self.transport);
+                self.rosters.link_up(&peer, &mut self.transport);
+                self.peer_facts.tell(&peer, &self.raft, &mut self.transport);
+                self.state.quota.link_up(
+                    &peer,
+                    self.now,
+                    self.settings.election_timeout,
+                    &mut self.transport,
+                );
+                self.state.clock.note_link();
+                self.autopilot.introduce_self(parts!(self), &peer);
+                self.autopilot.tell_handover(parts!(self), &peer);
+            }
+            Delivery::Restarted(peer) => {
+                self.raft.note_new_process(&peer);
+                self.raft.pass_over(&peer, self.now);
+            }
+            Delivery::UpDamaged(peer) => {
+                self.check_bootstrap();
+                self.raft.link_up_damaged(&peer);
+                self.introduce_to_damaged(&peer);
+            }
+            Delivery::Down { peer, is_broken } => {
+                self.raft.link_down(&peer);
+                if is_broken {
+                    self.raft.link_broke(&peer);
+                }
+                self.rosters.link_down(&peer);
+                self.peer_facts.link_down(&peer);
+                self.admin.link_down(&peer);
+                self.slow_leaders.link_down(&peer);
+                self.state.quota.link_down(&peer);
+                self.autopilot.link_down(parts!(self), &peer);
+                self.disk.times.link_down(&peer);
+                if self.observer.uplink().is_none()
+                    && matches!(self.requests.route(), Some(Route::There(leader, _)) if *leader == peer)
+                {
+                    // The leader may or may not have received what was sent over this link, even if the
+                    // link comes up again.
+                    self.requests.set_route(None);
+                }
+            }
+            // Any node certificate is enough to become a provisional peer, so its claim does not count
+            // while there is a leader: the leader would know.
+            Delivery::Superseded { by_provisional: true }
+            | Delivery::Removed { by_provisional: true, .. }
+                if self.raft.has_living_leader() => {}
+            // A node that was never admitted cannot have lost its seat.
+            Delivery::Superseded { .. } if self.seat.admitted => self.raft.fail(Fault::Superseded),
+            Delivery::Superseded { .. } => {}
+            Delivery::Removed { .. } if self.seat.removed_by.is_some() => {}
+            Delivery::Removed { by, .. } => {
+                self.seat.removed_by = Some(by);
+                // With discovery, the leader admits the node again.
+                if self.autopilot.discovery.is_none() && !self.is_handing_over() {
+                    self.effects.push_back(Effect::Event(Event::Removed));
+                }
+            }
+            Delivery::Receiving(from) => self.raft.note_traffic(&from),
+            Delivery::Raft(from, message) => {
+                if let Received::Pledge(pledge) = &message {
+                    // With a reference to the pledge, the compiler would copy each whole message.
+                    self.disk.times.received(&from, &pledge.clone(), self.now);
+                }
+                if let Err(why) = self.raft.receive(&from, message).and_then(|()| {
+                    if self.raft.has_snapshot_messages() { self.handle_snapshot_messages() } else { Ok(()) }
+                }) {
+                    self.transport.cut(&from, why);
+                }
+            }
+            Delivery::Service(from, service, payload) => self.serve(&from, service, payload),
+            Delivery::Client(conn, message) => {
+                let (clients, mut server) = self.clients();
+                if let Some((asker, request, budget)) = clients.receive(conn, message, &mut server) {
+                    self.ask(asker, request, budget);
+                }
+            }
+            Delivery::ClientGone(conn) => {
+                self.feeds.forget(conn);
+                self.clients.left(conn, &mut self.state.watches);
+            }
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Reads that the threads of a program answer themselves, between two turns of the engine.
+//!
+//! A driver takes a [`Reader`] after a turn, before it passes on any answer or event, and withdraws the reader before the next turn.
+//! So a reader always has the present state, and its lease ends before the node sends `TimeoutNow` or a vote. Nothing shares the keys
+//! during a turn, so writes copy nothing.
+
+use crate::engine::Engine;
+use crate::engine::own::Phase;
+use crate::io::{Answer, Read, Request};
+use crate::kv::{Keys, View};
+use crate::mutants::{Mutant, is};
+use crate::requests::check_part;
+use crate::types::{Error, Instant, Versioned};
+
+/// The keys of a node, valid until its next turn.
+#[derive(Clone, Debug)]
+pub struct Reader {
+    keys: Keys,
+    max_key: usize,
+    /// No other node can lead before this time.
+    lease_until: Option<Instant>,
+}
+
+impl Reader {
+    /// Returns the value of a key, or `None` if only the engine can answer. `now` reads the clock of the engine.
+    #[inline]
+    pub fn get(&self, key: &[u8], read: Read, now: impl FnOnce() -> Instant) -> Option<Option<Versioned>> {
+        let is_allowed = match read {
+            Read::Local => true,
+            Read::Lease => {
+                self.lease_until.is_some_and(|until| now() < until || is(Mutant::ReaderOutlivesLease))
+            }
+            Read::Linearizable => false,
+        };
+        (is_allowed && key.len() <= self.max_key).then(|| self.keys.get(key).cloned())
+    }
+}
+
+/// The whole state of a node after a turn. Unlike a [`Reader`], it answers every local read, in every phase.
+#[derive(Clone, Debug)]
+pub struct LocalState {
+    view: View,
+    max_key: usize,
+    refusal: Result<(), Error>,
+}
+
+impl LocalState {
+    /// Returns what the engine would answer, or `None` if the request is no local read.
+    pub fn answer(&self, request: &Request) -> Option<Answer> {
+        let view = self.refusal.clone().map(|()| &self.view);
+        Some(match request {
+            Request::View => Answer::View(self.view.clone()),
+            Request::ViewWith { read: Read::Local } | Request::ViewOf { read: Read::Local, .. } => {
+                Answer::Viewed(view.cloned())
+            }
+            Request::Get { key, read: Read::Local } => Answer::Read(view.and_then(|view| {
+                check_part("key", key.len(), self.max_key)?;
+                Ok(view.get(key).cloned())
+            })),
+            _ => return None,
+        })
+    }
+}
+
+impl Engine {
+    /// Returns `true` until this process has applied what it had stored, or has got its first copy of the keys.
+    pub(in crate::engine) fn is_loading(&self) -> bool {
+        !self.serves_its_state() || self.state.kv.applied() < self.raft.recalled()
+    }
+
+    /// Returns the keys as they are.
+    pub(in crate::engine) fn local_view(&self) -> View {
+        let mut view = self.state.view();
+        view.usage.is_incomplete = self.is_loading();
+        view
+    }
+
+    pub(crate) fn local_state(&self) -> LocalState {
+        let refusal = self.check_request(&Request::ViewWith { read: Read::Local }, false);
+        LocalState { view: self.local_view(), max_key: self.settings.limits.max_key, refusal }
+    }
+
+    /// Returns the keys, unless this node is opening or would refuse a read.
+    pub(crate) fn reader(&self) -> Option<Reader> {
+        matches!(self.phase, Phase::Serving).then(|| Reader {
+            keys: self.state.kv.shared_keys(),
+            max_key: self.settings.limits.max_key,
+            lease_until: self.raft.lease_until().filter(|_| self.state.kv.applied() >= self.raft.commit()),
+        })
+    }
+}

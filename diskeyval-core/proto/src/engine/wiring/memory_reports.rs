@@ -1,0 +1,50 @@
+//! Takes the driver's reports of memory, and lowers the quota while memory is short (`state/memory.rs`).
+
+use alloc::format;
+use alloc::string::String;
+
+use crate::engine::Engine;
+use crate::io::{Effect, Event};
+use crate::types::MemoryUsage;
+
+impl Engine {
+    pub(crate) fn memory_bytes(&self) -> Option<usize> {
+        self.settings.limits.memory_bytes
+    }
+
+    /// Returns the memory that keys, log and history should take. They share some of it.
+    pub(in crate::engine) fn model_bytes(&self) -> usize {
+        self.state.kv.bytes() + self.raft.log().bytes() + self.state.watches.history.bytes()
+    }
+
+    #[cold]
+    pub(in crate::engine) fn note_memory(&mut self, usage: MemoryUsage) {
+        let limit = self.memory_bytes().unwrap_or(usage.resident_bytes.saturating_add(usage.available_bytes));
+        let (model, state) = (self.model_bytes(), &mut self.state);
+        state.memory.note(usage, model, limit, &state.kv, self.now);
+        let was_lowered = state.quota.lowered().is_some();
+        let is_short = usage.available_bytes < if was_lowered { limit / 6 } else { limit / 8 };
+        state.quota.lower_to(is_short.then(|| state.kv.bytes()), &mut self.transport);
+        state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
+        let what = match (was_lowered, state.quota.lowered()) {
+            (false, Some(quota)) => format!(
+                "lowers its quota to {quota} bytes, since only {} bytes of memory are left",
+                usage.available_bytes
+            ),
+            (true, None) => "has memory again, and restores its quota".into(),
+            _ => return,
+        };
+        self.effects.push_back(Effect::Event(Event::Decision { what }));
+    }
+
+    /// Returns a description of the problem, while memory is short.
+    pub(in crate::engine) fn memory_trouble(&self) -> Option<String> {
+        let (quota, usage) = self.state.quota.lowered().zip(self.state.memory.usage)?;
+        let [quota, left, resident, model] =
+            [quota, usage.available_bytes, usage.resident_bytes, self.model_bytes()].map(|bytes| bytes >> 20);
+        Some(format!(
+            "only {left} MiB of memory are left, so its quota is lowered to {quota} MiB (the process takes {resident} MiB, and the \
+             store explains {model} MiB): give the node more memory, or restart it"
+        ))
+    }
+}

@@ -1,0 +1,539 @@
+//! Messages between nodes besides consensus: writes, sessions and reads that this node or its followers
+//! send to the leader, the member list, and reports of full disks.
+
+use alloc::string::ToString;
+use alloc::vec::Vec;
+use core::fmt;
+use core::time::Duration;
+
+use bytes::Bytes;
+
+use crate::engine::Engine;
+use crate::engine::parts::parts;
+use crate::engine::state::quota::OverQuota;
+use crate::engine::state::room::{check_reserve, check_room};
+use crate::io::{Effect, Event};
+use crate::mutants::{Mutant, is, is_armed};
+use crate::raft::{LevelError, ReconfigureError, Requester, TransferError};
+use crate::requests::{AdminAction, AdminError, Route, check_size, check_voters};
+use crate::transport::{Service, WriteRejection};
+use crate::types::{
+    CloseReason, Configuration, Content, Entry, Index, MemberChange, NodeId, Owner, Payload, Refusal, Term,
+    Write,
+};
+
+/// The longest reason that a leader can give, in characters.
+const MAX_REASON: usize = 2000;
+
+/// From this protocol version on, a leader fills in placeholders.
+const PLACEHOLDERS: u16 = 5;
+
+/// Why a leader has not appended a write.
+enum NotAppended {
+    Rejected(WriteRejection),
+    TooNew(TooNew),
+    OverQuota(OverQuota),
+}
+
+impl From<WriteRejection> for NotAppended {
+    fn from(why: WriteRejection) -> NotAppended {
+        NotAppended::Rejected(why)
+    }
+}
+
+/// Why the cluster does not take a write of a higher level yet.
+enum TooNew {
+    Members(LevelError),
+    Leader(NodeId),
+    Held { by: NodeId },
+}
+
+impl fmt::Display for TooNew {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            TooNew::Members(why) => why.fmt(f),
+            TooNew::Leader(leader) => write!(f, "{leader}, the leader, runs an older version"),
+            TooNew::Held { by } => write!(f, "`holdLevel` is set on the leader {by}"),
+        }
+    }
+}
+
+/// The longest time that a peer may request for a membership change.
+const MAX_PATIENCE: Duration = Duration::from_secs(24 * 3600);
+
+impl Engine {
+    pub(in crate::engine) fn serve(&mut self, from: &NodeId, service: Service, payload: Bytes) {
+        // A provisional peer may only exchange consensus messages. A leader, which could grant any of these
+        // requests, knows all members and needs no provisional link.
+        if service.is_asked_of_a_leader()
+            && self.transport.is_provisional(from)
+            && !is(Mutant::GuestsAreServed)
+        {
+            return;
+        }
+        match service {
+            Service::OpenSession => {
+                let boot = self.transport.boot_of(from).ok_or(WriteRejection::NotLeader);
+                if let Err(why) = boot.and_then(|boot| self.open_session(from.clone(), boot)) {
+                    self.transport.send_service(from, Service::Refused { seq: 0, attempt: 0, why }, &[]);
+                }
+            }
+            Service::Write { seq, attempt } => {
+                if self.raft.is_leader() {
+                    self.raft.note_traffic(from);
+                }
+                let appended = match Entry::parse(payload).map(|entry| entry.payload) {
+                    Ok(Payload::Write(write)) if write.seq == seq => self.append_write(from, write),
+                    Ok(_) | Err(_) => return self.transport.cut(from, CloseReason::Malformed),
+                };
+                let refused = match appended {
+                    Ok(()) => return self.raft.note_awaited_by(from),
+                    Err(NotAppended::Rejected(why)) => Service::Refused { seq, attempt, why },
+                    Err(NotAppended::TooNew(why)) => Service::TooNew { seq, attempt, why: why.to_string() },
+                    Err(NotAppended::OverQuota(over)) => {
+                        out_of_memory((seq, attempt), over, self.transport.version_of(from))
+                    }
+                };
+                self.transport.send_service(from, refused, &[]);
+            }
+            Service::ReadAt { question, index } if is_armed(Mutant::AnyAnswerToAnyQuestion) => {
+                self.requests.question_answered(question, Some(index));
+            }
+            Service::ReadAt { question, index }
+                if self.raft.leader() != Some(from) && is(Mutant::QuestionOfLaterTermCounts) =>
+            {
+                self.requests.question_answered(question, Some(index));
+            }
+            // Only the node that was asked may answer.
+            Service::Refused { .. }
+            | Service::TooNew { .. }
+            | Service::OutOfMemory { .. }
+            | Service::ReadAt { .. }
+            | Service::ReadRefused { .. }
+                if self.observer.uplink().is_some()
+                    || !matches!(self.requests.route(), Some(Route::There(leader, _)) if leader == from) => {}
+            Service::Refused { seq: 0, why, .. } => self.requests.session_rejected(why),
+            Service::Refused { seq, attempt, why: WriteRejection::LogFull } => {
+                let limit = self.state.quota.log_bytes_of(from).unwrap_or(self.settings.limits.log_bytes);
+                self.requests.refused_with(seq, attempt, Some(Refusal::LogFull { limit }));
+            }
+            Service::OutOfMemory { seq, attempt, used, quota, member } => {
+                self.requests.refused_with(seq, attempt, Some(Refusal::OutOfMemory { used, quota, member }));
+            }
+            Service::Refused { seq, attempt, why } => self.requests.refused(seq, attempt, why),
+            Service::TooNew { seq, attempt, why } => {
+                // It names members, so it is short.
+                let why = why.chars().take(MAX_REASON).collect();
+                self.requests.refused_with(seq, attempt, Some(Refusal::NotYet { why }));
+            }
+            Service::Read { question, by_lease } => {
+                if self.raft.ask_read(Requester::Peer(from.clone(), question), by_lease).is_err() {
+                    self.transport.send_service(from, Service::ReadRefused { question }, &[]);
+                }
+            }
+            Service::ReadAt { question, index } => self.requests.question_answered(question, Some(index)),
+            Service::ReadRefused { question } => self.requests.question_answered(question, None),
+            Service::Transfer { question, to } => {
+                let requester = Requester::Peer(from.clone(), question);
+                if let Err(why) = self.raft.hand_over_to(requester, to.as_ref()) {
+                    self.transport.send_service(from, Service::NotTransferred { question, why }, &[]);
+                }
+            }
+            // A node that has a log takes the members from it.
+            Service::Members { known } => {
+                if matches!(self.raft.configuration(), Configuration::ByName(_)) {
+                    self.transport.add_reported_members(known);
+                }
+            }
+            Service::Ending { leaves } => self.autopilot.peer_is_ending(parts!(self), from, leaves),
+            Service::Introduction(said) => self.autopilot.note_introduction(parts!(self), from, said),
+            Service::HostName(name) => self.autopilot.note_host_name(from, name),
+            Service::Placement(said) => self.autopilot.note_placement(from, said),
+            Service::Overdue => self.autopilot.peer_is_overdue(from),
+            Service::Progress => self.autopilot.note_progress(parts!(self), from),
+            Service::Roster(roster) => self.rosters.note(from, roster),
+            Service::NoSuccessor => {}
+            Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
+            Service::Echo => self.slow_leaders.note_echo(from, self.now),
+            Service::Complaint(complaint) => self.slow_leaders.note_complaint(parts!(self), from, complaint),
+            Service::Program { version, uses_lease_reads } => {
+                self.peer_facts.note_version(from, version);
+                self.raft.note_lease_reads(from, uses_lease_reads);
+            }
+            Service::Lags { lags } if self.raft.leader() == Some(from) => {
+                self.peer_facts.note_lags(lags, &self.raft)
+            }
+            Service::Replicated { up_to } if self.raft.leader() == Some(from) => self.shorten_log(up_to),
+            Service::Replicated { .. } | Service::Lags { .. } => {}
+            Service::Room { is_full } => self.note_peer_room(from, is_full),
+            Service::Limits { quota, log_bytes } => {
+                self.state.quota.receive(from, quota, log_bytes);
+                self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
+            }
+            Service::Watching { is_watching } => self.raft.note_watching(from, is_watching),
+            Service::ChangeMembers { question, change, within } => {
+                let requester = Requester::Peer(from.clone(), question);
+                if let Err(why) = self.change_members_for(requester, change, within) {
+                    self.refuse_change(from, question, why);
+                }
+            }
+            // Only the node that was asked may answer.
+            Service::NotTransferred { question, .. }
+            | Service::Changed { question, .. }
+            | Service::NotReconfigured { question, .. }
+                if !self.admin.is_with(question, from) => {}
+            Service::NotTransferred { question, why } => {
+                self.admin_request_failed(question, AdminError::Transfer(why));
+            }
+            Service::Changed { question, at } => self.admin.members_changed(question, at),
+            Service::NotReconfigured { question, why, detail } => {
+                self.admin_request_failed(question, AdminError::Reconfigure(why, detail));
+            }
+        }
+    }
+
+    /// Starts a membership change for a peer.
+    fn change_members_for(
+        &mut self,
+        requester: Requester,
+        change: MemberChange,
+        within: u64,
+    ) -> Result<(), ReconfigureError> {
+        if let MemberChange::Reconfigure { members } = &change
+            && check_voters(members).is_err()
+        {
+            return Err(ReconfigureError::NobodyLeft);
+        }
+        let within = Duration::from_millis(within).min(MAX_PATIENCE);
+        self.raft.change_members(requester, change, self.now + within)
+    }
+
+    fn refuse_change(&mut self, to: &NodeId, question: u64, why: ReconfigureError) {
+        let detail = self.transport.in_the_way(&why);
+        self.transport.send_service(to, Service::NotReconfigured { question, why, detail }, &[]);
+    }
+
+    /// Proposes a session for a linked member or for this node.
+    fn open_session(&mut self, node: NodeId, boot: u128) -> Result<(), WriteRejection> {
+        let incarnation = if node == self.own.id {
+            Some(self.own.incarnation)
+        } else {
+            self.raft.linked_incarnation(&node)
+        };
+        let incarnation = incarnation.ok_or(WriteRejection::NotLeader)?;
+        check_room(&self.raft, &self.settings.limits, node.as_str().len())?;
+        let opening = Payload::OpenSession(Owner { node, incarnation, boot });
+        self.raft.propose(opening).map(drop).map_err(|_| WriteRejection::NotLeader)
+    }
+
+    /// Appends a write as the leader. A write that is refused here is in no log and never will be.
+    fn append_write(&mut self, from: &NodeId, mut write: Write) -> Result<(), NotAppended> {
+        if !self.raft.takes_proposals() {
+            return Err(WriteRejection::NotLeader.into());
+        }
+        let foreign = match self.state.kv.sessions().owner(write.session) {
+            Some(owner) => owner.node != *from,
+            // The entry that opens this session may be in the log but not applied yet.
+            None if !self.raft.is_established() => return Err(WriteRejection::NotLeader.into()),
+            None => false,
+        };
+        if foreign || check_size(&write.content, &self.settings.limits).is_err() {
+            return Err(WriteRejection::Invalid.into());
+        }
+        let mut placeholder = None;
+        if let Content::Batch(operations) = &mut write.content {
+            placeholder =
+                operations.placeholder().filter(|_| self.transport.highest_version() >= PLACEHOLDERS);
+            operations.time =
+                self.state.clock.stamp(&self.raft, &self.state.kv).ok_or(WriteRejection::NotLeader)?;
+        }
+        let (limits, payload) = (&self.settings.limits, write.content.payload());
+        match check_room(&self.raft, limits, payload) {
+            // They are small, and each node sends one at a time. Without them, it would lose its leases.
+            Err(_) if write.content.renews_leases() => check_reserve(&self.raft, limits, payload)?,
+            checked => checked?,
+        }
+        self.state.quota.check(&write.content, &self.raft, &self.state.kv).map_err(NotAppended::OverQuota)?;
+        // This comes last: a write that is refused for another reason must not upgrade the cluster.
+        let level = write.content.level();
+        if self.settings.holds_level && level > self.raft.log().level() {
+            return Err(NotAppended::TooNew(TooNew::Held { by: self.own.id.clone() }));
+        }
+        if self.transport.highest_version() < level.protocol() {
+            return Err(NotAppended::TooNew(TooNew::Leader(self.own.id.clone())));
+        }
+        self.raft.check_level(level).map_err(|why| NotAppended::TooNew(TooNew::Members(why)))?;
+        self.state.clock.note_write(&write.content);
+        if let (Some(placeholder), Content::Batch(operations)) = (placeholder, &mut write.content) {
+            self.raft.fill_in(placeholder, write.session, operations);
+        }
+        self.raft.propose(Payload::Write(write)).map(drop).map_err(|_| WriteRejection::NotLeader.into())
+    }
+
+    /// Sends the pending requests to the leader, or appends them to the log if this node leads.
+    pub(in crate::engine) fn send_requests(&mut self) {
+        if self.observer.is_active() {
+            self.observer.follow_member(parts!(self));
+            if self.observer.uplink().is_some() {
+                return;
+            }
+        }
+        let term = self.raft.term();
+        match self.raft.leader() {
+            Some(leader) if *leader == self.own.id => {
+                self.requests.set_route(self.raft.takes_proposals().then_some(Route::Here(term)));
+            }
+            Some(leader) if self.transport.is_linked(leader) => {
+                // A clone of the id costs two atomic operations.
+                if !matches!(self.requests.route(), Some(Route::There(to, of)) if to == leader && *of == term)
+                {
+                    self.requests.set_route(Some(Route::There(leader.clone(), term)));
+                }
+            }
+            Some(_) | None => self.requests.set_route(None),
+        }
+        if self.requests.has_nothing_to_send() {
+            return;
+        }
+        let Some(route) = self.requests.route().cloned() else { return };
+        if self.requests.take_session_request() {
+            let asked = match &route {
+                Route::Here(_) => self.open_session(self.own.id.clone(), self.own.boot),
+                Route::There(leader, _) => {
+                    match self.transport.send_service(leader, Service::OpenSession, &[]) {
+                        true => Ok(()),
+                        false => Err(WriteRejection::NotLeader),
+                    }
+                }
+            };
+            if let Err(why) = asked {
+                self.requests.session_rejected(why);
+            }
+        }
+        while let Some((write, attempt)) = self.requests.next_to_send() {
+            match &route {
+                Route::Here(_) => {
+                    let own = self.own.id.clone();
+                    match self.append_write(&own, write) {
+                        Ok(()) => self.requests.was_sent(),
+                        Err(NotAppended::Rejected(why)) => self.requests.was_rejected(why),
+                        Err(NotAppended::TooNew(why)) => self.requests.was_too_new(why.to_string()),
+                        Err(NotAppended::OverQuota(over)) => self.requests.was_refused(over.into()),
+                    }
+                }
+                Route::There(leader, _)
+                    if self.transport.version_of(leader) < write.content.level().protocol() =>
+                {
+                    let why = TooNew::Leader(leader.clone());
+                    self.requests.was_too_new(why.to_string());
+                }
+                Route::There(leader, _) => {
+                    if !self.transport.has_credit(leader) {
+                        break;
+                    }
+                    let service = Service::Write { seq: write.seq, attempt };
+                    let payload = Entry::new(Term(0), Payload::Write(write)).bytes;
+                    self.transport.send_service(leader, service, &payload);
+                    self.requests.was_sent();
+                }
+            }
+        }
+        self.requests.refuse_late_writes();
+        if let Some((question, by_lease)) = self.requests.take_question() {
+            let asked = match &route {
+                Route::Here(_) => self.raft.ask_read(Requester::Own(question), by_lease).is_ok(),
+                Route::There(leader, _) => {
+                    let read = Service::Read { question, by_lease };
+                    if is_armed(Mutant::QuestionOfLaterTermCounts) {
+                        let members =
+                            self.state.kv.members().into_iter().flat_map(|members| members.members());
+                        for other in members.filter(|seat| seat.id != *leader) {
+                            self.transport.send_service(&other.id, read.clone(), &[]);
+                        }
+                    }
+                    // Only the leader of the present term may be asked: it may take the question as a confirmation.
+                    self.transport.send_service(leader, read, &[])
+                }
+            };
+            if !asked {
+                self.requests.question_answered(question, None);
+            }
+        }
+    }
+
+    pub(in crate::engine) fn forward_admin_requests(&mut self) {
+        if self.admin.is_empty() {
+            return;
+        }
+        self.answer_admin_requests();
+        let Engine { own, now, raft, transport, admin, .. } = self;
+        let Some(leader) = raft.leader().cloned() else { return };
+        let failed = admin.forward(&leader, raft.term(), *now, |question, action, within| {
+            if leader != own.id {
+                return Ok(transport.send_service(&leader, action.into_service(question, within), &[]));
+            }
+            let requester = Requester::Own(question);
+            match action {
+                AdminAction::TransferLeadership(to) => {
+                    raft.hand_over_to(requester, to.as_ref()).map_err(AdminError::Transfer)?;
+                }
+                AdminAction::ChangeMembers(change) => {
+                    raft.change_members(requester, change, *now + within).map_err(|why| {
+                        let detail = transport.in_the_way(&why);
+                        AdminError::Reconfigure(why, detail)
+                    })?;
+                }
+            }
+            Ok(true)
+        });
+        if let Some((question, why)) = failed {
+            self.admin_request_failed(question, why);
+        }
+    }
+
+    /// Tells the members what has changed at this node.
+    pub(in crate::engine) fn announce(&mut self) {
+        let is_full = self.raft.store().is_full();
+        if self.announced.room(is_full, &mut self.transport) {
+            self.disk_is_full(self.own.id.clone(), is_full);
+        }
+        let has_watches =
+            self.reported.listening || self.state.is_watched() || self.transport.clients.has_observers();
+        self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
+        self.rosters.report(self.now, &self.own, &mut self.transport);
+        self.peer_facts.report_lags(self.now, &self.raft, &mut self.transport);
+        let applied = self.state.kv.applied();
+        // What a node applies before the first entry of the present leader was written earlier.
+        if self.revision_ages.is_due(applied, self.now)
+            && self.leader().is_some()
+            && self.raft.log().term(applied) == Some(self.raft.term())
+        {
+            self.revision_ages.add(applied, self.now);
+        }
+        if let Some(up_to) = self.announced.replicated(&self.raft, &mut self.transport) {
+            self.shorten_log(up_to);
+        }
+    }
+
+    /// Releases the entries that all members hold, unless there may be observers. One that moves here needs the end of the log.
+    fn shorten_log(&mut self, up_to: Index) {
+        if self
+            .transport
+            .replicas()
+            .is_none_or(|replicas| replicas.targets.len() <= replicas.of_members().count())
+        {
+            self.snapshots.shorten_log(up_to);
+        }
+    }
+
+    fn note_peer_room(&mut self, from: &NodeId, is_full: bool) {
+        let is_news = self.raft.is_disk_full(from) != is_full;
+        self.raft.note_room(from, is_full);
+        if is_news {
+            self.disk_is_full(from.clone(), is_full);
+        }
+    }
+
+    fn admin_request_failed(&mut self, question: u64, why: AdminError) {
+        self.admin.failed(question, why, self.now + self.settings.heartbeat, &mut self.requests);
+    }
+
+    #[inline(always)]
+    pub(in crate::engine) fn answer_admin_requests(&mut self) {
+        if self.admin.is_empty() {
+            return;
+        }
+        let is_removed = self.seat.removed_by.is_some();
+        self.admin.note_done(self.raft.leader(), self.state.kv.applied(), is_removed, &mut self.requests);
+    }
+
+    /// Sends the messages and answers of consensus. Returns `true` if that answered a read request of this
+    /// node, so that the next one can be sent.
+    pub(in crate::engine) fn send_outgoing(&mut self) -> bool {
+        while let Some((to, message)) = self.raft.next_outgoing() {
+            self.disk.times.sent(&to, &message, self.now);
+            let entries = self.raft.entries_of(&message);
+            self.transport.send_raft(&to, message, entries);
+        }
+        if !self.raft.has_answers() {
+            return false;
+        }
+        let kept: Vec<(Requester, TransferError)> = self.raft.take_failed_transfers().collect();
+        for (requester, why) in kept {
+            match requester {
+                Requester::Own(question) => {
+                    self.admin_request_failed(question, AdminError::Transfer(why));
+                }
+                Requester::Peer(peer, question) => {
+                    self.transport.send_service(&peer, Service::NotTransferred { question, why }, &[]);
+                }
+            }
+        }
+        let changed: Vec<(Requester, Result<Index, ReconfigureError>)> = self.raft.take_changed().collect();
+        for (requester, result) in changed {
+            match (requester, result) {
+                (Requester::Own(question), Ok(at)) => self.admin.members_changed(question, at),
+                (Requester::Own(question), Err(why)) => {
+                    let detail = self.transport.in_the_way(&why);
+                    self.admin_request_failed(question, AdminError::Reconfigure(why, detail));
+                }
+                (Requester::Peer(peer, question), Ok(at)) => {
+                    self.transport.send_service(&peer, Service::Changed { question, at }, &[]);
+                }
+                (Requester::Peer(peer, question), Err(why)) => self.refuse_change(&peer, question, why),
+            }
+        }
+        let mut answered = false;
+        for (requester, index) in self.raft.take_reads() {
+            match requester {
+                Requester::Own(question) => {
+                    answered = true;
+                    self.requests.question_answered(question, index);
+                }
+                Requester::Peer(peer, question) => {
+                    let answer = match index {
+                        Some(index) => Service::ReadAt { question, index },
+                        None => Service::ReadRefused { question },
+                    };
+                    self.transport.send_service(&peer, answer, &[]);
+                }
+            }
+        }
+        answered
+    }
+
+    /// Sends the member list to a peer. A node that is not admitted yet may know only one member, and has
+    /// to find the leader.
+    pub(in crate::engine) fn introduce_to(&mut self, peer: &NodeId) {
+        if let Some(members) = self.state.kv.members().filter(|_| self.seat.admitted) {
+            self.transport.introduce(peer, members);
+        }
+    }
+
+    /// Sends the member list to a damaged node, which cannot read it from its files and would reject
+    /// messages of a leader it does not know.
+    ///
+    /// A removed node sends the list from its log, too. It may be the only contact of the damaged node, and
+    /// its log names the members that replaced it.
+    pub(in crate::engine) fn introduce_to_damaged(&mut self, peer: &NodeId) {
+        if let Configuration::Seats(_, members) = self.raft.configuration()
+            && !is(Mutant::DamagedIsNotIntroduced)
+        {
+            self.transport.introduce(peer, members);
+        }
+    }
+
+    fn disk_is_full(&mut self, node: NodeId, is_full: bool) {
+        self.requests.set_full_disks(self.raft.full_disks());
+        self.effects.push_back(Effect::Event(Event::DiskFull { node, is_full }));
+    }
+}
+
+/// Returns the refusal for a quota, in a message that a node of this protocol version can decode.
+fn out_of_memory((seq, attempt): (u64, u32), over: OverQuota, version: u16) -> Service {
+    let OverQuota { used, quota, member } = over.clone();
+    let exact = Service::OutOfMemory { seq, attempt, used, quota, member };
+    let in_words = Service::TooNew { seq, attempt, why: Refusal::from(over).to_string() };
+    let known = [exact, in_words].into_iter().find(|service| service.version() <= version);
+    known.unwrap_or(Service::Refused { seq, attempt, why: WriteRejection::LogFull })
+}

@@ -1,0 +1,237 @@
+//! Single-node recovery, for a cluster that has lost its quorum for good: one survivor continues as the
+//! only voter of a new cluster.
+//!
+//! 1. It keeps its state and its whole log, committed or not, because any of these entries may have been
+//!    acknowledged.
+//! 2. The result is a snapshot of a new cluster, and it is installed like one from a leader: it replaces
+//!    state and log once it is durable. After a crash or on a full disk, everything is as before.
+//! 3. Its revision is far above any that the former cluster can have assigned, so no revision is reused.
+//! 4. Meanwhile the node has no links. Afterwards it refuses the nodes of the former cluster.
+
+use alloc::boxed::Box;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use xxhash_rust::xxh3::xxh3_128;
+
+use crate::client::Uplink;
+use crate::engine::Engine;
+use crate::engine::own::Own;
+use crate::io::{Answer, DiskDone, DiskError, Recovery as Report};
+use crate::kv::{Backup, Machine, Snapshot};
+use crate::mutants::{Mutant, is};
+use crate::raft::Raft;
+use crate::requests::PendingRequests;
+use crate::storage::{NoRecovery, Recoverer};
+use crate::types::{
+    Asker, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant, OpId, Refusal,
+    StorageKind, Succession, Term, Timer,
+};
+
+/// The recovery in progress, if any.
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::engine) struct Recovery {
+    under_way: Option<UnderWay>,
+    /// Turns the files of a damaged node into the storage of its new cluster.
+    pub(in crate::engine) salvaging: Option<Box<Recoverer>>,
+    /// The last [`Input::Date`](crate::Input::Date).
+    pub(in crate::engine) date: Option<Duration>,
+}
+
+#[derive(Clone, Debug, Hash)]
+struct UnderWay {
+    ticket: Option<Asker>,
+    deadline: Instant,
+    /// `None` while the files of a damaged node are still being read.
+    report: Option<Report>,
+}
+
+impl Recovery {
+    pub(in crate::engine) fn is_under_way(&self) -> bool {
+        self.under_way.is_some()
+    }
+
+    pub(in crate::engine) fn begin(&mut self, ticket: Asker, deadline: Instant, report: Option<Report>) {
+        self.under_way = Some(UnderWay { ticket: Some(ticket), deadline, report });
+    }
+
+    /// Handles a completed disk operation of a damaged node. Returns `true` once its directory is that of
+    /// the new cluster.
+    pub(in crate::engine) fn disk_done(
+        &mut self,
+        op: OpId,
+        result: Result<DiskDone, DiskError>,
+    ) -> Result<bool, NoRecovery> {
+        // This operation was started before the damage was found.
+        let Some(recoverer) = &mut self.salvaging else { return Ok(false) };
+        if let Err(why) = recoverer.done(op, result) {
+            self.salvaging = None;
+            return Err(why);
+        }
+        if let Some(under_way) = self.under_way.as_mut().filter(|under_way| under_way.report.is_none()) {
+            under_way.report = recoverer.found().cloned();
+            recoverer.accept_data_loss();
+        }
+        Ok(self.salvaging.take_if(|recoverer| recoverer.set_aside().is_some()).is_some())
+    }
+
+    /// Answers the request once the state has replaced the log. Returns `true` at that time.
+    #[cold]
+    pub(in crate::engine) fn finish(&mut self, applied: Index, requests: &mut PendingRequests) -> bool {
+        let is_done = |under_way: &mut UnderWay| {
+            under_way.report.as_ref().is_some_and(|report| report.revision <= applied.0)
+        };
+        let Some(UnderWay { ticket, report, .. }) = self.under_way.take_if(is_done) else { return false };
+        if let (Some(ticket), Some(report)) = (ticket, report) {
+            requests.answer(ticket, Answer::Recovered(Ok(report)));
+        }
+        true
+    }
+
+    /// Ends the recovery with an error. Returns `false` if there was none.
+    pub(in crate::engine) fn close(&mut self, why: impl Into<Error>, requests: &mut PendingRequests) -> bool {
+        let Some(under_way) = self.under_way.take() else { return false };
+        if let Some(ticket) = under_way.ticket {
+            requests.answer(ticket, Answer::Recovered(Err(why.into())));
+        }
+        true
+    }
+
+    pub(in crate::engine) fn deadline(&self) -> Option<Deadline> {
+        let under_way = self.under_way.as_ref().filter(|under_way| under_way.ticket.is_some())?;
+        Some(Deadline { at: under_way.deadline, why: Timer::Request })
+    }
+
+    /// Answers the request with a timeout. The recovery itself continues.
+    pub(in crate::engine) fn expire(&mut self, now: Instant, requests: &mut PendingRequests) {
+        let late = self.under_way.as_mut().filter(|under_way| now >= under_way.deadline);
+        if let Some(ticket) = late.and_then(|under_way| under_way.ticket.take()) {
+            let why = "what was recovered is still being written".into();
+            requests.answer(ticket, Answer::Recovered(Err(Error::Unknown(Doubt::Deadline { why }))));
+        }
+    }
+}
+
+/// Returns a new cluster id. It is unique, because it depends on the random boot id and the end of the log.
+fn next_cluster(own: &Own, raft: &Raft) -> ClusterId {
+    let last = u128::from(raft.log().last().index.0);
+    let words = [own.boot, own.incarnation.0, last].map(u128::to_le_bytes);
+    ClusterId(xxh3_128(words.as_flattened()))
+}
+
+/// Returns the state after all log entries, as snapshot of a single-node cluster.
+pub(in crate::engine) fn whole_state(
+    own: &Own,
+    raft: &Raft,
+    kv: &Machine,
+    date: Option<Duration>,
+) -> Result<(Snapshot, Report), Refusal> {
+    let cluster = next_cluster(own, raft);
+    let unreadable = |at: Index| Refusal::Halted(Fault::Unreadable { at });
+    let former = raft.log().genesis().cloned().ok_or(Refusal::Stopped)?;
+    let mut machine = kv.clone();
+    for bytes in raft.log().entries(machine.applied().next()).cloned() {
+        if is(Mutant::RecoveredLosesTail) {
+            break;
+        }
+        let at = machine.applied().next();
+        let entry = Entry::parse(bytes).map_err(|_| unreadable(at))?;
+        machine.apply(at, entry.payload);
+    }
+    let kept = raft.log().last();
+    let last = EntryId { term: raft.term(), ..kept };
+    // The entry of the membership does not matter any more.
+    let held = Snapshot { last, genesis: former.clone(), configuration: last, machine };
+    let next = held.alone(&own.id, own.incarnation, cluster, Succession::Recovery(date));
+    // Only a faulty leader can have sent such an index.
+    let next = next.ok_or_else(|| nothing("its log has come to the last revision that there is"))?;
+    let report = Report {
+        node: own.id.clone(),
+        former: former.cluster,
+        cluster,
+        committed: raft.commit(),
+        kept: kept.index,
+        kept_term: kept.term,
+        revision: next.last.index.0,
+        left_out: Vec::new(),
+        seen: kept.index,
+    };
+    Ok((next, report))
+}
+
+/// Returns the state of a backup, as snapshot of a single-node cluster.
+pub(in crate::engine) fn restored(
+    own: &Own,
+    raft: &Raft,
+    storage: StorageKind,
+    backup: Backup,
+    above: u64,
+    date: Option<Duration>,
+) -> Result<(Snapshot, Report), Refusal> {
+    let cluster = next_cluster(own, raft);
+    let mut held = backup.into_snapshot();
+    let former = held.genesis.cluster;
+    let EntryId { index: kept, term: kept_term } = held.last;
+    held.genesis.storage = storage;
+    // The revisions of the new cluster start above this one.
+    held.last.index = kept.max(Index(above.saturating_sub(1)));
+    // The new cluster begins with its first term, however many the former one has had.
+    held.last.term = Term(1);
+    let next = held
+        .alone(&own.id, own.incarnation, cluster, Succession::Restore(date))
+        .filter(|next| next.last.index <= Index::MAX_KEPT);
+    let next = next.ok_or_else(|| nothing("there are no revisions left above those of the backup"))?;
+    let report = Report {
+        node: own.id.clone(),
+        former,
+        cluster,
+        committed: kept,
+        kept,
+        kept_term,
+        revision: next.last.index.0,
+        left_out: Vec::new(),
+        seen: kept,
+    };
+    Ok((next, report))
+}
+
+/// Returns an error if a node without damaged files cannot recover alone, or does not have to.
+pub(in crate::engine) fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
+    let raft = &engine.raft;
+    let nothing = |why: &str| Err(nothing(why));
+    let is_alone = || raft.configuration().is_majority(0, |id| *id == engine.own.id);
+    match engine.leader() {
+        _ if engine.phase.is_opening() => nothing("it still reads what it has kept"),
+        _ if engine.recovery.is_under_way() => nothing("it is being done already"),
+        _ if !raft.is_bootstrapped() => nothing("this node holds nothing of any cluster"),
+        _ if is_alone() => nothing("this node is the only voter already"),
+        Some(leader) => nothing(&alloc::format!("{leader} leads, so there is a quorum")),
+        None if engine.snapshots.is_installing() => {
+            nothing("a state that a leader has sent is not kept yet; try again")
+        }
+        None => match engine.observer.uplink().and_then(Uplink::node) {
+            Some(member) => {
+                nothing(&alloc::format!("{member} serves this replica, so it has just had a leader"))
+            }
+            None => Ok(()),
+        },
+    }
+}
+
+/// Returns the refusal for damaged files from which nothing can be recovered.
+pub(in crate::engine) fn why_nothing(why: NoRecovery) -> Refusal {
+    match why {
+        full_or_unverified @ (NoRecovery::Full | NoRecovery::Storage(_)) => {
+            nothing(&full_or_unverified.to_string())
+        }
+        NoRecovery::Nothing { why, left_out } => {
+            let damages = left_out.iter().map(|damage| alloc::format!("; {damage}"));
+            nothing(&damages.fold(why, |why, damage| why + &damage))
+        }
+    }
+}
+
+pub(in crate::engine) fn nothing(why: &str) -> Refusal {
+    Refusal::NothingToRecover { why: why.to_string() }
+}

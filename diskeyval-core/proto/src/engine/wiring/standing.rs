@@ -1,0 +1,407 @@
+//! The status of a node, and the reason why it cannot serve requests.
+
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use crate::bootstrap::BootstrapStatus;
+use crate::client::Uplink;
+use crate::engine::Engine;
+use crate::engine::own::Phase;
+use crate::engine::parts::Belonging;
+use crate::small::SmallSort;
+use crate::transport::PeerState;
+use crate::types::status::PUT_BACK;
+use crate::types::{
+    Activity, Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, SlowDisks, Standing, Status,
+    StorageKind,
+};
+
+/// Returns the role of a node in the configuration in force.
+fn part(configuration: Configuration<'_>, id: &NodeId) -> Part {
+    let members = match configuration {
+        Configuration::ByName(names) => return if names.contains(id) { Part::Voter } else { Part::Stranger },
+        Configuration::Seats(_, members) => members,
+    };
+    let is_going = members.outgoing.iter().any(|seat| seat.id == *id);
+    match (members.seat(id).is_some(), is_going) {
+        (true, false) if members.is_joint() => Part::Coming,
+        (true, _) => Part::Voter,
+        (false, true) => Part::Going,
+        (false, false) if members.learner(id).is_some() => Part::Learner,
+        (false, false) => Part::Stranger,
+    }
+}
+
+/// Returns what this node knows about itself and its peers.
+pub(in crate::engine) fn status(engine: &Engine) -> Status {
+    let last = engine.raft.log().last();
+    let reported = engine.observer.status_of_member();
+    let members = status_of_members(engine, reported.as_ref());
+    let (clients, observers) = engine.transport.clients.counts();
+    let activity = Activity {
+        handovers: engine.state.handovers.0.clone(),
+        forced_releases: engine.clients.forced_releases.clone(),
+        watches: engine.state.watches.len(),
+        connections: [clients, observers, 0],
+        volume_bytes: engine.disk.volume,
+        are_secrets_settled: reported
+            .as_ref()
+            .map_or(engine.rosters.are_secrets_settled(engine.now), |status| {
+                status.activity.are_secrets_settled
+            }),
+        ..Activity::default()
+    };
+    let mut observers =
+        reported.as_ref().map_or_else(|| engine.rosters.observers(), |status| status.observers.clone());
+    observers.retain(|one| {
+        !members.iter().any(|member| member.node_id == one.node_id && member.part != Part::Stranger)
+    });
+    let slow = slow_disks(engine);
+    let (leader, term) = engine.leader_and_term();
+    Status {
+        node_id: engine.own.id.clone(),
+        incarnation: engine.own.incarnation,
+        cluster_id: engine
+            .raft
+            .log()
+            .genesis()
+            .filter(|_| engine.raft.is_bootstrapped())
+            .map(|genesis| genesis.cluster),
+        standing: standing(engine),
+        role: engine.raft.role(),
+        term,
+        leader: leader.cloned(),
+        last_index: last.index,
+        last_term: last.term,
+        commit_index: engine.raft.commit(),
+        last_applied: engine.state.kv.applied(),
+        keys: engine.state.kv.keys(),
+        keys_incomplete: engine.is_loading(),
+        sick_members: sick_members(engine, reported),
+        observers,
+        activity: activity.into(),
+        state_bytes: engine.state.kv.bytes(),
+        model_bytes: engine.model_bytes(),
+        memory: engine.state.memory.usage,
+        released_index: engine.raft.log().base().index,
+        log_bytes: engine.raft.log().bytes(),
+        log_limit: engine.settings.limits.log_bytes,
+        level: engine.raft.log().level().number(),
+        state_hash: engine.state.kv.hash(),
+        members,
+        trouble: engine
+            .phase
+            .lacks_room()
+            .then(|| NO_ROOM.into())
+            .or_else(|| engine.memory_trouble())
+            .or_else(|| engine.raft.store().volume_trouble())
+            .or_else(|| slow.trouble()),
+        certificates: None,
+        redis_certificates: alloc::vec::Vec::new(),
+        discovery: engine.autopilot.discovery_status(engine.facts(), &engine.decisions),
+        latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
+        history_after: engine.state.watches.history.complete_after(),
+        callers: engine.clients.callers(),
+        revision_ages: engine.revision_ages.as_of(engine.now),
+    }
+}
+
+fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, String)> {
+    // A client, and so an observer, gets this list as the trouble of its node.
+    let reported = reported.and_then(|status| {
+        let trouble = status.trouble.filter(|trouble| !SlowDisks::is_trouble(trouble))?;
+        Some((status.node_id.clone(), alloc::format!("{}: {trouble}", status.node_id)))
+    });
+    [engine.slow_leaders.trouble(engine.facts()), engine.state.quota.trouble(), reported]
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+/// Returns the members as an observer sees them: it has one link, and knows the rest from the member there.
+fn as_observed(
+    engine: &Engine,
+    mut members: Vec<MemberStatus>,
+    member: Option<&NodeId>,
+    reported: &[MemberStatus],
+) -> Vec<MemberStatus> {
+    members.retain(|one| one.part != Part::Stranger || one.node_id == engine.own.id);
+    for one in members.iter_mut().filter(|one| one.node_id != engine.own.id) {
+        (one.linked, one.trouble) = (member == Some(&one.node_id), None);
+        if let Some(known) = reported.iter().find(|known| known.node_id == one.node_id).cloned() {
+            (one.version, one.zone) = (known.version, known.zone.or(one.zone.take()));
+            (one.host_name, one.secrets) = (known.host_name.or(one.host_name.take()), known.secrets);
+            (one.lag, one.disk_full) =
+                if member.is_some() { (known.lag, known.disk_full) } else { (None, false) };
+        }
+    }
+    members
+}
+
+fn slow_disks(engine: &Engine) -> SlowDisks {
+    if !engine.phase.takes_part() || engine.settings.storage == StorageKind::Memory {
+        return SlowDisks::default();
+    }
+    let leads = engine.raft.is_leader().then(|| engine.raft.term());
+    engine.disk.times.too_slow(engine.now, engine.settings.election_timeout, leads)
+}
+
+fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberStatus> {
+    let last = engine.raft.log().last();
+    let configuration = engine.raft.configuration();
+    let place = |id: &NodeId| match configuration {
+        Configuration::Seats(_, members) => members.member(id),
+        Configuration::ByName(_) => None,
+    };
+    let seat = |id: &NodeId| place(id).and_then(|seat| seat.bound);
+    let own_part = match configuration {
+        // Only its contacts and the node itself are listed here, not members.
+        Configuration::ByName(_) if engine.settings.joins => Part::Stranger,
+        configuration => part(configuration, &engine.own.id),
+    };
+    let lag = |id: &NodeId, part: Part| {
+        engine.peer_facts.lag_of(id, &engine.raft, &engine.transport).filter(|_| part != Part::Stranger)
+    };
+    let own = MemberStatus {
+        node_id: engine.own.id.clone(),
+        part: own_part,
+        address: place(&engine.own.id)
+            .and_then(|seat| seat.address.as_ref())
+            .map_or_else(|| engine.own.description.address.clone(), ToString::to_string),
+        seat: seat(&engine.own.id),
+        linked: true,
+        // A later leader may have accepted the node with its present log.
+        trouble: (engine.transport.has_lost_entries && !engine.raft.has_living_leader())
+            .then(|| PUT_BACK.into()),
+        disk_full: engine.raft.is_disk_full(&engine.own.id),
+        quota_bytes: engine.state.quota.own(),
+        matched: engine.raft.is_leader().then_some(last.index),
+        heard: None,
+        version: Some(env!("CARGO_PKG_VERSION").into()),
+        lag: lag(&engine.own.id, own_part),
+        snapshot_bytes: engine.snapshots.received_bytes(),
+        zone: engine.autopilot.zone_of(engine.facts(), &engine.own.id),
+        machine: engine.autopilot.machine_of(engine.facts(), &engine.own.id),
+        host_name: engine.autopilot.host_name_of(engine.facts(), &engine.own.id),
+        secrets: engine.own.description.secrets.clone(),
+    };
+    let peers = engine.transport.peers().map(|peer| {
+        let progress = engine.raft.progress(peer.id);
+        let seat = seat(peer.id);
+        let is_other_incarnation = match (seat, engine.raft.linked_incarnation(peer.id)) {
+            (Some(bound), Some(linked)) => bound != linked,
+            (_, _) => false,
+        };
+        let trouble = match peer.trouble {
+            _ if is_other_incarnation => Some("it lost its data, and is not admitted yet"),
+            _ if engine.raft.has_lost_entries(peer.id) => Some(PUT_BACK),
+            trouble if !peer.linked => Some(trouble.unwrap_or("not reached yet")),
+            _ => None,
+        };
+        MemberStatus {
+            node_id: peer.id.clone(),
+            part: part(configuration, peer.id),
+            address: place(peer.id)
+                .and_then(|seat| seat.address.as_ref())
+                .or(peer.address)
+                .map_or_else(String::new, ToString::to_string),
+            seat,
+            linked: peer.linked,
+            trouble: trouble.map(ToString::to_string),
+            disk_full: engine.raft.is_disk_full(peer.id),
+            quota_bytes: engine.state.quota.of(peer.id),
+            matched: progress.map(|progress| progress.matched),
+            heard: progress.and_then(|progress| progress.last_contact).map(|at| engine.now.since(at)),
+            version: engine.peer_facts.version_of(peer.id, &engine.transport),
+            lag: lag(peer.id, part(configuration, peer.id)),
+            snapshot_bytes: engine.snapshots.bytes_sent_to(peer.id),
+            zone: engine.autopilot.zone_of(engine.facts(), peer.id),
+            machine: engine.autopilot.machine_of(engine.facts(), peer.id),
+            host_name: engine.autopilot.host_name_of(engine.facts(), peer.id),
+            secrets: engine.rosters.secrets_of(peer.id),
+        }
+    });
+    let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();
+    members.small_sort_by(|left, right| left.node_id.cmp(&right.node_id));
+    match engine.observer.uplink().filter(|_| engine.facts().belonging() < Belonging::Expected) {
+        Some(uplink) => {
+            as_observed(engine, members, uplink.node(), reported.map_or(&[], |status| &status.members))
+        }
+        None => members,
+    }
+}
+
+pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
+    match &engine.phase {
+        Phase::Opening(_) => return Standing::Opening,
+        Phase::Serving => {}
+        Phase::HandingOver(_) | Phase::Stopping { .. } | Phase::Stopped => return Standing::Stopping,
+        Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
+        Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
+    }
+    if let Some(standing) = engine.autopilot.standing_outside(engine.facts(), &engine.observer) {
+        return standing;
+    }
+    if engine.seat.removed_by.is_some() && !engine.is_member() {
+        return Standing::Removed(REMOVED.into());
+    }
+    if engine.seat.admitted {
+        let is_voter = engine.raft.configuration().counts(&engine.own.id, engine.own.incarnation);
+        return if is_voter { Standing::Member } else { Standing::Learner };
+    }
+    if let Configuration::Seats(_, members) = engine.raft.configuration()
+        && engine.raft.is_bootstrapped()
+    {
+        let Some(seat) = members.member(&engine.own.id) else {
+            return Standing::Waiting(NOT_A_MEMBER.into());
+        };
+        let text = match seat.bound {
+            Some(bound) if bound == engine.own.incarnation => "its admission is not committed yet",
+            Some(_) if !members.can_do_without(&engine.own.id) => TOO_FEW,
+            Some(_) => OTHER_INCARNATION,
+            None => "the leader admits this node once it has caught up",
+        };
+        return Standing::Waiting(text.into());
+    }
+    if engine.settings.joins {
+        return Standing::Waiting(NOT_A_MEMBER.into());
+    }
+    if engine.seat.is_reset {
+        return Standing::Waiting(RESET.into());
+    }
+    match engine.bootstrap.check(engine.now, engine.transport.peers()) {
+        BootstrapStatus::Allowed => {
+            let (troubles, _) = troubles(engine);
+            let missing = if troubles.is_empty() {
+                String::new()
+            } else {
+                alloc::format!(" ({})", troubles.join("; "))
+            };
+            Standing::Founding(alloc::format!(
+                "ready to bootstrap the cluster; waiting for a majority{missing}"
+            ))
+        }
+        BootstrapStatus::Wait(why) | BootstrapStatus::Disagreement(why) => Standing::Founding(why),
+        BootstrapStatus::Exists(by) => {
+            Standing::Waiting(alloc::format!("the cluster exists already (says {by}), and {NOT_ADMITTED}"))
+        }
+    }
+}
+
+/// Returns the reason why an expired request could not be served.
+pub(in crate::engine) fn refusal(engine: &Engine) -> Refusal {
+    match standing(engine) {
+        Standing::Opening if engine.phase.lacks_room() => Refusal::NotAdmitted { why: NO_ROOM.into() },
+        Standing::Opening => Refusal::NotAdmitted { why: "it still reads what it has kept".into() },
+        Standing::Founding(why) => Refusal::NoQuorum { why },
+        Standing::Waiting(why) if engine.observer.uplink().is_some() && engine.serves_its_state() => {
+            Refusal::NoQuorum { why }
+        }
+        Standing::Observer => Refusal::NoQuorum {
+            why: engine
+                .observer
+                .disk_obstacle(engine.facts())
+                .or(engine.observer.uplink().map(Uplink::obstacles))
+                .unwrap_or_default(),
+        },
+        Standing::Waiting(why) | Standing::Removed(why) => Refusal::NotAdmitted { why },
+        Standing::Damaged(_)
+        | Standing::Member
+        | Standing::Learner
+        | Standing::Stopping
+        | Standing::Halted(_) => {
+            let (troubles, members) = troubles(engine);
+            let able = members - troubles.len();
+            let mut why = in_the_way(engine.raft.leader(), able, members, &troubles);
+            if !engine.raft.full_disks().is_empty() {
+                why = alloc::format!("{why}; {}", full_disks_in_words(&engine.raft.full_disks()));
+            }
+            Refusal::NoQuorum { why }
+        }
+    }
+}
+
+/// Returns `true` if this node is not admitted, and cannot expect to be soon.
+pub(in crate::engine) fn is_refused_admission(engine: &Engine) -> bool {
+    match engine.raft.configuration() {
+        Configuration::Seats(_, members) => {
+            let bound = members.member(&engine.own.id).and_then(|seat| seat.bound);
+            !members.can_do_without(&engine.own.id)
+                && bound.is_some_and(|bound| bound != engine.own.incarnation)
+        }
+        // A leader admits the nodes that link to it. If there is a bootstrapped cluster, but no leader has
+        // contacted this node for an election timeout, then none will admit it.
+        Configuration::ByName(_) => {
+            engine.transport.peers().any(|peer| matches!(peer.state, PeerState::InCluster(_)))
+                && engine.raft.leader().is_none()
+                && engine.raft.has_found_no_leader()
+        }
+    }
+}
+
+/// Returns the problems of the members that cannot vote or acknowledge, and the number of voters.
+fn troubles(engine: &Engine) -> (Vec<String>, usize) {
+    let mut members = status_of_members(engine, None);
+    members.retain(|member| member.part.votes());
+    let count = members.len();
+    let troubles = members
+        .into_iter()
+        .filter_map(|member| member.trouble.map(|trouble| alloc::format!("{}: {trouble}", member.node_id)))
+        .collect();
+    (troubles, count)
+}
+
+/// The status of a node that has read its files, but has no room to create a new segment.
+const NO_ROOM: &str =
+    "there is no room on the disk for this node to start: make some, and it goes on by itself";
+
+/// The status of a node whose seat belongs to another incarnation.
+const OTHER_INCARNATION: &str = "this node lost its data and is not admitted yet. The leader admits it once it has caught up, the previous \
+    process with its id is silent, and a majority of the other members responds";
+
+/// The same, if the other members are no majority.
+const TOO_FEW: &str = "this node lost its data, and a cluster of one or two has no majority without it that could admit it: recover \
+    the other node (`recover`), or restore a backup";
+
+/// The status of a node that was reset and has no log yet.
+const RESET: &str = "this node was reset after a file was corrupted; it waits for the leader to send it the data and to admit it";
+
+/// The status of a removed node.
+const REMOVED: &str =
+    "this node was removed from its cluster; add it again (`add ID`, at a member), or stop it";
+
+/// The status of a node that wants to join a cluster, but is no member.
+const NOT_A_MEMBER: &str =
+    "this node is no member of the cluster; add it as a learner (`add ID=HOST:PORT`, at any member)";
+
+/// The status of a node that has contacted a bootstrapped cluster, but has no log yet.
+const NOT_ADMITTED: &str = "no leader has admitted this node yet: that takes a leader with a majority without this node, and no other \
+    process with its id";
+
+/// Returns why there is no answer from a majority, with the problems of the members.
+fn in_the_way(leader: Option<&NodeId>, able: usize, members: usize, troubles: &[String]) -> String {
+    let leader = match leader {
+        Some(leader) => alloc::format!("the leader {leader} has not answered in time"),
+        None => "no leader is known".into(),
+    };
+    let mut text =
+        alloc::format!("{leader}; {able} of {members} members are within reach, this one included");
+    if !troubles.is_empty() {
+        text.push_str(" (");
+        text.push_str(&troubles.join("; "));
+        text.push(')');
+    }
+    text
+}
+
+/// Returns the nodes with full disks as text; empty if there are none.
+fn full_disks_in_words(full: &[NodeId]) -> String {
+    match full {
+        [] => String::new(),
+        [one] => alloc::format!("the disk of {one} is full"),
+        more => {
+            let names: Vec<String> = more.iter().map(ToString::to_string).collect();
+            alloc::format!("the disks of {} are full", names.join(", "))
+        }
+    }
+}
