@@ -16,6 +16,8 @@ pub(crate) struct Verdict {
     leader: Option<String>,
     /// Which machine or zone has all voters, if one does. That is no problem: many clusters have only one.
     shared_place: Option<String>,
+    /// What an observer does differently. Its own list of clients lets nobody in.
+    redirection: Option<&'static str>,
 }
 
 const UNHEALTHY: &str = "unhealthy";
@@ -48,6 +50,8 @@ impl Verdict {
         Verdict {
             word,
             shared_place: shared_place(status),
+            redirection: (status.standing == Standing::Observer)
+                .then_some("this observer sends remote clients to the members"),
             problems,
             tolerated_failures: tolerated_failures(status),
             leader: leader.map(|leader| {
@@ -74,6 +78,7 @@ impl Verdict {
             .clone()
             .into_iter()
             .chain(self.shared_place.clone())
+            .chain(self.redirection.map(String::from))
             .chain(self.tolerance())
             .collect();
         if self.problems.is_empty() && self.word != UNHEALTHY {
@@ -171,7 +176,8 @@ mod tests {
     fn an_observer_is_healthy_without_links_and_promises_no_tolerance() {
         let mut status = node(2);
         (status.standing, status.members[2].linked) = (Standing::Observer, false);
-        assert_eq!(verdict(&status), "healthy: node-1 leads in term 7, and nothing is wrong");
+        let facts = "node-1 leads in term 7, this observer sends remote clients to the members";
+        assert_eq!(verdict(&status), format!("healthy: {facts}, and nothing is wrong"));
     }
 
     #[test]

@@ -241,7 +241,7 @@ impl Nodes {
     /// The connection of an attempt has ended without a welcome.
     pub(super) fn attempt_failed(&mut self, conn: ConnId, why: String, now: Instant, prng: &mut Prng) {
         if let Some(open) = self.take(conn) {
-            self.failed(&open.address, why, now, prng);
+            self.failed(&open.address, open.trouble.unwrap_or(why), now, prng);
         }
     }
 

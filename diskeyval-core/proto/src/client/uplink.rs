@@ -61,6 +61,9 @@ pub(super) struct OpenSession {
     valid_until: Instant,
 }
 
+/// This takes the place of an observer's goodbye, which reads like that of a member that would let the client in.
+const IS_OBSERVER: &str = "it is an observer, and sends clients to the members";
+
 impl Uplink {
     /// Creates an uplink whose dials have numbers above `dials`.
     pub(crate) fn new(addresses: Vec<Address>, dials: u64, session_ttl: Duration, prng: Prng) -> Uplink {
@@ -209,7 +212,10 @@ impl Uplink {
     ) -> Result<(), CloseReason> {
         match message {
             // A replica that is no member names the members in place of a welcome.
-            ClientMessage::Members(members) => self.nodes.learn(members),
+            ClientMessage::Members(members) => {
+                self.nodes.open(conn).into_iter().for_each(|open| open.trouble = Some(IS_OBSERVER.into()));
+                self.nodes.learn(members);
+            }
             _ if !self.is_up(conn) => return Err(CloseReason::OutOfPlace),
             ClientMessage::Session(result) => self.session_answered(result, requests),
             ClientMessage::Written { seq, attempt, result } => self.written(seq, attempt, result, requests),

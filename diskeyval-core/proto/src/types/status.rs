@@ -184,7 +184,7 @@ pub enum Standing {
     Waiting(String),
     /// The node was removed from the cluster. The text says what to do.
     Removed(String),
-    /// The node is an admitted voter.
+    /// The node is an admitted voter. After a restart, it has applied its admission, or stands for election.
     #[doc(alias = "admitted")]
     Member,
     /// The node is an admitted learner: it serves reads and writes, and does not vote.

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use diskeyval_proto::internal::{Mutant, is};
-use diskeyval_proto::{Error, Instant, Read};
+use diskeyval_proto::{Error, Instant, Read, Refusal};
 
 use super::errors::is_cut_off;
 use super::{Ask, InFlight, Server};
@@ -76,9 +76,10 @@ impl Server {
         }
     }
 
-    /// Takes an error of the node. Once the majority is lost, clients that have connected since leave after their reply.
+    /// Takes an error of the node. All clients leave after their replies if the node ends, or has lost its majority. The check of each
+    /// second finds that out for idle clients.
     pub(super) fn note_error(&mut self, error: &Error) {
-        if self.majority.is_lost && is_cut_off(error) {
+        if *error == Error::Refused(Refusal::Stopped) || self.majority.is_lost && is_cut_off(error) {
             self.send_away(|_| true);
         }
     }

@@ -77,7 +77,7 @@ impl Autopilot {
         } else if node.raft.log().genesis().is_some() {
             return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
         } else if node.settings.joins {
-            "this node founds no cluster, and has found none yet: start the members".into()
+            "this node founds no cluster, and has found none yet: start the members, or list their addresses under this name".into()
         } else if node.seat.is_reset {
             KNEW_A_CLUSTER.into()
         } else {

@@ -12,8 +12,8 @@ use crate::small::SmallSort;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
 use crate::types::{
-    Activity, Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, SlowDisks, Standing, Status,
-    StorageKind,
+    Activity, Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, RoleName, SlowDisks, Standing,
+    Status, StorageKind,
 };
 
 /// Returns the role of a node in the configuration in force.
@@ -239,6 +239,13 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
         Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
     }
+    let seated = || match engine.raft.configuration().counts(&engine.own.id, engine.own.incarnation) {
+        true => Standing::Member,
+        false => Standing::Learner,
+    };
+    if is_seated_candidate(engine) {
+        return seated();
+    }
     if let Some(standing) = engine.autopilot.standing_outside(engine.facts(), &engine.observer) {
         return standing;
     }
@@ -246,8 +253,7 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
         return Standing::Removed(REMOVED.into());
     }
     if engine.seat.admitted {
-        let is_voter = engine.raft.configuration().counts(&engine.own.id, engine.own.incarnation);
-        return if is_voter { Standing::Member } else { Standing::Learner };
+        return seated();
     }
     if let Configuration::Seats(_, members) = engine.raft.configuration()
         && engine.raft.is_bootstrapped()
@@ -286,6 +292,16 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
             Standing::Waiting(alloc::format!("the cluster exists already (says {by}), and {NOT_ADMITTED}"))
         }
     }
+}
+
+/// Returns `true` for a restarted voter that finds no leader. It cannot apply its admission before there is one, and what it lacks is a
+/// majority. Beside a leader, the stored log does not count, since the node would be healthy while it catches up.
+fn is_seated_candidate(engine: &Engine) -> bool {
+    matches!(engine.raft.role(), RoleName::PreCandidate | RoleName::Candidate)
+        && engine.facts().belonging() == Belonging::Seated
+        && engine.raft.is_bootstrapped()
+        && engine.transport.original().is_none()
+        && engine.observer.uplink().is_none()
 }
 
 /// Returns the reason why an expired request could not be served.

@@ -184,3 +184,29 @@ fn a_restarted_member_of_a_full_cluster_never_writes_through_another_one() {
     fleet.run(0);
     fleet.set(9, "v");
 }
+
+#[test]
+fn a_restarted_voter_is_a_member_while_it_lacks_a_majority_but_not_while_it_catches_up() {
+    let mut fleet = Fleet::of(0, true);
+    let with = |fleet: &Fleet, standing: Standing| -> Vec<usize> {
+        fleet.running().filter(|node| fleet.engine(*node).status().standing == standing).collect()
+    };
+    let (voters, learner) = (with(&fleet, Standing::Member), with(&fleet, Standing::Learner)[0]);
+    let follower = *voters.iter().find(|node| !fleet.engine(**node).is_leader()).expect("three voters");
+    fleet.kill(follower);
+    fleet.run(follower);
+    fleet.until(|fleet| {
+        let engine = fleet.engine(follower);
+        assert_eq!(engine.status().standing == Standing::Member, engine.is_member());
+        engine.is_member()
+    });
+
+    fleet.running().for_each(|node| fleet.kill(node));
+    [follower, learner].into_iter().for_each(|node| fleet.run(node));
+    fleet.until(|fleet| fleet.engine(follower).status().standing == Standing::Member);
+    let write = Request::Write(Command::set("k", "v"));
+    let answer = fleet.ask(follower, write);
+    assert!(matches!(answer, Answer::Written(Err(Error::Refused(Refusal::NoQuorum { .. })))), "{answer:?}");
+    assert!(!fleet.engine(follower).is_ready());
+    assert!(matches!(fleet.engine(learner).status().standing, Standing::Waiting(_)));
+}
