@@ -224,7 +224,7 @@ fn a_watcher_is_told_once_that_changes_are_gone() {
 const BLOCK: usize = 4096;
 
 /// The segment that was written to last.
-fn last_segment(data: &str) -> PathBuf {
+pub(crate) fn last_segment(data: &str) -> PathBuf {
     let mut segments: Vec<_> = fs::read_dir(data)
         .expect("a directory")
         .map(|entry| entry.expect("an entry").path())
@@ -243,7 +243,7 @@ fn end_of_writing(path: &Path) -> usize {
 
 /// Changes the first byte of the records of a flush in the middle of a segment, and returns the name of the file.
 /// A later byte could be padding, which no checksum covers.
-fn spoil_in_the_middle(path: &Path) -> String {
+pub(crate) fn spoil_in_the_middle(path: &Path) -> String {
     const HEADER: usize = 80;
     let bytes = fs::read(path).expect("a file");
     let mut blocks = bytes.chunks(BLOCK).take(end_of_writing(path) / 2 / BLOCK + 1);

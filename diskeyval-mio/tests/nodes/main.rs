@@ -36,4 +36,5 @@ mod restore;
 mod rotation;
 mod service_calls;
 mod signals;
+mod states;
 mod undo;
