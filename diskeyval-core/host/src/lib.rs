@@ -56,6 +56,7 @@ pub use driver::turns::{Adapter, Answered, Driven, Tickets, Turns};
 pub use error::{StartError, io_error_text};
 pub use net::discovery::{choose_id, discover};
 pub use net::file_limit::{ConnectionKind, check_file_limit, raise_file_limit};
+pub use net::handshakes::{Handshakes, Room};
 pub use net::inbound::{AcceptErrors, InboundConnections};
 pub use net::loopback::Loopback;
 pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError};

@@ -2,6 +2,7 @@
 
 pub(crate) mod discovery;
 pub(crate) mod file_limit;
+pub(crate) mod handshakes;
 pub(crate) mod inbound;
 pub(crate) mod loopback;
 pub(crate) mod renewal;

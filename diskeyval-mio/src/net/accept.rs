@@ -5,15 +5,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use diskeyval_core::{Instant, NodeId, Origin};
-use diskeyval_host::{AcceptErrors, ConnectionKind, check_file_limit};
+use diskeyval_host::{AcceptErrors, ConnectionKind, Handshakes, Room, check_file_limit};
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use tracing::warn;
 
 use super::{Net, Socket, Stage};
-
-/// The largest number of connections that one turn accepts.
-const ACCEPT_BUDGET: usize = 16;
 
 /// The pause after the operating system had no resources for a connection. A retry at once would fail
 /// again, and with edge-triggered readiness there is no further event.
@@ -22,6 +19,8 @@ const BREATHER: Duration = Duration::from_millis(100);
 pub(super) struct Door {
     listener: Option<TcpListener>,
     knocked: bool,
+    /// The last turn has left connections waiting, since no handshake gave way.
+    is_crowded: bool,
     breather: Breather,
     jammed: AcceptErrors,
 }
@@ -36,14 +35,19 @@ impl Door {
     /// Creates the door of a node. That of a client has no listener.
     pub(super) fn new(listener: Option<TcpListener>, node: NodeId) -> Door {
         let jammed = AcceptErrors::new(node);
-        Door { knocked: listener.is_some(), listener, breather: Breather::None, jammed }
+        Door { knocked: listener.is_some(), is_crowded: false, listener, breather: Breather::None, jammed }
     }
 
     pub(super) fn knocked(&mut self) {
         self.knocked = true;
     }
 
-    pub(super) fn is_busy(&self) -> bool {
+    /// Returns `true` if a turn would accept a connection now. Heartbeats and timers cause the turns that find stale handshakes.
+    pub(super) fn is_busy(&self, handshakes: &Handshakes) -> bool {
+        self.has_callers() && !(self.is_crowded && handshakes.is_full())
+    }
+
+    fn has_callers(&self) -> bool {
         self.knocked && matches!(self.breather, Breather::None)
     }
 
@@ -68,13 +72,25 @@ impl Door {
 impl Net {
     /// Accepts the waiting connections.
     pub(super) fn accept(&mut self) {
-        for _ in 0..ACCEPT_BUDGET {
-            if !self.door.is_busy() {
+        let unread = self.next as u64;
+        for _ in 0..Handshakes::IN_A_TURN {
+            if !self.door.has_callers() {
                 return;
             }
+            let socket = |id: u64| self.sockets.get(&usize::try_from(id).ok()?);
+            let room = self.strangers.room(unread, |id| socket(id).is_some_and(Socket::has_sent_hello));
+            self.door.is_crowded = room == Room::Later;
+            let replaced = match room {
+                Room::Free => None,
+                Room::InPlaceOf(id) => Some(id),
+                Room::NextTurn | Room::Later => return,
+            };
             let Some(listener) = &self.door.listener else { return };
             match listener.accept() {
-                Ok((stream, remote)) => self.let_in(stream, remote),
+                Ok((stream, remote)) => {
+                    self.cut_stranger(replaced, remote);
+                    self.let_in(stream, remote);
+                }
                 Err(error) => match error.kind() {
                     ErrorKind::WouldBlock => self.door.knocked = false,
                     // The peer has already closed the connection.
@@ -89,9 +105,8 @@ impl Net {
     }
 
     fn let_in(&mut self, mut stream: TcpStream, remote: SocketAddr) {
-        self.make_room(remote);
         if let Err(error) = check_file_limit(&stream, ConnectionKind::Member)
-            && !self.cut_oldest_stranger(remote)
+            && !self.cut_stranger(self.strangers.oldest(), remote)
         {
             self.visitors.lacks_files(remote, &error);
             return;
@@ -119,7 +134,7 @@ impl Net {
             }
         };
         self.sockets.insert(id, Socket::new(stream, session, Origin::Accepted, remote));
-        self.strangers.insert(id);
+        self.strangers.begin(id as u64);
         self.enqueue(id);
         self.undated.push(id);
     }
@@ -133,18 +148,13 @@ impl Net {
         oldest.map(|id| self.remove(id)).is_some()
     }
 
-    /// Closes the oldest connection in the handshake if there are too many.
-    fn make_room(&mut self, newcomer: SocketAddr) {
-        while self.strangers.len() >= self.visitors.max_strangers() && self.cut_oldest_stranger(newcomer) {}
-    }
-
-    /// Closes the oldest connection in the handshake, if there is one.
-    fn cut_oldest_stranger(&mut self, newcomer: SocketAddr) -> bool {
-        let Some(oldest) = self.strangers.pop_first() else { return false };
-        if let Some(socket) = self.sockets.get(&oldest) {
+    /// Closes a connection in the handshake, if one is given.
+    fn cut_stranger(&mut self, id: Option<u64>, newcomer: SocketAddr) -> bool {
+        let Some(id) = id.and_then(|id| usize::try_from(id).ok()) else { return false };
+        if let Some(socket) = self.sockets.get(&id) {
             self.visitors.cut(socket.remote, newcomer);
         }
-        self.remove(oldest);
+        self.remove(id);
         true
     }
 }

@@ -31,8 +31,8 @@ use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{CloseReason, ConnId, DialError, Input, Instant, Limits, NodeId, Origin};
 use diskeyval_host::{
-    BuildIdHasher, Clock, ConnectionKind, InboundConnections, Loopback, Rotation, check_file_limit,
-    io_error_text,
+    BuildIdHasher, Clock, ConnectionKind, Handshakes, InboundConnections, Loopback, Rotation,
+    check_file_limit, io_error_text,
 };
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
@@ -86,7 +86,7 @@ pub(crate) struct Net {
     dials: HashMap<usize, Dialling>,
     sockets: HashMap<usize, Socket, BuildIdHasher>,
     /// Inbound connections without a certificate yet. The lowest number is the oldest.
-    strangers: BTreeSet<usize>,
+    strangers: Handshakes,
     deadlines: BTreeSet<(Instant, usize)>,
     /// Sockets that get their deadline when the turn has read the clock.
     undated: Vec<usize>,
@@ -141,7 +141,7 @@ impl Net {
             next: FIRST,
             dials: HashMap::new(),
             sockets: HashMap::default(),
-            strangers: BTreeSet::new(),
+            strangers: Handshakes::new(limits),
             deadlines: BTreeSet::new(),
             undated: Vec::new(),
             ready: VecDeque::new(),
@@ -175,7 +175,7 @@ impl Net {
             || self.has_more
             || !self.ready.is_empty()
             || !self.undated.is_empty()
-            || self.door.is_busy()
+            || self.door.is_busy(&self.strangers)
             || self.drained.iter().any(|id| self.sockets.get(id).is_some_and(|s| s.drained >= MUCH_DRAINED))
     }
 
@@ -408,7 +408,7 @@ impl Net {
                 socket.stage = Stage::Open;
                 let (origin, deadline) = (socket.origin, socket.deadline.take());
                 self.deadlines.remove(&(deadline.unwrap_or_default(), id));
-                self.strangers.remove(&id);
+                self.strangers.end(id as u64);
                 debug!(node = %self.node, conn = %conn(id), remote = %socket.remote, %who, "a connection is open");
                 self.inputs.push(Input::Opened { conn: conn(id), who, origin });
             }
@@ -470,7 +470,7 @@ impl Net {
     }
 
     fn remove(&mut self, id: usize) {
-        self.strangers.remove(&id);
+        self.strangers.end(id as u64);
         if let Some(mut socket) = self.sockets.remove(&id) {
             if let Some(deadline) = socket.deadline {
                 self.deadlines.remove(&(deadline, id));

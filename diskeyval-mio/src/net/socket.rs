@@ -126,6 +126,11 @@ impl Socket {
         &self.session
     }
 
+    /// Returns `true` if a handshake is under way, and the peer has sent its whole hello.
+    pub(super) fn has_sent_hello(&self) -> bool {
+        self.stage == Stage::Handshake && self.session.negotiated_cipher_suite().is_some()
+    }
+
     /// Stores the readiness of an event.
     pub(super) fn note(&mut self, event: &Event) {
         self.hung_up |= event.is_read_closed() || event.is_error();

@@ -64,7 +64,7 @@ impl Connections for Mio {
     }
 
     fn strangers(&self) -> usize {
-        self.net.strangers.len()
+        self.net.strangers.count()
     }
 
     fn timers(&self) -> usize {
@@ -73,3 +73,8 @@ impl Connections for Mio {
 }
 
 diskeyval_sim::socket_tests!(Mio);
+
+#[test]
+fn handshakes_that_have_begun_come_first() {
+    diskeyval_sim::conformance::sockets::handshakes::handshakes_that_have_begun_come_first::<Mio>();
+}

@@ -23,6 +23,7 @@ const BREATHER: Duration = Duration::from_millis(100);
 
 pub(super) struct Door {
     knocked: Receiver<(TcpStream, SocketAddr)>,
+    waker: Arc<DriverWaker>,
     /// The task owns the listener.
     task: Option<Task<()>>,
 }
@@ -36,8 +37,19 @@ impl Door {
         executor: &Executor<'static>,
     ) -> Door {
         let (sender, knocked) = channel::bounded(WAITING);
-        let task = listener.map(|listener| executor.spawn(watch(listener, sender, node, waker)));
-        Door { knocked, task }
+        let task = listener.map(|listener| executor.spawn(watch(listener, sender, node, waker.clone())));
+        Door { knocked, waker, task }
+    }
+
+    pub(super) fn has_callers(&self) -> bool {
+        !self.knocked.is_empty()
+    }
+
+    /// Asks for another turn, if connections still wait.
+    pub(super) fn come_again(&self) {
+        if self.has_callers() {
+            self.waker.wake();
+        }
     }
 
     /// Returns the next accepted connection.

@@ -3,6 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use async_rustls::TlsStream;
@@ -43,7 +44,7 @@ pub(super) async fn accepted(
     let _ = stream.set_nodelay(true);
     // Members may use more of the file descriptors.
     let enough = check_file_limit(&stream, ConnectionKind::Program);
-    let shake = common.acceptor().accept(Socket::new(stream)).into_fallible();
+    let shake = common.acceptor().accept(Socket::accepted(stream, queue.clone())).into_fallible();
     match within(common.handshake, async { shake.await.map(TlsStream::from) }).await {
         Ok((_, Identity::Client(_))) if let Err(error) = &enough => {
             lock(&common.visitors).refused(remote.ip(), io_error_text(error));
@@ -57,6 +58,7 @@ pub(super) async fn accepted(
         }
         Err(Failure::Refused(why, rest)) => {
             lock(&common.visitors).refused(remote.ip(), why);
+            queue.has_sent_hello.store(false, Ordering::Relaxed);
             linger(rest).await;
         }
     }

@@ -22,8 +22,9 @@ mod socket;
 #[cfg(all(test, any(feature = "ring", feature = "aws-lc-rs")))]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
@@ -32,7 +33,9 @@ use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{Address, CloseReason, ConnId, DialId, Input, Limits, Metrics, NodeId, Origin};
-use diskeyval_host::{ConnectionKind, InboundConnections, Loopback, Rotation, check_file_limit};
+use diskeyval_host::{
+    ConnectionKind, Handshakes, InboundConnections, Loopback, Room, Rotation, check_file_limit,
+};
 use rustls::pki_types::CertificateDer;
 use smol::net::{TcpListener, TcpStream};
 use smol::{Executor, Task, Timer};
@@ -55,7 +58,7 @@ pub(crate) struct Net {
     next: u64,
     connections: BTreeMap<u64, Connection>,
     /// Inbound connections without a certificate yet. The lowest number is the oldest.
-    strangers: BTreeSet<u64>,
+    strangers: Handshakes,
     /// The connections that this turn has given something to do.
     ordered: Vec<u64>,
 }
@@ -122,7 +125,7 @@ impl Net {
             door: Door::open(listener, node, waker, executor),
             next: 1,
             connections: BTreeMap::new(),
-            strangers: BTreeSet::new(),
+            strangers: Handshakes::new(limits),
             ordered: Vec::new(),
         }
     }
@@ -143,7 +146,7 @@ impl Net {
         for news in self.common.mail.take() {
             match news {
                 News::Ended(id) => {
-                    self.strangers.remove(&id);
+                    self.strangers.end(id);
                     self.connections.remove(&id);
                 }
                 News::Failed(input) => inputs.push(input),
@@ -160,7 +163,7 @@ impl Net {
                     match (&input, connection.stage) {
                         (Input::Opened { .. }, _) => {
                             connection.stage = Stage::Open;
-                            self.strangers.remove(&id);
+                            self.strangers.end(id);
                         }
                         (Input::Closed { .. }, Stage::Open) => connection.stage = Stage::Going,
                         (_, Stage::Open) => {}
@@ -173,9 +176,29 @@ impl Net {
         }
         // This comes after the messages: connections that have a certificate by now do not count towards
         // the limit.
-        while let Some((stream, remote)) = self.door.next() {
+        if self.door.has_callers() {
+            self.accept(executor);
+        }
+    }
+
+    /// Accepts waiting connections. Heartbeats and timers cause the turns that find stale handshakes.
+    fn accept(&mut self, executor: &Executor<'static>) {
+        let unread = self.next;
+        for _ in 0..Handshakes::IN_A_TURN {
+            let has_sent_hello = |id| {
+                self.connections.get(&id).is_some_and(|it| it.queue.has_sent_hello.load(Ordering::Relaxed))
+            };
+            let replaced = match self.strangers.room(unread, has_sent_hello) {
+                Room::Free => None,
+                Room::InPlaceOf(id) => Some(id),
+                Room::NextTurn => break,
+                Room::Later => return,
+            };
+            let Some((stream, remote)) = self.door.next() else { return };
+            self.cut_stranger(replaced, remote);
             self.let_in(stream, remote, executor);
         }
+        self.door.come_again();
     }
 
     /// Starts to connect to a peer.
@@ -257,9 +280,8 @@ impl Net {
     }
 
     fn let_in(&mut self, stream: TcpStream, remote: SocketAddr, executor: &Executor<'static>) {
-        self.make_room(remote);
         if let Err(error) = check_file_limit(&stream, ConnectionKind::Member)
-            && !self.cut_oldest_stranger(remote)
+            && !self.cut_stranger(self.strangers.oldest(), remote)
         {
             lock(&self.common.visitors).lacks_files(remote, &error);
             return;
@@ -275,7 +297,7 @@ impl Net {
         let task = executor.spawn(handshake::accepted(common, queue.clone(), id, stream, remote));
         let connection = Connection::new(queue, Some(remote), None, task);
         self.connections.insert(id, connection);
-        self.strangers.insert(id);
+        self.strangers.begin(id);
     }
 
     /// Cuts off the oldest connection that is being closed, so that it does not keep others out.
@@ -286,16 +308,11 @@ impl Net {
         oldest.and_then(|id| self.connections.remove(&id)).is_some()
     }
 
-    /// Closes the oldest connection in the handshake if there are too many.
-    fn make_room(&mut self, newcomer: SocketAddr) {
-        let most = lock(&self.common.visitors).max_strangers();
-        while self.strangers.len() >= most && self.cut_oldest_stranger(newcomer) {}
-    }
-
-    /// Closes the oldest connection in the handshake, if there is one.
-    fn cut_oldest_stranger(&mut self, newcomer: SocketAddr) -> bool {
-        let Some(oldest) = self.strangers.pop_first() else { return false };
-        if let Some(from) = self.connections.remove(&oldest).and_then(|connection| connection.remote) {
+    /// Closes a connection in the handshake, if one is given.
+    fn cut_stranger(&mut self, id: Option<u64>, newcomer: SocketAddr) -> bool {
+        let Some(id) = id else { return false };
+        self.strangers.end(id);
+        if let Some(from) = self.connections.remove(&id).and_then(|connection| connection.remote) {
             lock(&self.common.visitors).cut(from, newcomer);
         }
         true

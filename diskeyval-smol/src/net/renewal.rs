@@ -12,14 +12,14 @@ impl Net {
     pub(crate) fn renew(&mut self, policy: &Policy, inputs: &mut Vec<Input>) {
         lock(&self.common.policy).clone_from(policy);
         // Dropping a task closes its connection.
-        self.connections.retain(|_, connection| {
+        self.connections.retain(|id, connection| {
+            self.strangers.end(*id);
             if let (Stage::Coming, Some(dial)) = (connection.stage, connection.dial) {
                 let why = DialError::Other("certificates were renewed during the handshake".into());
                 inputs.push(Input::DialFailed { dial, why });
             }
             connection.stage != Stage::Coming
         });
-        self.strangers.clear();
         for (id, connection) in self.connections.iter_mut().filter(|(_, one)| one.stage == Stage::Open) {
             let checked = policy.check_peer(Some(&connection.shown), connection.dial.is_some());
             if let Err(error) = checked {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::mem;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Waker};
 
@@ -58,7 +59,11 @@ impl Mail {
 /// The queue from the driver to the task of one connection. The engine limits its size: it sends no more
 /// than its limits allow before earlier bytes are reported as sent.
 #[derive(Default)]
-pub(super) struct ConnectionQueue(Mutex<Orders>);
+pub(super) struct ConnectionQueue {
+    orders: Mutex<Orders>,
+    /// The peer of an inbound connection has sent a whole TLS hello.
+    pub(super) has_sent_hello: AtomicBool,
+}
 
 #[derive(Default)]
 struct Orders {
@@ -74,21 +79,21 @@ struct Orders {
 impl ConnectionQueue {
     /// Adds bytes to the send queue. The next [`flush`](ConnectionQueue::flush) wakes the task.
     pub(super) fn send(&self, bytes: Bytes) {
-        let mut orders = lock(&self.0);
+        let mut orders = lock(&self.orders);
         orders.outgoing.push_back(bytes);
         orders.fresh = true;
     }
 
     /// Closes the connection after the queued bytes.
     pub(super) fn close(&self) {
-        let mut orders = lock(&self.0);
+        let mut orders = lock(&self.orders);
         orders.close = true;
         orders.fresh = true;
     }
 
     /// Wakes the task if there is something for it.
     pub(super) fn flush(&self) {
-        let mut orders = lock(&self.0);
+        let mut orders = lock(&self.orders);
         if mem::take(&mut orders.fresh) {
             wake(orders.task.take());
         }
@@ -96,7 +101,7 @@ impl ConnectionQueue {
 
     /// Notes that the driver has taken received bytes.
     pub(super) fn taken(&self, bytes: usize) {
-        let mut orders = lock(&self.0);
+        let mut orders = lock(&self.orders);
         let was_too_much = orders.untaken >= MAX_UNTAKEN;
         orders.untaken = orders.untaken.saturating_sub(bytes);
         if was_too_much && orders.untaken < MAX_UNTAKEN {
@@ -107,7 +112,7 @@ impl ConnectionQueue {
     /// Takes the queued bytes for the task, and wakes it when there are more. Returns `true` if the
     /// connection has to be closed afterwards.
     pub(super) fn look(&self, outgoing: &mut VecDeque<Bytes>, context: &Context<'_>) -> bool {
-        let mut orders = lock(&self.0);
+        let mut orders = lock(&self.orders);
         outgoing.append(&mut orders.outgoing);
         match &mut orders.task {
             Some(task) => task.clone_from(context.waker()),
@@ -118,7 +123,7 @@ impl ConnectionQueue {
 
     /// Notes received bytes. Returns `true` if the task can continue to read.
     pub(super) fn received(&self, bytes: usize) -> bool {
-        let mut orders = lock(&self.0);
+        let mut orders = lock(&self.orders);
         orders.untaken += bytes;
         orders.untaken < MAX_UNTAKEN
     }

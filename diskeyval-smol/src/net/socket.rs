@@ -3,6 +3,7 @@
 use std::io::{self, ErrorKind, IoSlice};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
 
 use diskeyval_host::send;
@@ -10,15 +11,24 @@ use futures_lite::{AsyncRead, AsyncWrite};
 use smol::Async;
 use smol::net::TcpStream;
 
+use super::shared::ConnectionQueue;
+
 pub(super) struct Socket {
     stream: TcpStream,
     /// The same socket, as the reactor knows it.
     source: Arc<Async<std::net::TcpStream>>,
+    /// Set until an inbound connection is first answered, which takes a whole TLS hello.
+    unanswered: Option<Arc<ConnectionQueue>>,
 }
 
 impl Socket {
     pub(super) fn new(stream: TcpStream) -> Socket {
-        Socket { source: stream.clone().into(), stream }
+        Socket { source: stream.clone().into(), stream, unanswered: None }
+    }
+
+    /// Creates the socket of an inbound connection, which notes the hello in its queue.
+    pub(super) fn accepted(stream: TcpStream, queue: Arc<ConnectionQueue>) -> Socket {
+        Socket { unanswered: Some(queue), ..Socket::new(stream) }
     }
 
     pub(super) fn source(&self) -> &Arc<Async<std::net::TcpStream>> {
@@ -47,10 +57,13 @@ impl AsyncWrite for Socket {
 
     /// rustls writes with this function.
     fn poll_write_vectored(
-        self: Pin<&mut Self>,
+        mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         pieces: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        if let Some(queue) = self.unanswered.take() {
+            queue.has_sent_hello.store(true, Ordering::Relaxed);
+        }
         loop {
             match send(&mut self.source.get_ref(), pieces) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {

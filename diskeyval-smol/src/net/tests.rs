@@ -69,11 +69,16 @@ impl Connections for Smol {
     }
 
     fn strangers(&self) -> usize {
-        self.net.strangers.len()
+        self.net.strangers.count()
     }
 }
 
 diskeyval_sim::socket_tests!(Smol);
+
+#[test]
+fn handshakes_that_have_begun_come_first() {
+    diskeyval_sim::conformance::sockets::handshakes::handshakes_that_have_begun_come_first::<Smol>();
+}
 
 /// A refused peer that keeps sending must not occupy the thread that all connections share.
 #[test]

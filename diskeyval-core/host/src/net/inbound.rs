@@ -56,7 +56,7 @@ impl InboundConnections {
         }
     }
 
-    /// Returns how many connections may be in the TLS handshake. If one more arrives, the oldest is closed.
+    /// Returns how many connections may be in the TLS handshake.
     pub fn max_strangers(&self) -> usize {
         self.max_strangers
     }
@@ -94,7 +94,7 @@ impl InboundConnections {
         if let Some(others) = self.cut.count(self.clock.now()) {
             warn!(
                 target: log::INBOUND, node = %self.node, %from, %newcomer, limit = self.max_strangers, others,
-                "a connection was cut: too many have not shown their certificate, and it is the oldest (maxStrangers)"
+                "a connection was cut: too many have not shown their certificate, and it is the oldest that is silent or stale (maxStrangers)"
             );
         }
     }

@@ -10,6 +10,8 @@
 
 #[doc(hidden)]
 pub mod cases;
+#[doc(hidden)]
+pub mod handshakes;
 mod rig;
 
 use std::net::TcpListener;
