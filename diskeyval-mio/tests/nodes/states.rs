@@ -226,7 +226,8 @@ fn short_lived(mut config: Config) -> Config {
 }
 
 fn handing_over(fixture: &Fixture) {
-    let [mut first, second, third, successor] = replicas::<4>(&fixture.secret).map(short_lived);
+    let ([mut first, second, third], [port]) = (replicas::<3>(&fixture.secret).map(short_lived), ports());
+    let successor = second.clone().listen("127.0.0.1", port).join();
     first.discovery.iter_mut().for_each(|discovery| discovery.handover = Duration::from_secs(3600));
     let voters = [first, second, third].map(|config| fixture.start(&config));
     voters.iter().for_each(|voter| voter.wait_for(|standing| *standing == Standing::Member));
