@@ -19,6 +19,8 @@ x-replica: &replica
   restart: unless-stopped
   # A replica waits up to 10 s for a successor, and longer while that one copies the state.
   stop_grace_period: 1m
+  environment: &environment
+    DISKEYVAL_STOP_GRACE_MS: "60000"
   # The quota is a quarter of this. 0 is no limit.
   mem_limit: ${REPLICA_MEMORY:-0}
 
@@ -59,6 +61,7 @@ services:
     # Compose stops these replicas first, so any vote that they have returns to a named volume.
     depends_on: [node1, node2, node3]
     environment:
+      <<: *environment
       DISKEYVAL_TEMPORARY: "true"
     volumes: ["secrets:/certs:ro"]
 

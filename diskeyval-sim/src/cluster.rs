@@ -17,6 +17,7 @@ mod load;
 mod members;
 mod node;
 mod options;
+mod pressure;
 mod probes;
 mod process_runs;
 mod programs;

@@ -12,4 +12,6 @@ pub mod faults;
 #[cfg(feature = "testing")]
 pub mod plan;
 #[cfg(feature = "testing")]
+pub(crate) mod pressure;
+#[cfg(feature = "testing")]
 pub(crate) mod steps;

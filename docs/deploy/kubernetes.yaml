@@ -80,6 +80,8 @@ spec:
           envFrom:
             - configMapRef: {name: diskeyval-founded, optional: true}
           env:
+            # The same as terminationGracePeriodSeconds. Releases before this option ignore the variable, but refuse the flag.
+            - {name: DISKEYVAL_STOP_GRACE_MS, value: "60000"}
             - name: DISKEYVAL_MACHINE
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
@@ -111,7 +113,6 @@ spec:
             httpGet: {path: /live, port: monitor}
             periodSeconds: 20
             timeoutSeconds: 12
-          # No limit for the processor: throttling causes elections.
           resources:
             requests: {cpu: 250m, memory: 1Gi}
             limits: {memory: 1Gi}

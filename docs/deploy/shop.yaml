@@ -91,6 +91,8 @@ spec:
             - {name: DISKEYVAL_CONTROL, value: /data/control.sock}
             # The successor of an evicted pod has yet to start. Without one, a voter is removed after half of this time.
             - {name: DISKEYVAL_HANDOVER_MS, value: "40000"}
+            # terminationGracePeriodSeconds, less preStop and the open requests.
+            - {name: DISKEYVAL_STOP_GRACE_MS, value: "110000"}
             - {name: DISKEYVAL_ELECTION_TIMEOUT_MS, value: "1000"}
             - {name: DISKEYVAL_HEARTBEAT_MS, value: "200"}
             - {name: DISKEYVAL_PROPOSAL_TIMEOUT_MS, value: "5000"}
@@ -122,7 +124,6 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: 5}
-          # No limit for the processor: throttling causes elections.
           resources:
             requests: {cpu: 100m, memory: 512Mi, ephemeral-storage: 2Gi}
             limits: {memory: 512Mi}

@@ -17,6 +17,7 @@ mod wiring;
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
+use core::time::Duration;
 
 use crate::bootstrap::Bootstrap;
 use crate::io::{Answer, Effect, Event, Input};
@@ -45,6 +46,9 @@ use wiring::committed::Advance;
 pub use wiring::local_reads::{LocalState, Reader};
 use wiring::recovery::Recovery;
 use wiring::standing::{self, is_refused_admission, refusal, standing};
+
+/// A node without a leader keeps its remote clients for so long. A client whose calls wait leaves earlier by itself.
+const CLIENTS_STAY_FOR: Duration = Duration::from_secs(5);
 
 /// One node: consensus, key/value state, links and pending requests, without any I/O.
 ///
@@ -207,6 +211,7 @@ impl Engine {
         let own = own
             .or(self.applying.deadline(self.now), Timer::Commit)
             .or(self.slow_leaders.deadline(), Timer::Link)
+            .or(self.feeds.allowance.deadline(self.now), Timer::Snapshot)
             .or(self.state.memory.deadline(), Timer::Snapshot);
         let own = own.or_other(self.transport.deadline()).or_other(self.recovery.deadline());
         let own =
@@ -356,6 +361,15 @@ impl Engine {
         self.state.watches.steps
     }
 
+    pub(crate) fn patience(&self) -> Duration {
+        self.raft.patience()
+    }
+
+    /// Returns the work of applying so far, in bytes.
+    pub(crate) fn touched(&self) -> u64 {
+        self.state.kv.touched()
+    }
+
     pub(crate) fn is_handing_over(&self) -> bool {
         self.phase.handover().is_some()
     }
@@ -368,10 +382,10 @@ impl Engine {
         (clients, Server { now, is_loading, limits, kv, transport, requests })
     }
 
-    /// Lets clients use this node while it is a member and knows a leader. Otherwise they have to find another node.
+    /// Lets clients use this node while it is a member and knows a leader. Otherwise they have to find another node. Those that are
+    /// connected stay through an election: their handshakes would cost the next leader its time.
     fn admit_clients(&mut self) {
-        let knows_leader = self.raft.leader().is_some();
-        let has_leader = self.clients.have_leader(knows_leader, self.settings.election_timeout, self.now);
+        let leaderless = self.clients.leaderless_for(self.raft.leader().is_some(), self.now);
         let most_pinned = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
         self.clients.expire(self.now, &self.state.kv, most_pinned);
         let refusal = match &self.phase {
@@ -386,13 +400,15 @@ impl Engine {
             let is_fit = self.feeds.is_fit(lags, self.now, self.settings.election_timeout);
             self.transport.serve_observers(refusal.clone().or((!is_fit).then_some(CloseReason::NotServing)));
         }
-        self.transport.serve_clients(if self.is_handing_over() {
-            Some(CloseReason::Stopping)
-        } else if has_leader {
-            refusal
+        if self.is_handing_over() {
+            self.transport.serve_clients(Some(CloseReason::Stopping));
+        } else if refusal.is_some() || leaderless < self.settings.election_timeout {
+            self.transport.serve_clients(refusal);
+        } else if leaderless < CLIENTS_STAY_FOR {
+            self.transport.refuse_new_clients(CloseReason::NotServing);
         } else {
-            refusal.or(Some(CloseReason::NotServing))
-        });
+            self.transport.serve_clients(Some(CloseReason::NotServing));
+        }
     }
 
     /// Passes an answer on to the program, or to the client that has asked.
@@ -453,7 +469,8 @@ impl Engine {
             debug_assert!(last == Pass::Idle || !self.finds_more(), "another pass finds something to do");
             // Before the log releases entries.
             if self.transport.clients.has_observers() {
-                self.feeds.send(&self.raft, &self.state.kv, &mut self.transport, &self.settings.limits);
+                let (frozen, limits) = (&mut self.snapshots.frozen, &self.settings.limits);
+                self.feeds.send(frozen, &self.raft, &self.state.kv, &mut self.transport, limits);
             }
             self.write_snapshots();
             self.state.memory.tick(self.now, &mut self.state.kv);

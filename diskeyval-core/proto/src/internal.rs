@@ -119,6 +119,8 @@ extend!(EngineExt for Engine {
     fn watch_steps(&self) -> u64 { self.watch_steps() }
     fn has_settled(&self) -> bool { self.has_settled() }
     fn is_handing_over(&self) -> bool { self.is_handing_over() }
+    fn patience(&self) -> Duration { self.patience() }
+    fn touched(&self) -> u64 { self.touched() }
     fn memory_bytes(&self) -> Option<usize> { self.memory_bytes() }
     fn local_state(&self) -> LocalState { self.local_state() }
 });

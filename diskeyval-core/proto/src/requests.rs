@@ -106,6 +106,7 @@ struct PendingWrite {
     purpose: Purpose,
     content: Content,
     deadline: Instant,
+    asked: Instant,
     /// When the write was requested, or sent last.
     since: Instant,
     /// What was in flight once it was sent, as the window counts it.
@@ -214,6 +215,7 @@ impl PendingRequests {
             purpose,
             content,
             deadline,
+            asked: self.now,
             since: self.now,
             ahead: 0,
             attempt: 0,
@@ -421,6 +423,12 @@ impl PendingRequests {
     fn reject_with(&mut self, seq: u64, refusal: Option<Refusal>) {
         let Some(write) = find(&mut self.writes, self.floor, seq) else { return };
         let error = match refusal {
+            Some(full @ Refusal::LogFull { .. })
+                if write.may_wait_for_room(self.now + self.to_send.pause) =>
+            {
+                self.to_send.insert(seq, write);
+                return self.wait_for_room(seq, &full);
+            }
             Some(refusal) if !write.in_doubt => Error::Refused(refusal),
             // It must not wait while later writes are taken: they would run out of sequence numbers.
             Some(refusal)
@@ -430,7 +438,7 @@ impl PendingRequests {
             }
             refusal => {
                 self.to_send.insert(seq, write);
-                refusal.into_iter().for_each(|refusal| self.refuse_writes_after(seq, &refusal));
+                refusal.into_iter().for_each(|refusal| self.refuse_writes_after(seq, &refusal, |_| true));
                 return self.pause();
             }
         };

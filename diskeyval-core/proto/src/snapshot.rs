@@ -4,20 +4,25 @@
 //! A received snapshot replaces state and log only after it is complete, verified and durable, and only if
 //! it is newer than what is committed here.
 
+mod allowance;
 mod catch_up;
 mod compaction;
+mod frozen;
 mod incoming;
 mod outgoing;
 
+use alloc::string::String;
 use core::time::Duration;
 
 use crate::io::Answer;
 use crate::kv::{Machine, Snapshot};
 use crate::raft::{Base, Raft, SnapshotMessage};
 use crate::requests::PendingRequests;
-use crate::types::{Asker, CloseReason, Deadline, Index, Instant, Refusal, Settings, Timer};
+use crate::types::{Asker, CloseReason, Deadline, Index, Instant, NodeId, Refusal, Settings, Timer};
+pub(crate) use allowance::Allowance;
 use catch_up::CatchUps;
 use compaction::Compaction;
+pub(crate) use frozen::Frozen;
 use incoming::Incoming;
 use outgoing::Transfers;
 
@@ -26,6 +31,7 @@ use outgoing::Transfers;
 pub(crate) struct Snapshots {
     now: Instant,
     compaction: Compaction,
+    pub(crate) frozen: Frozen,
     transfers: Transfers,
     catch_ups: CatchUps,
     incoming: Option<Incoming>,
@@ -54,6 +60,7 @@ impl Snapshots {
         Snapshots {
             now: Instant::ZERO,
             compaction: Compaction::new(settings),
+            frozen: Frozen::default(),
             transfers: Transfers::new(settings),
             catch_ups: CatchUps::new(settings),
             incoming: None,
@@ -63,8 +70,20 @@ impl Snapshots {
     }
 
     /// Continues from the snapshot that was read at the start.
-    pub(crate) fn recall(&mut self, raft: &Raft) {
-        self.compaction.recall(raft);
+    pub(crate) fn recall(&mut self, raft: &Raft, kv: &Machine) {
+        self.compaction.recall(raft, kv);
+    }
+
+    /// Notes the members after an entry or a snapshot.
+    pub(crate) fn members_applied(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
+        self.compaction.stagger(own, raft, kv);
+    }
+
+    /// Describes why copies do not end, if that is the case.
+    pub(crate) fn trouble(&self) -> Option<String> {
+        self.frozen.is_outrun.then(|| {
+            "writes have filled the log while a replica was copying the data, so the copy begins again: lower the load, or raise `logBytes`".into()
+        })
     }
 
     /// Returns the bytes that this node has of a snapshot that is still arriving.
@@ -73,17 +92,22 @@ impl Snapshots {
     }
 
     /// Returns the bytes that a follower has confirmed of the snapshot that it is sent.
-    pub(crate) fn bytes_sent_to(&self, peer: &crate::types::NodeId) -> Option<u64> {
+    pub(crate) fn bytes_sent_to(&self, peer: &NodeId) -> Option<u64> {
         self.transfers.acknowledged_by(peer)
     }
 
     pub(crate) fn wake(&mut self, now: Instant) {
         self.now = now;
+        self.transfers.allowance.renew();
     }
 
     /// Returns when the next step is due, or a request expires.
     pub(crate) fn deadline(&self, raft: &Raft) -> Option<Deadline> {
-        let slice = self.compaction.has_work(raft).then_some(self.now);
+        let slice = self
+            .compaction
+            .has_work(raft)
+            .then_some(self.now)
+            .or(self.transfers.allowance.deadline(self.now));
         let next = slice.into_iter().chain(self.compaction.again_at()).min();
         let next = next.map(|at| Deadline { at, why: Timer::Snapshot });
         let request = self.compaction.request_deadline().map(|at| Deadline { at, why: Timer::Request });
@@ -128,7 +152,7 @@ impl Snapshots {
 
     /// Sends chunks to the followers that need a snapshot, as far as their window allows.
     pub(crate) fn send(&mut self, raft: &mut Raft, kv: &Machine) {
-        self.transfers.send(self.now, raft, kv);
+        self.transfers.send(self.now, &mut self.frozen, raft, kv);
     }
 
     /// Handles a message about a snapshot. Returns `true` if the state was replaced. An error means that
@@ -143,6 +167,8 @@ impl Snapshots {
         match word {
             SnapshotMessage::Received { from, transfer_id, last, offset } => {
                 self.transfers.received(&from, transfer_id, last, offset, self.now, raft);
+                // A receiver that begins again, and is the only one, gets the present state.
+                self.frozen.check(raft, !self.transfers.is_empty());
                 Ok(false)
             }
             SnapshotMessage::Chunk { from, chunk } => {
@@ -223,7 +249,12 @@ impl Snapshots {
     /// Compacts the log, and answers expired requests for snapshots.
     pub(crate) fn finish(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
         let (wanted, worth) = (self.compaction.releasable(), self.compaction.worth(kv));
+        if !self.transfers.is_empty() {
+            self.transfers.drop_outdated(&self.frozen, raft);
+        }
+        self.frozen.check(raft, !self.transfers.is_empty());
         let up_to = self.catch_ups.limit(wanted, worth, self.now, &self.transfers, raft);
+        let up_to = self.catch_ups.limit_for_state(up_to, self.frozen.needs_log_after(), raft);
         self.compaction.release_log(up_to, raft);
         self.compaction.expire(self.now, requests);
     }
@@ -250,6 +281,8 @@ impl Snapshots {
             raft.drop_acknowledgement();
         }
         kv.replace_by(machine);
+        // The copies of this node are of a state that no log continues.
+        self.frozen = Frozen::default();
         true
     }
 }

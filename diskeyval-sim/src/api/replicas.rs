@@ -10,7 +10,7 @@ use crate::trace::observe::Violation;
 /// The first seed of these runs.
 pub const FIRST: u64 = WITH_DISCOVERY.start;
 
-/// Their seeds. The higher ones are ordinary runs.
+/// Their seeds. The next 2^60 are runs under pressure, and the rest ordinary ones.
 pub const SEEDS: Range<u64> = WITH_DISCOVERY;
 
 /// The names of the scopes.

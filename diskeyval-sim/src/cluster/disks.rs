@@ -57,7 +57,7 @@ impl World<'_> {
                 DiskOp::Write { .. } => Duration::ZERO,
                 DiskOp::List | DiskOp::Read { .. } => self.noise.span(self.setting.disk) / 4,
                 _ => self.noise.span(self.setting.disk),
-            };
+            } + self.time_for_bytes(node, &what);
             let is_awaited = !matches!((&what, ops.peek()), (DiskOp::Write { .. }, Some(_)));
             let now = self.now;
             let this = &mut self.nodes[node];

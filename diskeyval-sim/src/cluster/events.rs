@@ -14,6 +14,8 @@ use crate::workload::tasks::Place;
 pub(super) enum Due {
     /// The engine's deadline has passed.
     Wake(usize),
+    /// A busy process can take its next turn.
+    Free(usize),
     Network(network::Due),
     /// A dial has ended: at this node, or in silence.
     Dialled {
@@ -97,6 +99,7 @@ impl World<'_> {
     pub(super) fn happen(&mut self, due: Due) {
         match due {
             Due::Wake(node) => self.wake(node),
+            Due::Free(node) => self.mark_ready(node),
             Due::Network(due) => self.with_network(|network, now, _| network.happen(now, due)),
             Due::Dialled { node, life, dial, to } => self.dialled(node, life, dial, to),
             Due::Disk { node, life } => self.disk_completes(node, life),

@@ -457,7 +457,7 @@ impl World<'_> {
             && self.is_awake(node)
             && this.thawed_at < self.now
         {
-            if self.may_prolong_handover() {
+            if self.may_prolong_handover(node) {
                 self.coverage.count("discovery: a handover takes longer than `handoverMs`");
                 return self.undo_in(Duration::from_secs(1), Undo::MustHaveStopped(node));
             }

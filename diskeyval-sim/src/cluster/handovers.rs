@@ -11,7 +11,8 @@ impl World<'_> {
         let this = &mut self.nodes[node];
         if this.replica.is_some()
             && this.is_ending
-            && clock.since(*this.ending_since.get_or_insert(clock)) >= HANDOVER / 2
+            && clock.since(*this.ending_since.get_or_insert(clock))
+                >= self.fleet.overdue_after.unwrap_or(HANDOVER / 2)
         {
             self.conduct.replicas.allow_fewer_copies();
         }
@@ -45,9 +46,13 @@ impl World<'_> {
         *self.fleet.lag = (commit, if lags { at.max(self.now) } else { at });
     }
 
-    /// Returns whether a successor may have made progress within the time of a handover.
-    pub(crate) fn may_prolong_handover(&self) -> bool {
-        let slack = self.setting.election_timeout * 4;
-        self.variants.discovery.is_some() && self.now < self.fleet.lag.1 + HANDOVER + slack
+    /// Returns whether a successor may have made progress within the time of a handover. A temporary replica also waits for a successor
+    /// whose disk hangs.
+    pub(crate) fn may_prolong_handover(&self, node: usize) -> bool {
+        let is_recent = |at| self.now < at + HANDOVER + self.setting.election_timeout * 4;
+        let mut staying = self.nodes.iter().filter(|this| !this.is_ending && this.engine().is_some());
+        let is_temporary = self.nodes[node].replica.is_some_and(|replica| self.is_temporary(replica));
+        self.variants.discovery.is_some() && is_recent(self.fleet.lag.1)
+            || is_temporary && staying.any(|this| self.now < this.disk.stalled_until() + HANDOVER / 2)
     }
 }

@@ -83,6 +83,11 @@ impl World<'_> {
         }
     }
 
+    /// Lets a node get `rate` writes a second for some time. They set `keys` keys in turn, to `size` bytes.
+    pub(crate) fn begin_load(&mut self, node: usize, lasting: Duration, (rate, size, keys): (u32, u32, u32)) {
+        self.go_on_with(Load::Writes { node, until: self.now + lasting, rate, size, keys });
+    }
+
     /// Sets the key with a number to a new value of `size` bytes.
     pub(crate) fn write_value(&mut self, node: usize, key: usize, size: usize) -> Ticket {
         let command = Command::Set { key: format!("{LOAD_PREFIX}{key}").into(), value: self.new_value(size) };

@@ -11,6 +11,7 @@ use diskeyval_host::simulation::Driver;
 use super::Unhashed;
 use super::disks::Log;
 use super::options::Options;
+use super::pressure::Machine;
 use crate::env::clock::Clock;
 use crate::env::disk::Disk;
 use crate::trace::observe::Time;
@@ -26,6 +27,7 @@ pub(super) struct Node {
     pub(super) clock: Clock,
     pub(super) disk: Disk,
     pub(super) log: Log,
+    pub(super) machine: Machine,
 
     // Its process.
     pub(super) driver: Option<Driver>,
@@ -95,6 +97,7 @@ impl Node {
             clock,
             disk: Disk::default(),
             log: Log::default(),
+            machine: Machine::default(),
             driver: None,
             life: 0,
             inbox: Vec::new(),

@@ -9,6 +9,7 @@ use diskeyval_host::SettingsExt;
 use super::clients;
 use crate::schedule::plan::Setting;
 use crate::schedule::plan::extra::Scenario;
+use crate::schedule::pressure::Rush;
 use crate::schedule::steps::{HANDOVER, Variants};
 use crate::trace::notes::name;
 
@@ -106,6 +107,8 @@ pub(super) fn of_replica(
     if let Some(options) = &mut config.discovery {
         (options.voters, options.temporary) = (voters, is_temporary);
         (options.replace_after, options.handover) = (discovery.patience(), HANDOVER);
+        options.stop_grace = (discovery.scenario == Scenario::Pressure)
+            .then(|| Rush::of(variants.extras.iter().copied()).grace);
         options.zone = zone.map(|zone| format!("zone-{zone}"));
     }
     complete(config, setting, variants, 0)

@@ -204,6 +204,7 @@ impl World<'_> {
     /// Schedules the next wake-up of a node, unless there is an earlier one.
     pub(super) fn set_alarm(&mut self, node: usize) {
         let (deadline, this) = (self.deadline(node), &self.nodes[node]);
+        self.conduct.pressure.is_due(node, deadline);
         let Some(at) = deadline.and_then(|at| this.clock.when(at)) else { return };
         let at = at.max(Time(self.now.0 + 1));
         if this.wakes_at.is_none_or(|scheduled| scheduled > at) {

@@ -32,6 +32,9 @@ pub(crate) struct Fleet {
     pub(crate) voters: usize,
     /// The time from a request to stop until the kill, unless that is the usual one.
     pub(crate) grace: Option<Duration>,
+    /// The time after which a replica that ends may be overdue, unless that is half of its handover.
+    pub(crate) overdue_after: Option<Duration>,
+    pub(super) is_under_pressure: bool,
     /// The highest commit index at the last look, and when a replica last lacked that entry.
     pub(super) lag: Unhashed<(Index, Time)>,
     /// What each replica has decided.
@@ -139,6 +142,7 @@ impl World<'_> {
         let options = self.options_of(replica, &id, &host);
         let node = self.add_node(id.clone(), options, host);
         (self.nodes[node].replica, self.fleet.replicas[replica].node) = (Some(replica), node);
+        self.press(node);
         let cluster = match self.fleet.replicas[replica].environment.number {
             0 => self.fleet.cluster,
             _ => self.fleet.cluster + 1,

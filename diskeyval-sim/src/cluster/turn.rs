@@ -7,9 +7,10 @@ use diskeyval_core::{DiskOp, Effect, Event, Fault, OpId, Record, RoleName};
 use diskeyval_host::StopReason;
 use diskeyval_host::simulation::Output;
 
+use super::pressure::Work;
 use super::{World, ask_checkers};
 use crate::env::network::End;
-use crate::rules::conduct::check_synced;
+use crate::rules::conduct::{check_copied, check_synced};
 use crate::trace::notes::What;
 use crate::trace::observe::{Turn, incarnation};
 use crate::workload::tasks::Place;
@@ -29,6 +30,11 @@ impl World<'_> {
         if this.driver.as_ref().is_none_or(|driver| driver.has_ended()) {
             return this.inbox.clear();
         }
+        if self.postpone_turn(node) {
+            return;
+        }
+        let this = &mut self.nodes[node];
+        let mut work = Work::begin(this.engine(), &this.inbox);
         let mut scratch = self.scratch.take().unwrap_or_default();
         let role = this.last.map_or(RoleName::Follower, |vitals| vitals.role);
         let with_byzantine_peers =
@@ -37,6 +43,7 @@ impl World<'_> {
             with_byzantine_peers.and_then(|vitals| Some((vitals, this.engine()?.metrics().quorum_lost)));
         let clock = this.clock.look(self.now);
         self.coverage.count_inputs(this.inbox.len());
+        self.conduct.pressure.begins_turn(node, clock, &this.inbox);
         scratch.output.tape = self.guests.recorders().map(|_| Default::default());
         if let Some(driver) = &mut this.driver {
             driver.context().set_time(clock);
@@ -50,7 +57,14 @@ impl World<'_> {
         self.see_wait(node, clock);
         for effect in scratch.output.effects.drain(..) {
             match effect {
-                Effect::Send { conn, bytes } => self.send(node, End::of(conn.0), bytes, &mut scratch.words),
+                Effect::Send { conn, bytes } => {
+                    let (size, before) = (bytes.len(), scratch.words.len());
+                    self.send(node, End::of(conn.0), bytes, &mut scratch.words);
+                    match self.conduct.pressure.sends(&scratch.words[before..]) {
+                        true => work.copied += size,
+                        false => work.moved += size,
+                    }
+                }
                 Effect::Disk { op, what } => scratch.ops.push((op, what)),
                 Effect::Dial { dial, peer, address, within } => {
                     self.dial(node, dial, &peer, &address, within)
@@ -70,7 +84,16 @@ impl World<'_> {
         self.note_records(node);
         self.see_what_is_durable(node);
         self.see_members(node);
+        self.conduct.pressure.asks_disk(node, clock, scratch.ops.len());
         self.ask_disk(node, &mut scratch.ops);
+        self.charge(node, work);
+        if work.copied > 0 {
+            let shares = self.conduct.pressure.check_sharing(node, &scratch.words);
+            self.judge(shares);
+        }
+        if self.variants.applies_later {
+            self.judge(check_copied(node, work.copied, self.nodes[node].settings.limits()));
+        }
         self.watch(node, role, &scratch, halted.as_ref());
         if let Some(before) = before {
             self.see_former_leader(node, before);

@@ -299,6 +299,10 @@ impl Disk {
         }
     }
 
+    pub(crate) fn stalled_until(&self) -> Time {
+        self.stalled_until
+    }
+
     pub(crate) fn set_slower(&mut self, slower: Duration) {
         self.slower = slower;
     }

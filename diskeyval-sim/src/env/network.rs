@@ -116,6 +116,15 @@ pub(crate) struct Links {
     pub(crate) buffer: usize,
 }
 
+/// The link through which a node sends.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(crate) struct Uplink {
+    /// The bytes of a second. Busy connections get equal shares.
+    pub(crate) rate: u32,
+    /// The most bytes that each busy connection has in a common queue. Zero is fair queueing.
+    pub(crate) queue: u32,
+}
+
 /// The network. Each end of a connection has a `T` for the caller: a decoder of what that end sends, for example.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Network<T> {
@@ -124,6 +133,7 @@ pub(crate) struct Network<T> {
     /// The connections that each node has open.
     open: Vec<Vec<usize>>,
     routes: Routes,
+    uplinks: Vec<Option<Uplink>>,
     events: VecDeque<Event>,
 }
 
@@ -134,6 +144,7 @@ impl<T: Default> Network<T> {
             conns: Vec::new(),
             open: Vec::new(),
             routes: Routes::default(),
+            uplinks: Vec::new(),
             events: VecDeque::new(),
         }
     }
@@ -142,6 +153,12 @@ impl<T: Default> Network<T> {
     pub(crate) fn add_node(&mut self) {
         self.open.push(Vec::new());
         self.routes.add_node();
+        self.uplinks.push(None);
+    }
+
+    /// Lets all connections of a node to other nodes share one link.
+    pub(crate) fn set_uplink(&mut self, node: usize, uplink: Option<Uplink>) {
+        self.uplinks[node] = uplink;
     }
 
     /// Gives the faults of one node's links to another node, which has taken over its machine.
@@ -227,8 +244,19 @@ impl<T: Default> Network<T> {
             _ => (0, 0),
         };
         let (length, mut rest) = (bytes.len(), bytes);
-        let (slower, burst) = (self.routes.slower(from, to), self.routes.burst(from, to));
-        let rate = self.routes.rate(from, to);
+        let (mut slower, mut burst) = (self.routes.slower(from, to), self.routes.burst(from, to));
+        let mut rate = self.routes.rate(from, to);
+        if let Some(uplink) = self.uplinks.get(from).copied().flatten().filter(|_| from != to) {
+            let (mut others, most) = (0, Duration::from_secs(uplink.queue.into()) / uplink.rate);
+            for backlog in self.backlogs_beside(from, end, now) {
+                (others, slower) = (others + 1, slower + backlog.min(most));
+            }
+            let share = uplink.rate / (others + 1);
+            (rate, burst) = (
+                Some(rate.map_or(share, |rate| rate.min(share))),
+                burst.min((share as usize / 25).max(1024)),
+            );
+        }
         while rest.len() > burst {
             let takes = self.links.delay.0 + slower + self.transmit(end, rate, now, burst);
             self.put(end, now + takes, rest.split_to(burst), Vec::new());
@@ -242,6 +270,15 @@ impl<T: Default> Network<T> {
         let takes = noise.span(self.links.delay) + slower + self.transmit(end, rate, now, rest.len());
         self.put(end, now + takes, rest, marks);
         self.give_credit(end, length);
+    }
+
+    /// Returns how long each other open connection of a node that has bytes to send needs for them.
+    fn backlogs_beside(&self, node: usize, end: End, now: Time) -> impl Iterator<Item = Duration> {
+        let sides =
+            self.open[node].iter().filter(move |conn| **conn != end.conn).flat_map(|conn| &self.conns[*conn]);
+        let own = sides.flat_map(|conn| &conn.sides).filter(move |side| side.party == Party::Node(node));
+        own.filter(move |side| side.pipe.busy > now)
+            .map(move |side| Duration::from_nanos(side.pipe.busy.0 - now.0))
     }
 
     /// Queues bytes, and returns how long it takes until the last has left. Each connection has its own queue, so the bytes of a closed

@@ -5,6 +5,7 @@ mod connections;
 mod intruders;
 mod leaders;
 mod pace;
+mod pressure;
 mod promises;
 mod replicas;
 mod stops;
@@ -20,6 +21,8 @@ pub(crate) use connections::{Peer, check_close};
 pub(crate) use intruders::{Intruder, Intruders};
 use leaders::Leaders;
 use pace::Pace;
+use pressure::Pressure;
+pub(crate) use pressure::check_copied;
 use promises::Votes;
 pub(crate) use promises::check_synced;
 use replicas::Replicas;
@@ -33,6 +36,7 @@ pub(crate) type Checked = Result<(), Violation>;
 #[derive(Clone, Hash)]
 pub(crate) struct Conduct {
     pub(crate) pace: Pace,
+    pub(crate) pressure: Pressure,
     pub(crate) votes: Votes,
     pub(crate) upgrades: Upgrades,
     pub(crate) leaders: Leaders,
@@ -46,6 +50,7 @@ impl Conduct {
     pub(crate) fn new(election_timeout: Duration, handover: Duration) -> Conduct {
         Conduct {
             pace: Pace::default(),
+            pressure: Pressure::new(election_timeout),
             votes: Votes::default(),
             upgrades: Upgrades::new(election_timeout, !handover.is_zero()),
             leaders: Leaders::new(election_timeout),
@@ -58,6 +63,7 @@ impl Conduct {
     /// Adds a node, which gets the next number.
     pub(crate) fn add_node(&mut self) {
         self.pace.add_node();
+        self.pressure.add_node();
         self.votes.add_node();
         self.upgrades.add_node();
         self.leaders.add_node();
@@ -72,6 +78,7 @@ impl Conduct {
 
     pub(crate) fn crashed(&mut self, node: usize) {
         self.pace.crashed(node);
+        self.pressure.crashed(node);
         self.leaders.crashed(node);
     }
 
@@ -84,6 +91,6 @@ impl Conduct {
         members: Option<&Members>,
     ) -> Checked {
         let leads = self.leaders.turn(turn, names, members);
-        leads.and(self.upgrades.turn(turn, has_led, names))
+        leads.and(self.upgrades.turn(turn, has_led, names)).and(self.pressure.turn(turn))
     }
 }

@@ -9,6 +9,7 @@ mod events;
 mod fleets;
 mod mishaps;
 mod names;
+mod pressure;
 mod scenarios;
 mod votes;
 

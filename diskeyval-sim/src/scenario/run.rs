@@ -28,7 +28,7 @@ use diskeyval_core::{
 use crate::cluster::{DRIFT, State, Watchers, World, limits_of, node_id};
 use crate::rules::invariants::Invariants;
 use crate::schedule::plan::extra::ExtraSetting;
-use crate::schedule::plan::{Plan, Rest, Setting};
+use crate::schedule::plan::{Plan, Rest};
 use crate::schedule::steps::Variants;
 use crate::trace::coverage::Coverage;
 use crate::trace::notes::{Note, What, name};
@@ -196,7 +196,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     let unfounded = (0..world.setting.founders()).any(|node| !world.was_member(node));
     let core = world.begin_recovery_phase();
     world.with_program(|program, hands| program.calm(hands));
-    let bounds = Bounds::new(&world.setting, unfounded);
+    let bounds = Bounds::new(world, unfounded);
     // Connections that broke without notice have to time out first.
     let reconnected = world.now + RECONNECT;
     world.run(reconnected, |_| false)?;
@@ -269,7 +269,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
 
 /// Runs the recovery phase of replicas that have mended their cluster. Observers count as members.
 pub(super) fn finish_replicas(world: &mut World<'_>, members: &[usize]) -> Result<(), Violation> {
-    let bounds = Bounds::new(&world.setting, false);
+    let bounds = Bounds::new(world, false);
     world.end_fault_phase();
     world.with_program(|program, hands| program.calm(hands));
     if world.variants.is_of_user() {
@@ -331,7 +331,13 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             | ExtraSetting::Patience { .. }
             | ExtraSetting::NoLease { .. }
             | ExtraSetting::Discovery { .. }
-            | ExtraSetting::Platform { .. } => {}
+            | ExtraSetting::Platform { .. }
+            | ExtraSetting::SlowCpu { .. }
+            | ExtraSetting::BusyHost { .. }
+            | ExtraSetting::Uplink { .. }
+            | ExtraSetting::DiskRate { .. }
+            | ExtraSetting::Rush { .. }
+            | ExtraSetting::Drain { .. } => {}
         }
     }
     quota::work_goes_on_at_the_quota(world, core, bounds)
@@ -368,15 +374,18 @@ struct Bounds {
 }
 
 impl Bounds {
-    fn new(setting: &Setting, unfounded: bool) -> Bounds {
+    fn new(world: &World<'_>, unfounded: bool) -> Bounds {
+        let setting = &*world.setting;
         let election = setting.election_timeout * 2;
+        // The faults may have made nodes more patient, as far as V21 allows.
+        let patient_election = world.longest_patience() * 2;
         let trip = (setting.delay.1 + setting.disk.1) * 2;
         let founding = if unfounded { FOUNDING } else { Duration::ZERO };
         // A node outside the core may become leader just after one of its connections broke without notice.
         let reconnect = if setting.rest == Rest::Flapping { RECONNECT } else { Duration::ZERO };
         Bounds {
             election,
-            leader: election * 10 + founding,
+            leader: patient_election * 10 + founding,
             members: election * 20,
             request: election * 2 + trip * 4 + reconnect,
             converged: election * 20,

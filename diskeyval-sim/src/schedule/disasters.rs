@@ -3,12 +3,15 @@
 //! 1. No replica or directory stays.
 //! 2. The grace is too short for the copy and the faults.
 //! 3. Kills and faults destroy half of the voters.
+//!
+//! A shortage is no disaster.
 
 use core::time::Duration;
 
 use super::events::{Events, Start};
-use super::plan::extra::Scenario;
+use super::plan::extra::{ExtraSetting, Scenario};
 use super::plan::{Plan, What};
+use super::pressure::Rush;
 use super::steps::{Action, Discovery, HANDOVER, Injection, Step, StepKind, VOTERS};
 
 /// A handover outlasts faults of this length. It has half of its time for one change, and links and leader have to return first.
@@ -80,6 +83,7 @@ pub(crate) fn is_disaster(plan: &Plan) -> bool {
         | Scenario::LargeFleet
         | Scenario::Observers
         | Scenario::Upgrade => (true, 1),
+        Scenario::Pressure => (Rush::of(ExtraSetting::all_of(&plan.deeds)).drain > 0, 0),
         _ => (false, 0),
     };
     let is_in_memory = plan.setting.memory;

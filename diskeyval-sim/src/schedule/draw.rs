@@ -32,6 +32,9 @@ pub(crate) const FIRST_WITH_PROGRAMS: u64 = 1 << 62;
 /// The seeds of the runs with discovery.
 pub(crate) const WITH_DISCOVERY: Range<u64> = 1 << 63..(1 << 63) + (1 << 61);
 
+/// The seeds of the runs under pressure.
+pub(crate) const UNDER_PRESSURE: Range<u64> = WITH_DISCOVERY.end..WITH_DISCOVERY.end + (1 << 60);
+
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wishes {
@@ -51,6 +54,9 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
         return replicas_of(seed, wishes);
     }
     let mut choices = Choices::from_seed(seed);
+    if UNDER_PRESSURE.contains(&seed) {
+        return replicas::draw_pressure(&mut choices, wishes);
+    }
     let begins_at = |first: u64| (first..2 * first).contains(&seed);
     let mut plan = if begins_at(FIRST_WITH_PROGRAMS) {
         programs::with_programs(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() }), wishes)

@@ -433,7 +433,8 @@ impl Variants {
             is_disaster: super::disasters::is_disaster(plan),
             outside_clients: Plan::outside_clients(&plan.deeds),
             may_have_two_clusters: plan.parts(),
-            applies_later: !variant.is_multiple_of(7),
+            applies_later: !variant.is_multiple_of(7)
+                || Discovery::of(plan).is_some_and(|it| it.scenario == Scenario::Pressure),
             wants_events: variant % 3 != 1,
             may_stay_old: variant.is_multiple_of(2),
             priorities: (variant % 5 == 2).then_some(variant / 5),

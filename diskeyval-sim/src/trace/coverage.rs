@@ -182,7 +182,32 @@ const NAMED: &[&str] = &[
     "upgrade: nodes stay with the release before",
 ];
 
+macro_rules! with_each_event {
+    ($($shortage:literal),*) => {
+        [$([
+            concat!("pressure: ", $shortage, " meets joiners"),
+            concat!("pressure: ", $shortage, " meets a drain"),
+            concat!("pressure: ", $shortage, " meets mass expiry"),
+            concat!("pressure: ", $shortage, " meets a burst"),
+            concat!("pressure: ", $shortage, " meets a fault"),
+        ]),*]
+    };
+}
+
+/// Each shortage with each event.
+const MEETINGS: [[&str; 5]; 4] =
+    with_each_event!("a slow CPU", "a busy host", "a narrow uplink", "a slow disk");
+
 impl Coverage {
+    /// Counts the shortages and events of a run, which are in the order of [`MEETINGS`].
+    pub(crate) fn count_meetings(&mut self, shortages: [bool; 4], events: [bool; 5]) {
+        for (names, _) in MEETINGS.iter().zip(shortages).filter(|(_, is_short)| *is_short) {
+            for (name, _) in names.iter().zip(events).filter(|(_, happens)| *happens) {
+                *self.named.entry(name).or_default() += 1;
+            }
+        }
+    }
+
     pub(crate) fn count(&mut self, name: &'static str) {
         let count = self.named.entry(name).or_default();
         assert!(*count > 0 || NAMED.contains(&name), "{name:?} is not in the table");
@@ -332,7 +357,10 @@ impl Coverage {
         }
         rows.extend(TURNS.iter().zip(self.turns).map(|(name, count)| ((*name).to_owned(), count)));
         rows.extend(
-            NAMED.iter().map(|name| ((*name).to_owned(), self.named.get(name).copied().unwrap_or(0))),
+            NAMED
+                .iter()
+                .chain(MEETINGS.as_flattened())
+                .map(|name| ((*name).to_owned(), self.named.get(name).copied().unwrap_or(0))),
         );
         rows
     }

@@ -398,6 +398,8 @@ fn a_client_moves_on_when_its_node_is_gone_or_cut_off() {
         cluster.world.cut(conn, "cut");
     }
     cluster.run(Duration::from_secs(3));
+    assert!(cluster.client.is_connected(), "an idle client stays through an election");
+    cluster.run(Duration::from_secs(5));
     assert!(!cluster.client.is_connected());
     let Answer::Written(Err(error)) = cluster.answer(Request::Write(Command::set("k", "2"))) else {
         panic!()

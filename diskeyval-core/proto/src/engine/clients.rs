@@ -198,12 +198,13 @@ impl Clients {
         }
     }
 
-    /// Returns `true` if this node knows a leader, or has known one within this time.
-    pub(super) fn have_leader(&mut self, knows_leader: bool, within: Duration, now: Instant) -> bool {
+    /// Returns for how long this node has known no leader.
+    pub(super) fn leaderless_for(&mut self, knows_leader: bool, now: Instant) -> Duration {
         if knows_leader {
             self.knew_leader = now;
+            return Duration::ZERO;
         }
-        knows_leader || now.since(self.knew_leader) < within
+        now.since(self.knew_leader)
     }
 
     /// Drops the scans that clients have not continued in time, and those that keep more than `most_pinned` bytes alive.

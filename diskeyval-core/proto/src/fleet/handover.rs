@@ -1,10 +1,11 @@
 //! Rule 1: a voter stays until it is replaced.
 //!
 //! - A member that ends takes part until it is removed. It gives up after `handoverMs` in which no successor has made progress.
+//! - A temporary voter does not give up while a successor could still get its data.
 //! - A voter with a lasting directory keeps its vote for [`STOP_TOGETHER`]. Then it may stop as a voter, if nobody can succeed it
 //!   and the lasting voters that stay are a majority.
-//! - Once any voter has waited for half of `handoverMs`, the leader removes the temporary voters that end, if another voter remains.
-//!   The platform may be about to kill them.
+//! - A voter is overdue after half of `handoverMs` without progress, or that long before the platform kills it. Then the leader removes
+//!   the temporary voters that end, if another voter remains. Before, the cluster survives the loss of that other voter instead.
 
 mod progress;
 #[cfg(test)]
@@ -14,13 +15,16 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::ranking::{Health, Observed, Roles, has_majority, is_among};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::Instant;
 pub(crate) use progress::{CatchUps, Sighting};
 
 /// If all replicas stop within this time, the same voters are needed at the next start.
 pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
+
+/// A voter waits for so long after it has last seen a way to its successor. Links that break under load return within this time.
+const RELINKING: Duration = Duration::from_secs(2);
 
 /// How a node ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -36,7 +40,7 @@ pub(crate) enum Departure {
 pub(crate) struct Notice {
     pub(crate) departure: Departure,
     pub(crate) since: Instant,
-    /// It has waited for half of its `handoverMs`.
+    /// It has waited for too long, or will soon be killed.
     pub(crate) is_overdue: bool,
 }
 
@@ -49,6 +53,8 @@ pub(crate) struct Situation {
     pub(crate) is_free: bool,
     /// Waiting would gain nothing ([`Voters::can_spare`]).
     pub(crate) can_be_spared: bool,
+    /// Its data goes with it, and a learner could get that data: the learner is linked, stays and has room, and a majority is linked.
+    pub(crate) is_awaited: bool,
 }
 
 /// What a member knows of the voters, without asking the leader.
@@ -77,6 +83,8 @@ impl Voters {
 pub(crate) enum Step {
     /// Send the notice to the members.
     Notify,
+    /// Go on, with this decision.
+    Stay(&'static str),
     /// Stop, with this decision.
     Stop(&'static str),
 }
@@ -87,13 +95,26 @@ pub(crate) struct Handover {
     pub(crate) departure: Departure,
     pub(crate) notice: Option<Notice>,
     limit: Duration,
-    began: Instant,
+    /// From then on, the kill is near.
+    overdue_at: Instant,
     progress_at: Instant,
+    awaited_until: Instant,
+    has_outlasted: bool,
 }
 
 impl Handover {
-    pub(crate) fn new(departure: Departure, began: Instant, limit: Duration) -> Handover {
-        Handover { departure, notice: None, limit, began, progress_at: began }
+    /// `grace` is the time from the beginning until the platform kills the process.
+    pub(crate) fn new(departure: Departure, began: Instant, limit: Duration, grace: Duration) -> Handover {
+        mutate!(grace, GraceIgnored => limit, GraceNeverEnds => grace * 100);
+        Handover {
+            departure,
+            notice: None,
+            limit,
+            overdue_at: began + grace.saturating_sub(limit.min(grace) / 2),
+            progress_at: began,
+            awaited_until: began,
+            has_outlasted: false,
+        }
     }
 
     pub(crate) fn note_progress(&mut self, now: Instant) {
@@ -104,7 +125,13 @@ impl Handover {
 
     /// Returns the next step that is due.
     pub(crate) fn step(&mut self, now: Instant, situation: Situation) -> Option<Step> {
-        let is_overdue = now.since(self.began) >= self.limit / 2 || is(Mutant::EarlyRemoval);
+        if situation.is_awaited && self.departure == Departure::End && !is(Mutant::LastHolderGivesUp) {
+            self.awaited_until = now + RELINKING;
+        }
+        let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
+            || now >= self.overdue_at
+            || now.since(self.progress_at) >= self.limit / 2
+            || is(Mutant::EarlyRemoval);
         match self.notice {
             None if situation.is_busy => None,
             Some(notice) if notice.is_overdue == is_overdue => {
@@ -112,9 +139,14 @@ impl Handover {
                     Some(Step::Stop("stops, since no other member counts on it"))
                 } else if situation.can_be_spared && now.since(notice.since) >= STOP_TOGETHER {
                     Some(Step::Stop("stops as a member, since it has no successor"))
+                } else if now.since(self.progress_at) < self.limit {
+                    None
+                } else if now >= self.awaited_until {
+                    Some(Step::Stop("stops as a member, since it was not replaced in time"))
                 } else {
-                    let is_over = now.since(self.progress_at) >= self.limit;
-                    is_over.then_some(Step::Stop("stops as a member, since it was not replaced in time"))
+                    let why = "stays although its successor makes no progress, since its data would go with it: check that successor";
+                    (situation.is_awaited && !core::mem::replace(&mut self.has_outlasted, true))
+                        .then_some(Step::Stay(why))
                 }
             }
             former => {

@@ -123,6 +123,7 @@ pub(crate) struct Encoder {
     expiries: Arc<Expiries>,
     /// Encoded bytes that were not returned yet.
     made: BytesMut,
+    pairs_made: usize,
     is_made: bool,
     /// The sum of the hashes of all pairs, as it was stored and as it is computed now.
     kept_hash: u128,
@@ -140,12 +141,28 @@ impl Encoder {
         let (level, kept_hash) = (machine.level(), machine.map_hash());
         let (pairs, expiries) = machine.into_keys();
         let pairs = Emptied::new(pairs);
-        Encoder { last, level, pairs, expiries, made, is_made: false, kept_hash, map_hash: 0, checksum }
+        Encoder {
+            last,
+            level,
+            pairs,
+            expiries,
+            made,
+            pairs_made: 0,
+            is_made: false,
+            kept_hash,
+            map_hash: 0,
+            checksum,
+        }
     }
 
     /// Returns the last entry that the snapshot includes.
     pub(crate) fn last(&self) -> EntryId {
         self.last
+    }
+
+    /// Returns how many pairs were encoded so far.
+    pub(crate) fn pairs_made(&self) -> usize {
+        self.pairs_made
     }
 
     /// Returns whether all bytes were returned.
@@ -176,6 +193,7 @@ impl Encoder {
                 self.is_made = true;
                 return;
             };
+            self.pairs_made += 1;
             self.map_hash = self.map_hash.wrapping_add(pair_hash(key, versioned));
             self.made.reserve(PAIR + key.len() + versioned.value.len() + END);
             for len in [key.len(), versioned.value.len()] {

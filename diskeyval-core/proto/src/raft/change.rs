@@ -207,11 +207,10 @@ impl Leader {
             && (entry.term == common.term || is(Mutant::ReturnsTooLate))
     }
 
-    /// Returns `true` if there was no contact with a majority of the incoming half for an election timeout.
+    /// Returns `true` if there was no contact with a majority of the incoming half for as long as the patience.
     fn has_lost_incoming(&self, common: &Common) -> bool {
         let last_contact = self.last_contact_with(common, common.configuration().halves().take(1));
-        last_contact
-            .is_none_or(|last_contact| common.now.since(last_contact) >= common.settings.election_timeout)
+        last_contact.is_none_or(|last_contact| common.now.since(last_contact) >= common.patience.time)
     }
 
     /// Returns the members after the next step of the requested change. The current members are committed.

@@ -17,7 +17,7 @@ pub(super) struct KnownQuorum {
 }
 
 impl Leader {
-    /// Returns `true` if the leader had no contact with a majority for an election timeout.
+    /// Returns `true` if the leader had no contact with a majority for as long as its patience.
     pub(super) fn has_lost_its_quorum(&mut self, common: &Common) -> bool {
         if self.quorum_until(common).is_some_and(|until| common.now < until) {
             return false;
@@ -25,7 +25,7 @@ impl Leader {
         let last_contact = self.quorum_last_contact(common);
         self.known_quorum = last_contact.map(|last_contact| KnownQuorum {
             basis: self.quorum_basis(common),
-            until: last_contact + common.settings.election_timeout,
+            until: last_contact + common.patience.time,
         });
         self.known_quorum.is_none_or(|known| common.now >= known.until)
     }
@@ -35,7 +35,7 @@ impl Leader {
         let known = self.known_quorum.filter(|known| known.basis == self.quorum_basis(common))?;
         debug_assert!(
             self.quorum_last_contact(common)
-                .is_some_and(|last_contact| last_contact + common.settings.election_timeout >= known.until),
+                .is_some_and(|last_contact| last_contact + common.patience.time >= known.until),
             "a contact was lost unnoticed"
         );
         Some(known.until)
@@ -51,8 +51,8 @@ impl Leader {
         // its office; see `change.rs`.
         let incoming = usize::from(self.can_undo_change(common));
         let last_contact = self.last_contact_with(common, common.configuration().halves().skip(incoming));
-        let lost = last_contact
-            .is_none_or(|last_contact| common.now.since(last_contact) >= common.settings.election_timeout);
+        let lost =
+            last_contact.is_none_or(|last_contact| common.now.since(last_contact) >= common.patience.time);
         let kept = |keeps: bool| if lost && keeps { Some(common.now) } else { last_contact };
         let by_anybody = || kept(lost && self.hears_any_majority(common));
         mutate!(last_contact, LearnersKeepQuorum => by_anybody(), NoCheckQuorum => kept(true));
@@ -61,9 +61,8 @@ impl Leader {
 
     /// Returns `true` if enough members for a majority had recent contact, learners included.
     fn hears_any_majority(&self, common: &Common) -> bool {
-        let is_recent = |at: &Option<Instant>| {
-            at.is_some_and(|at| common.now.since(at) < common.settings.election_timeout)
-        };
+        let is_recent =
+            |at: &Option<Instant>| at.is_some_and(|at| common.now.since(at) < common.patience.time);
         let recent = self.each(|progress| progress.last_contact).filter(|(_, _, at)| is_recent(at)).count();
         common.configuration().halves().all(|half| recent + 1 >= half.quorum())
     }

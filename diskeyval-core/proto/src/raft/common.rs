@@ -3,7 +3,6 @@
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::time::Duration;
 
 use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
@@ -12,6 +11,7 @@ use crate::raft::change::ReconfigureError;
 use crate::raft::failover::Failover;
 use crate::raft::log::Log;
 use crate::raft::message::{Directive, Outgoing, Pledge};
+use crate::raft::patience::Patience;
 use crate::raft::read_index::Requester;
 use crate::raft::settings::RaftSettings;
 use crate::raft::snapshot::{Base, SnapshotMessage};
@@ -42,6 +42,7 @@ pub(super) struct Common {
     pub(super) commit: Index,
     pub(super) leader: Option<NodeId>,
     pub(super) election: ElectionTimer,
+    pub(super) patience: Patience,
     pub(super) peers: LinkedPeers,
     pub(super) outbox: Outbox,
     pub(super) asked: Asked,
@@ -207,6 +208,7 @@ impl Common {
                 steps_aside: false,
                 found_no_leader: false,
             },
+            patience: Patience::new(settings),
             peers: LinkedPeers {
                 links: SmallMap::new(),
                 damaged: SmallSet::new(),
@@ -306,23 +308,6 @@ impl Common {
         self.cast_vote(&id, own);
         let receipt = self.awaited(&self.ballot.ballot_receipt, Mutant::OwnVoteBeforeDurable);
         self.disk.gate.hold(receipt.promise(Claim::OwnVote(self.term)));
-    }
-
-    /// Restarts the election timer, with a random time between one and two election timeouts. The only
-    /// voter of a cluster starts at once, unless it recently had contact with a leader: that leader may be
-    /// leaving the cluster and still rely on a lease.
-    pub(super) fn rearm_election(&mut self) {
-        let alone = self.is_alone();
-        let promised =
-            self.election.leader_contact.map_or(self.now, |heard| heard + self.settings.election_timeout);
-        self.election.election_at =
-            if alone { self.now.max(promised) } else { self.now + self.election_wait() };
-    }
-
-    fn election_wait(&mut self) -> Duration {
-        let drawn = self.prng.once_to_twice(self.settings.election_timeout);
-        let drawn = if is(Mutant::NoJitter) { self.settings.election_timeout } else { drawn };
-        drawn + self.settings.election_timeout * self.election_delay()
     }
 
     /// Returns a new round number.
@@ -566,13 +551,6 @@ impl Common {
         self.disk.gate.release_next(durable)
     }
 
-    /// Returns `true` if the disk has been busy for an election timeout. The node can promise nothing then.
-    pub(super) fn disk_is_stalled(&self) -> bool {
-        let since = self.disk.store.busy_since();
-        since.is_some_and(|since| self.now.since(since) >= self.settings.election_timeout)
-            && !is(Mutant::StallUnnoticed)
-    }
-
     /// Returns `true` if the disk of this node has no room for another segment.
     pub(super) fn is_full(&self) -> bool {
         self.disk.store.is_full()
@@ -591,9 +569,8 @@ impl Common {
         self.disk.store.kind()
     }
 
-    /// Returns when the current disk operation will have taken too long.
-    pub(super) fn disk_stalls_at(&self) -> Option<Instant> {
-        self.disk.store.busy_since().map(|since| since + self.settings.election_timeout)
+    pub(super) fn busy_since(&self) -> Option<Instant> {
+        self.disk.store.busy_since()
     }
 
     pub(super) fn wake_storage(&mut self) {

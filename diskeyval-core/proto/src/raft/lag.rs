@@ -2,7 +2,8 @@
 //!
 //! Under steady writes, a follower whose round trip is longer than a heartbeat never holds what was committed at the last one. So
 //! the leader also measures rounds, as in section 4.2.1 of the dissertation: a round ends when the follower holds what was
-//! committed at its beginning, and the follower has caught up if that took less than an election timeout.
+//! committed at its beginning, and the follower has caught up if that took less than the patience of the leader, which is usually
+//! the election timeout.
 
 use core::time::Duration;
 

@@ -39,7 +39,7 @@ pub(super) struct Leader {
     own_pledged: Index,
     /// The first entry of this term. Before it is committed, no read is answered and no member is admitted.
     pub(super) first: Index,
-    heartbeat_at: Instant,
+    pub(super) heartbeat_at: Instant,
     /// The commit index at the last heartbeat. A follower that holds this entry has caught up.
     pub(super) committed_at_beat: Index,
     pub(super) began: Instant,
@@ -253,7 +253,7 @@ impl Leader {
         self.heartbeat_at = common.now + common.settings.heartbeat;
         let wanted = core::mem::replace(&mut self.committed_at_beat, common.commit);
         for Follower { progress, .. } in self.followers.values_mut() {
-            progress.lag.beat(common.now, progress.matched, wanted, common.settings.election_timeout);
+            progress.lag.beat(common.now, progress.matched, wanted, common.patience.time);
         }
         if common.commit == common.log.last().index {
             self.moved_at = common.now;

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use crate::mutants::{Mutant, is};
 use crate::raft::segments::Segments;
 use crate::types::entry::OVERHEAD;
-use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, touch};
+use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, state_bytes, touch};
 
 /// The most room that is kept for decoded entries while there are none. After a restart, the whole log is decoded.
 const FRESH_ROOM: usize = 8192;
@@ -36,6 +36,8 @@ pub(crate) struct Log {
     untaken_growth: usize,
     /// The size of all entries that were ever taken to be applied, including compacted ones.
     total_taken_bytes: u64,
+    /// The size of all entries that were ever appended. An operation counts as much more as a key of the state.
+    total_weight: u64,
     genesis: Option<Genesis>,
     /// All entries up to this index are copies of the genesis.
     geneses: Index,
@@ -107,6 +109,9 @@ impl Log {
         let EntryId { index: last, term } = self.last();
         assert!(entry.term >= term, "terms never decrease");
         self.bytes += entry.size();
+        let operations =
+            if let Payload::Write(write) = &entry.payload { write.content.operations() } else { 0 };
+        self.total_weight += (entry.bytes.len() + operations * state_bytes::OVERHEAD) as u64;
         match &entry.payload {
             Payload::Genesis(genesis) => {
                 self.genesis.get_or_insert_with(|| genesis.clone());
@@ -274,6 +279,11 @@ impl Log {
     /// Returns the size of the entries after an index. The time grows with their number.
     pub(crate) fn bytes_after(&self, index: Index) -> usize {
         self.entries(index.next()).map(|entry| entry.len() + OVERHEAD).sum()
+    }
+
+    /// Returns the weight of all entries that were ever appended.
+    pub(crate) fn total_weight(&self) -> u64 {
+        self.total_weight
     }
 
     /// Returns the size of all entries that were ever taken, including compacted ones.

@@ -24,6 +24,7 @@ mod log;
 mod message;
 mod narrow_links;
 mod pacing;
+mod patience;
 mod progress;
 mod quorum;
 mod read_index;
@@ -129,17 +130,19 @@ impl Raft {
     /// Advances the clock. Call this before any message that has arrived is handled: a leader that was
     /// suspended must not count old acknowledgements as new ones.
     pub(crate) fn wake(&mut self, now: Instant) {
-        self.common.now = now;
+        self.advance_clock(now);
         self.common.wake_storage();
         let Role::Leader(leader) = &mut self.role else { return };
         let lost = leader.has_lost_its_quorum(&self.common);
         if lost {
             self.common.metrics.quorum_lost += 1;
+            self.common.patience.lost_quorum_at = Some(now);
         }
         let is_stuck = !lost && leader.is_stuck(&self.common);
         self.common.election.steps_aside |= is_stuck;
         // A leader that cannot store anything steps down, so that another node can lead.
         if lost || is_stuck || self.common.disk_is_stalled() {
+            self.common.note_lost_term();
             self.transition(Transition::Follow(self.common.term, None));
         }
     }
@@ -159,7 +162,17 @@ impl Raft {
                 None
             }
             Role::Follower | Role::Candidate(_) if is(Mutant::NoPreVote) => Some(Transition::Campaign(false)),
-            Role::Follower | Role::Candidate(_) => Some(Transition::PreCampaign),
+            Role::Follower | Role::Candidate(_) => {
+                if self
+                    .common
+                    .leader
+                    .as_ref()
+                    .is_some_and(|leader| self.common.peers.links.contains_key(leader))
+                {
+                    self.common.note_lost_term();
+                }
+                Some(Transition::PreCampaign)
+            }
             Role::Leader(leader) => {
                 leader.tick(&mut self.common);
                 None
@@ -189,6 +202,7 @@ impl Raft {
             Role::Follower | Role::Candidate(_) => {
                 Deadline { at: self.common.election.election_at, why: Timer::Election }
                     .or(self.turns.as_ref().map(|turns| turns.next_at), Timer::Election)
+                    .or(self.measures_at(), Timer::Heartbeat)
             }
             Role::Leader(leader) => leader.deadline(&self.common),
         };
@@ -257,6 +271,9 @@ impl Raft {
                     follower::Hearing::PreVoteGranted => self.give_way(from, &request),
                     follower::Hearing::Open => {
                         let is_later = request.term > self.common.term;
+                        if is_later && !request.handed_over && !self.common.election.failover.is_released {
+                            self.common.note_lost_term();
+                        }
                         self.follow_up(is_later.then_some(Transition::Follow(request.term, None)));
                         follower::vote(&mut self.common, from, incarnation, &request);
                     }
@@ -478,6 +495,9 @@ impl Raft {
             }
         };
         (self.role, self.turns) = (role, None);
+        if self.is_leader() {
+            self.note_election();
+        }
         next
     }
 

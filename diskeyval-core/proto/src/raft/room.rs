@@ -107,7 +107,7 @@ impl Leader {
             last_contact.is_some_and(|at| common.now.since(at) < common.settings.election_timeout)
         };
         common.log.last().index > common.commit
-            && common.now.since(self.moved_at) >= common.settings.election_timeout * STUCK_TIMEOUTS
+            && common.now.since(self.moved_at) >= common.patience.time * STUCK_TIMEOUTS
             && common.configuration().is_majority(0, |id| *id != common.id && is_heard(id))
     }
 }

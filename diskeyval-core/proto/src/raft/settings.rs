@@ -8,6 +8,8 @@ use crate::types::Settings;
 pub(super) struct RaftSettings {
     pub(super) election_timeout: Duration,
     pub(super) heartbeat: Duration,
+    /// Each turn needs this product.
+    pub(super) two_heartbeats: Duration,
     pub(super) append_window: usize,
     pub(super) log_bytes: usize,
     /// How long a leader may rely on a confirmed round of heartbeats; `None` without leases.
@@ -23,6 +25,7 @@ impl RaftSettings {
         RaftSettings {
             election_timeout: settings.election_timeout,
             heartbeat: settings.heartbeat,
+            two_heartbeats: settings.heartbeat * 2,
             append_window: settings.limits.append_window,
             log_bytes: settings.limits.log_bytes,
             lease: settings.lease,

@@ -8,7 +8,7 @@
 //! 2. A snapshot replaces the log only if the log does not contain its last entry. So neither commit index
 //!    nor state ever goes back.
 
-use super::{Raft, Role, Transition};
+use super::{Progress, Raft, Replication, Role, Transition};
 use crate::kv::Checkpoint;
 use crate::mutants::{Mutant, is};
 use crate::raft::message::{Directive, Pledge, SnapshotChunk};
@@ -78,6 +78,21 @@ impl Raft {
     #[inline]
     pub(crate) fn has_lagging(&self) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.lagging().next().is_some())
+    }
+
+    /// Returns the followers that take a snapshot, and the learners that take the log up to their admission. The number of each changes
+    /// while its copy advances.
+    pub(crate) fn copies(&self) -> impl Iterator<Item = (&NodeId, u64)> {
+        let configuration = self.configuration();
+        let copies = move |(id, progress): &(&NodeId, &Progress)| {
+            matches!(progress.replication, Replication::Snapshot { .. })
+                || !configuration.counts(id, progress.incarnation)
+                    && progress.matched < configuration.entry().index
+        };
+        self.followers().filter(copies).map(|(id, progress)| {
+            let bytes = progress.received.map_or(0, |(_, bytes)| bytes);
+            (id, progress.matched.0.wrapping_add(bytes).wrapping_add(progress.reports.into()))
+        })
     }
 
     /// Returns `true` if a follower needs a snapshot.

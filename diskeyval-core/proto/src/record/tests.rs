@@ -206,7 +206,7 @@ fn recordings_of_one_run_add_up_and_those_of_two_do_not() {
 fn a_damaged_file_is_refused_and_a_full_recording_may_be_cut_anywhere() {
     let full = played("cluster 1\nstart\nset n1 k v").recording("n1");
     let flight = taken(&flown(&full).0).to_bytes();
-    let flipped = |file: &[u8], at: usize| [&file[..at], &[file[at] ^ 4], &file[at + 1..]].concat();
+    let flipped = |file: &[u8], at: usize| [&file[..at], &[file[at] ^ 8], &file[at + 1..]].concat();
     for at in 0..flight.len() {
         assert!(FlightRecording::from_bytes(&flight[..at]).is_err(), "{at}");
         assert!(FlightRecording::from_bytes(&flipped(&flight, at)).is_err(), "{at}");
@@ -218,7 +218,7 @@ fn a_damaged_file_is_refused_and_a_full_recording_may_be_cut_anywhere() {
     }
     let why = |file: &[u8]| FlightRecording::from_bytes(file).expect_err("no flight recording").to_string();
     assert!(why(&full).contains("use `diskeyval replay`"));
-    assert!(why(&flipped(&flight, 8)).contains("version 5"));
+    assert!(why(&flipped(&flight, 8)).contains("version 9"));
     assert!(why(&flipped(&flight, 40)).contains("damaged from byte 10 on"));
     assert!(why(b"").contains("no recording"));
     assert!(replayed(&flight).is_err_and(|why| why.to_string().contains("use `diskeyval timeline`")));

@@ -6,7 +6,8 @@
 //!    or more than an election timeout, and grows when writes are fast.
 //! 2. A write that has waited for half of its time is refused.
 //! 3. From then on until the queue is empty, a new write is refused at once if the queue already takes a quarter of its time.
-//! 4. Renewals of leases do not wait. The end of a lease waits for its turn, and is never refused.
+//! 4. A write that meets a full log is sent again, until half of its time is over: a snapshot is about to make room.
+//! 5. Renewals of leases do not wait. The end of a lease waits for its turn, and is never refused.
 
 use core::time::Duration;
 
@@ -117,6 +118,11 @@ impl PendingWrite {
     pub(super) fn is_urgent(&self) -> bool {
         !self.purpose.is_limited() || self.content.renews_leases()
     }
+
+    /// Returns `true` if the write has more than half of its time left then.
+    pub(super) fn may_wait_for_room(&self, until: Instant) -> bool {
+        until.since(self.asked) < self.deadline.since(until) && !self.is_abandoned()
+    }
 }
 
 impl PendingRequests {
@@ -154,6 +160,16 @@ impl PendingRequests {
             self.end_write(seq, Err(TOO_LATE.into()));
         }
         self.window.is_overloaded &= self.to_send.first().is_some();
+    }
+
+    /// Pauses for a write that has met a full log. Of the writes after it, those are refused that cannot wait for so long.
+    pub(super) fn wait_for_room(&mut self, seq: u64, full: &Refusal) {
+        if self.to_send.pause_until().is_some() {
+            return;
+        }
+        self.pause();
+        let until = self.now + self.to_send.pause;
+        self.refuse_writes_after(seq, full, |write| !write.may_wait_for_room(until));
     }
 
     /// Returns why a write that was never sent has run out of time, if that is the queue.

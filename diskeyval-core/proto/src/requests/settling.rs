@@ -86,9 +86,14 @@ impl PendingRequests {
 
     /// The leader takes no writes, not even this one, which has to be sent again. The writes that wait for it are refused as if
     /// they had been sent.
-    pub(super) fn refuse_writes_after(&mut self, seq: u64, refusal: &Refusal) {
+    pub(super) fn refuse_writes_after(
+        &mut self,
+        seq: u64,
+        refusal: &Refusal,
+        is_meant: impl Fn(&PendingWrite) -> bool,
+    ) {
         let mut waiting: Vec<u64> = self.to_send.after(seq).collect();
-        waiting.retain(|seq| self.pending(*seq).is_some_and(|write| !write.in_doubt));
+        waiting.retain(|seq| self.pending(*seq).is_some_and(|write| !write.in_doubt && is_meant(write)));
         for seq in waiting {
             self.end_write(seq, Err(refusal.clone().into()));
         }

@@ -2,7 +2,7 @@
 //!
 //! Without that log, a far follower would get one snapshot after the other for as long as writes go on.
 //!
-//! 1. The log after a snapshot in transfer stays.
+//! 1. The log after a state that is being copied stays, at any node.
 //! 2. The log that a follower has not acknowledged stays while the follower answers, unless its lag keeps growing.
 //! 3. Neither fills the log: near `logBytes`, the follower that lags most loses its entries.
 
@@ -12,7 +12,7 @@ use super::outgoing::Transfers;
 use crate::mutants::{Mutant, is};
 use crate::raft::{Raft, Replication};
 use crate::small::SmallMap;
-use crate::types::{Index, Instant, NodeId, Settings};
+use crate::types::{Index, Instant, Limits, NodeId, Settings};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct CatchUps {
@@ -27,16 +27,27 @@ pub(super) struct CatchUps {
     patience: Duration,
 }
 
+/// Returns the size of a log that still has room for writes, and at least a half.
+pub(super) fn nearly_full(limits: &Limits) -> usize {
+    (limits.log_bytes / 8 * 7).saturating_sub(limits.largest_write()).max(limits.log_bytes / 2)
+}
+
 impl CatchUps {
     pub(super) fn new(settings: &Settings) -> CatchUps {
         let limits = &settings.limits;
-        let nearly_full = (limits.log_bytes / 8 * 7).saturating_sub(limits.largest_write());
         CatchUps {
             followers: SmallMap::new(),
-            most: nearly_full.max(limits.log_bytes / 2),
+            most: nearly_full(limits),
             window: limits.append_window,
             patience: settings.rpc_timeout * 4,
         }
+    }
+
+    /// Returns up to which entry the log can be released, `wanted` at most, if further receivers may get a state that ends with `last`.
+    #[inline]
+    pub(super) fn limit_for_state(&self, wanted: Index, last: Option<Index>, raft: &Raft) -> Index {
+        let (base, has_room) = (raft.log().base().index, raft.log().bytes() <= self.most);
+        last.filter(|last| *last > base || *last == base && has_room).map_or(wanted, |last| last.min(wanted))
     }
 
     /// Returns up to which entry the log can be released, `wanted` at most. `worth` is the size of a log that is as expensive as a

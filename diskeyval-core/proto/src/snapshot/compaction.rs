@@ -7,12 +7,13 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::catch_up::nearly_full;
 use crate::io::Answer;
 use crate::kv::{Corrupted, Encoder, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
-use crate::types::{Asker, Doubt, EntryId, Error, Fault, Index, Instant, Settings, StorageKind};
+use crate::types::{Asker, Doubt, EntryId, Error, Fault, Index, Instant, NodeId, Settings, StorageKind};
 
 /// The largest part of a snapshot that one turn writes, in bytes.
 const SLICE: usize = 256 << 10;
@@ -34,6 +35,13 @@ pub(super) struct Compaction {
     every: u64,
     /// The configured limit of the log.
     log_bytes: usize,
+    /// The part of the log that stays after a snapshot, so that slightly lagging followers need none.
+    tail: u64,
+    /// A longer log makes a snapshot necessary, however large the state is. Otherwise the log would become full.
+    long: usize,
+    /// The voters, and the total size of the applied entries at which this one takes its turn among them.
+    voters: Vec<NodeId>,
+    turn_at: Option<u64>,
     size: u64,
     /// The total size of the applied entries when the last snapshot was started.
     grown_then: u64,
@@ -72,11 +80,21 @@ struct Asked {
     deadline: Instant,
 }
 
+fn voters(kv: &Machine) -> Vec<NodeId> {
+    kv.members().iter().flat_map(|members| &members.seats).map(|seat| seat.id.clone()).collect()
+}
+
 impl Compaction {
     pub(super) fn new(settings: &Settings) -> Compaction {
+        let log_bytes = settings.limits.log_bytes;
+        let tail = (usize::try_from(settings.compact_every).unwrap_or(usize::MAX) / 4).min(log_bytes / 4);
         Compaction {
             every: settings.compact_every,
-            log_bytes: settings.limits.log_bytes,
+            log_bytes,
+            tail: tail as u64,
+            long: (log_bytes / 2 + tail).min(nearly_full(&settings.limits)),
+            voters: Vec::new(),
+            turn_at: None,
             size: 0,
             grown_then: 0,
             touched_then: 0,
@@ -93,9 +111,31 @@ impl Compaction {
     }
 
     /// Continues from the snapshot that was read at the start.
-    pub(super) fn recall(&mut self, raft: &Raft) {
+    pub(super) fn recall(&mut self, raft: &Raft, kv: &Machine) {
         self.durable = raft.store().durable_snapshot();
         self.size = raft.store().snapshot_bytes();
+        self.voters = voters(kv);
+    }
+
+    /// Returns about how much the log grows from one snapshot to the next.
+    fn period(&self) -> u64 {
+        self.every.max(self.size).min(self.log_bytes as u64 / 2)
+    }
+
+    /// Spreads the next snapshots of new voters over one period, by their ranks. A snapshot slows the flushes of its node, and a
+    /// commit need not wait for one slow voter.
+    pub(super) fn stagger(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
+        if core::mem::replace(&mut self.voters, voters(kv)) == self.voters {
+            return;
+        }
+        let count = self.voters.len() as u64;
+        let rank = self
+            .voters
+            .iter()
+            .position(|id| id == own)
+            .filter(|_| count > 1 && raft.storage() == StorageKind::Disk);
+        self.turn_at =
+            rank.map(|rank| raft.log().total_taken_bytes() + self.period() / count * (rank as u64 + 1));
     }
 
     pub(super) fn ask(&mut self, ticket: Asker, wanted: Index, deadline: Instant) {
@@ -135,18 +175,14 @@ impl Compaction {
         let is_crowded = store.needs_snapshot() || (store.wants_snapshot(worth, kv.applied()) && is_new);
         // A log that stays for a follower is not shortened by one snapshot after the other.
         let is_of_use = is_new && (!self.is_held || grown > self.log_bytes as u64 / 4);
-        let is_long = self.is_log_long(raft) && is_of_use && !is(Mutant::LongLogIsLeft);
+        let is_long = raft.log().bytes() > self.long && is_of_use && !is(Mutant::LongLogIsLeft);
         let is_free = self.replicated.is_some() && is_new && raft.storage() == StorageKind::Memory;
         let is_costly = kv.touched().saturating_sub(self.touched_then) / TOUCHED_PER_LOG_BYTE > worth
             && is_new
             && !is(Mutant::ReplayUnbounded);
-        is_idle && has_room && (is_wanted || is_crowded || grown > worth || is_costly || is_long || is_free)
-    }
-
-    /// A long log makes a snapshot necessary, however large the state is. Otherwise the log would become
-    /// full and accept no more writes.
-    fn is_log_long(&self, raft: &Raft) -> bool {
-        raft.log().bytes() > self.log_bytes / 2
+        let has_grown =
+            grown > worth || self.turn_at.is_some_and(|at| raft.log().total_taken_bytes() >= at) && is_new;
+        is_idle && has_room && (is_wanted || is_crowded || has_grown || is_costly || is_long || is_free)
     }
 
     /// Starts to write a snapshot, in place of one that is in progress.
@@ -159,6 +195,11 @@ impl Compaction {
     ) {
         let last = snapshot.last;
         self.grown_then = raft.log().total_taken_bytes();
+        // The turns keep their distance, however late a burst has made this one. Otherwise bursts would bring the voters in step.
+        let (soon, period) = (self.grown_then + self.period() / 8, self.period().max(1));
+        if let Some(at) = self.turn_at.as_mut().filter(|at| **at <= soon) {
+            *at += ((soon - *at) / period + 1) * period;
+        }
         self.touched_then = kv.touched();
         self.ended = None;
         raft.store_mut().admit_level(snapshot.machine.level());
@@ -231,11 +272,9 @@ impl Compaction {
         self.durable = durable;
         self.ended.take_if(|ended| ended.index <= durable.index);
         raft.note_snapshot();
-        // A part of the log stays, so that slightly lagging followers need no snapshot.
-        let keep = (self.every / 4).min(self.log_bytes as u64 / 4);
         let last = durable.index.min(kv.applied());
         let replicated = self.replicated.take().unwrap_or_default().min(last);
-        self.release_to = raft.log().tail_of(last, keep).min(raft.sent_to_spares()).max(replicated);
+        self.release_to = raft.log().tail_of(last, self.tail).min(raft.sent_to_spares()).max(replicated);
         self.answer_durable(requests);
     }
 

@@ -1,10 +1,11 @@
 //! Snapshot transfers to followers that need compacted entries.
 //!
-//! The state is frozen and sent in chunks, as many as fit into the window. Each transfer has an id (`transfer_id`), and its chunks
+//! The frozen state is sent in chunks, as many as fit into the window. The followers take turns at the allowance of a turn.
+//! Each transfer has an id (`transfer_id`), and its chunks
 //! are contiguous on one link. The follower answers each chunk with the number of bytes that it has. If
 //! that is less than expected, it only counts as answer to the present transfer. After a new link, the
 //! leader starts a new transfer with an empty chunk, to ask how much the follower has, and continues from
-//! there.
+//! there. If the follower has more than was sent, from an earlier transfer of the same state, the leader skips those bytes.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -12,7 +13,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::freeze;
+use super::{Allowance, Frozen};
 use crate::kv::{Corrupted, Encoder, Machine};
 use crate::mutants::{Mutant, is};
 use crate::raft::{Raft, Replication, SnapshotChunk};
@@ -23,9 +24,6 @@ use crate::types::{
 
 /// The window has at least this many chunks.
 const LEAST_CHUNKS: usize = 4;
-
-/// The most chunks for one follower in a pass. Encoding a whole window can take longer than a heartbeat.
-const CHUNKS_AT_ONCE: usize = 16;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Transfers {
@@ -38,6 +36,9 @@ pub(super) struct Transfers {
     /// How long a frozen state is kept for a follower without a link.
     patience: Duration,
     outgoing: SmallMap<NodeId, Outgoing>,
+    pub(super) allowance: Allowance,
+    /// The follower that has got the last chunk.
+    served: Option<NodeId>,
     /// The last transfer id of this process run.
     last_transfer_id: u64,
 }
@@ -51,8 +52,9 @@ struct Outgoing {
     transfer_id: u64,
     /// A continued transfer starts with a question and waits for the answer.
     is_asking: bool,
-    /// The number of bytes that the follower has confirmed.
+    /// The number of bytes that the follower has confirmed, as far as they are encoded, and in all.
     acked: u64,
+    held: u64,
     /// The following chunks. They are encoded, and may have been sent.
     unacked: VecDeque<Bytes>,
     /// How many of them were sent in this transfer.
@@ -66,12 +68,19 @@ impl Transfers {
         let chunk = MAX_BATCH.min(settings.limits.append_window / LEAST_CHUNKS).max(1);
         Transfers {
             chunk,
-            window: settings.limits.append_window / chunk,
+            window: if is(Mutant::WindowIsOneChunk) { 1 } else { settings.limits.append_window / chunk },
             retry: settings.election_timeout,
             patience: settings.rpc_timeout * 4,
             outgoing: SmallMap::new(),
+            allowance: Allowance::new(settings),
+            served: None,
             last_transfer_id: 0,
         }
+    }
+
+    #[inline]
+    pub(super) fn is_empty(&self) -> bool {
+        self.outgoing.is_empty()
     }
 
     /// Returns the last entry of the snapshot for a follower, which continues with the log after that entry.
@@ -85,34 +94,57 @@ impl Transfers {
     }
 
     /// Sends chunks to the followers that need a snapshot, as far as their window allows.
-    pub(super) fn send(&mut self, now: Instant, raft: &mut Raft, kv: &Machine) {
+    pub(super) fn send(&mut self, now: Instant, frozen: &mut Frozen, raft: &mut Raft, kv: &Machine) {
         if self.outgoing.is_empty() && !raft.has_lagging() {
             return;
         }
         self.forget(now, raft);
-        let lagging: Vec<_> =
+        let mut lagging: Vec<_> =
             raft.lagging().map(|(id, incarnation, last)| (id.clone(), incarnation, last)).collect();
-        for (peer, incarnation, last) in lagging {
-            if last == EntryId::default() || self.is_overdue(&peer, now, raft) {
-                self.begin(&peer, incarnation, now, raft, kv);
+        let next = lagging
+            .iter()
+            .position(|(id, ..)| Some(id) == self.served.as_ref())
+            .map_or(0, |served| served + 1);
+        lagging.rotate_left(next);
+        for (peer, incarnation, last) in &lagging {
+            if *last == EntryId::default() || self.is_overdue(peer, now, raft) {
+                self.begin(peer, *incarnation, now, frozen, raft, kv);
             }
+        }
+        if self.drop_outdated(frozen, raft) {
+            return self.send(now, frozen, raft, kv);
+        }
+        for (peer, ..) in lagging {
             let Some(outgoing) = self.outgoing.get_mut(&peer) else { continue };
-            for _ in 0..CHUNKS_AT_ONCE {
-                let waits_already = outgoing.is_awaited();
-                match outgoing.next(self.chunk, self.window) {
-                    Ok(Some(chunk)) => {
-                        if !waits_already {
-                            outgoing.last_answer = now;
-                        }
-                        raft.send_chunk(&peer, chunk);
-                    }
-                    Ok(None) => break,
+            if is(Mutant::AllowanceForEachFollower) {
+                self.allowance.renew();
+            }
+            while outgoing.can_advance(self.window) && self.allowance.has_room() {
+                if !outgoing.is_awaited() {
+                    outgoing.last_answer = now;
+                }
+                match outgoing.advance(self.chunk, &mut self.allowance) {
+                    Ok(chunk) => chunk.into_iter().for_each(|chunk| raft.send_chunk(&peer, chunk)),
                     Err(Corrupted) => {
                         return raft.fail(Fault::Corrupted { at: outgoing.encoder.last().index });
                     }
                 }
+                self.served = Some(peer.clone());
             }
         }
+    }
+
+    /// Ends the transfers of an earlier state than the frozen one. Returns `true` if there were any.
+    pub(super) fn drop_outdated(&mut self, frozen: &Frozen, raft: &mut Raft) -> bool {
+        let before = self.outgoing.len();
+        self.outgoing.retain(|peer, outgoing| {
+            let is_outdated = frozen.is_outdated(outgoing.encoder.last());
+            if is_outdated {
+                raft.snapshot_begins(peer, EntryId::default());
+            }
+            !is_outdated
+        });
+        self.outgoing.len() < before
     }
 
     /// Returns `true` if a chunk has no answer although the follower has answered other messages since. It
@@ -126,7 +158,7 @@ impl Transfers {
             && last_answer.is_some_and(|last_answer| last_answer > outgoing.last_answer)
     }
 
-    /// Drops the frozen states that no transfer can continue with.
+    /// Drops the transfers that cannot continue.
     fn forget(&mut self, now: Instant, raft: &Raft) {
         let (term, patience) = (raft.term(), self.patience);
         self.outgoing.retain(|peer, outgoing| {
@@ -142,12 +174,13 @@ impl Transfers {
         });
     }
 
-    /// Starts a transfer, with a new frozen state or the remaining one.
+    /// Starts a transfer, or continues the remaining one.
     fn begin(
         &mut self,
         peer: &NodeId,
         incarnation: Incarnation,
         now: Instant,
+        frozen: &mut Frozen,
         raft: &mut Raft,
         kv: &Machine,
     ) {
@@ -164,7 +197,8 @@ impl Transfers {
             raft.snapshot_begins(peer, outgoing.encoder.last());
             return raft.send_chunk(peer, outgoing.chunk(outgoing.acked, false, Bytes::new()));
         }
-        let Some(snapshot) = freeze(raft, kv) else { return };
+        self.outgoing.remove(peer);
+        let Some(snapshot) = frozen.share(raft, kv) else { return };
         raft.snapshot_begins(peer, snapshot.last);
         let outgoing = Outgoing {
             incarnation,
@@ -173,6 +207,7 @@ impl Transfers {
             transfer_id,
             is_asking: false,
             acked: 0,
+            held: 0,
             unacked: VecDeque::new(),
             sent: 0,
             last_answer: now,
@@ -204,17 +239,25 @@ impl Transfers {
 }
 
 impl Outgoing {
-    /// Returns the next chunk, if one may be sent now.
-    fn next(&mut self, chunk: usize, window: usize) -> Result<Option<SnapshotChunk>, Corrupted> {
-        if self.is_asking {
-            return Ok(None);
-        }
-        if self.sent == self.unacked.len() {
-            if self.encoder.is_done() || self.unacked.len() >= window {
+    /// Returns `true` if a chunk may be sent now.
+    fn can_advance(&self, window: usize) -> bool {
+        let can_encode = !self.encoder.is_done() && self.unacked.len() < window;
+        !self.is_asking && (self.sent < self.unacked.len() || can_encode)
+    }
+
+    /// Returns the next chunk, unless the follower has it already.
+    fn advance(
+        &mut self,
+        chunk: usize,
+        allowance: &mut Allowance,
+    ) -> Result<Option<SnapshotChunk>, Corrupted> {
+        match self.unacked.get(self.sent) {
+            Some(again) => allowance.spend(again.len()),
+            None if self.acked < self.held => {
+                self.acked += allowance.encode(&mut self.encoder, chunk)?.len() as u64;
                 return Ok(None);
             }
-            let made = self.encoder.next(chunk)?;
-            self.unacked.push_back(made);
+            None => self.unacked.push_back(allowance.encode(&mut self.encoder, chunk)?),
         }
         let before: u64 = self.unacked.iter().take(self.sent).map(|chunk| chunk.len() as u64).sum();
         let bytes = self.unacked.get(self.sent).cloned().unwrap_or_default();
@@ -246,11 +289,11 @@ impl Outgoing {
             fits
         });
         let arrived = arrived.count();
-        if end != offset {
+        if end > offset || end < offset && self.encoder.is_done() {
             return false;
         }
         self.unacked.drain(..arrived);
-        (self.acked, self.sent) = (end, self.sent.saturating_sub(arrived));
+        (self.acked, self.held, self.sent) = (end, offset, self.sent.saturating_sub(arrived));
         true
     }
 

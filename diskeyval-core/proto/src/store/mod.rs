@@ -171,11 +171,9 @@ impl Store {
         self.wal.as_mut().map_or_else(Vec::new, |wal| wal.take_ops(self.idle))
     }
 
-    /// Receives the result of an operation.
-    pub(crate) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
-        if let Some(wal) = &mut self.wal {
-            wal.done(op, result);
-        }
+    /// Receives the result of an operation. If that ends a flush, returns how long the flush has taken.
+    pub(crate) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Option<Duration> {
+        self.wal.as_mut()?.done(op, result)
     }
 
     /// Returns the fault that has stopped the store, if any.
@@ -195,7 +193,7 @@ impl Store {
         self.wal.iter_mut().for_each(|wal| wal.forbid_bootstrap());
     }
 
-    /// Returns since when data has been on its way to the disk.
+    /// Returns since when data has waited for a disk that finishes nothing.
     pub(crate) fn busy_since(&self) -> Option<Instant> {
         self.wal.as_ref()?.busy_since()
     }

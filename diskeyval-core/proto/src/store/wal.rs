@@ -63,6 +63,8 @@ pub(super) struct Wal {
     snapshot: SnapshotFile,
     /// Since when there is data that cannot be written.
     stuck_since: Option<Instant>,
+    /// When the disk last finished something that a flush may have to wait for.
+    advanced_at: Instant,
     scrub: Scrub,
     removal: Removal,
     now: Instant,
@@ -299,6 +301,7 @@ impl Wal {
             seal: Seal { sealed: false, wants_seal: false, idle_since: now },
             snapshot: SnapshotFile { writing: None, snapshot_busy: 0 },
             stuck_since: None,
+            advanced_at: now,
             scrub: Scrub::new(now),
             removal: Removal { leaving: VecDeque::new(), is_taking_away: false },
             now,
@@ -353,9 +356,10 @@ impl Wal {
         self.superblock.target.mark = Mark::Anew;
     }
 
-    /// Returns since when a flush has been in progress, or could not be started.
+    /// Returns since when a flush has been in progress, or could not be started, while the disk has finished nothing before it.
     pub(super) fn busy_since(&self) -> Option<Instant> {
-        self.flight.as_ref().map(|flight| flight.since).or(self.stuck_since)
+        let since = self.flight.as_ref().map(|flight| flight.since).or(self.stuck_since)?;
+        Some(since.max(self.advanced_at))
     }
 
     /// Returns the number of the oldest segment.
@@ -527,8 +531,15 @@ impl Wal {
 
     // Handling results.
 
-    pub(super) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
-        let Some(purpose) = self.ops.done(op) else { return };
+    /// Returns how long a flush has taken, if this operation ends one.
+    pub(super) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Option<Duration> {
+        let purpose = self.ops.done(op)?;
+        let began = self.flight.as_ref().map(|flight| flight.since);
+        self.take_result(purpose, result);
+        began.filter(|_| self.flight.is_none()).map(|began| self.now.since(began))
+    }
+
+    fn take_result(&mut self, purpose: Purpose, result: Result<DiskDone, DiskError>) {
         let of_snapshot = match purpose {
             Purpose::SnapshotPiece(number) | Purpose::SnapshotEnd(number) => Some(number),
             _ => None,
@@ -579,6 +590,10 @@ impl Wal {
     }
 
     fn succeeded(&mut self, purpose: Purpose) {
+        // On a full disk, attempts that succeed in part bring no flush nearer.
+        if matches!(purpose, Purpose::Spare(_) | Purpose::SnapshotPiece(_)) && !self.room.has_no_room {
+            self.advanced_at = self.now;
+        }
         match purpose {
             Purpose::FlushWrite if is(Mutant::WriteIsDurable) => self.flush_is_durable(),
             Purpose::FlushWrite | Purpose::SpareZeros(_) | Purpose::Reserve | Purpose::Slot => {}

@@ -372,6 +372,11 @@ impl Transport {
         }
     }
 
+    /// Serves only the clients that are connected already.
+    pub(crate) fn refuse_new_clients(&mut self, why: CloseReason) {
+        self.clients.refusal = Some(why);
+    }
+
     #[cold]
     fn set_refusal(&mut self, refusal: Option<CloseReason>) {
         if let Some(why) = &refusal {

@@ -156,10 +156,10 @@ with_table! {
         /// Where my data is. It follows the introduction, and the details of a probe.
         #[row(24, since 6, Routine, kind 44 "probe-details")]
         Placement(Placement),
-        /// I am ending, and have waited for half of my time.
+        /// I am ending, and have waited for half of my time without progress, or will soon be killed.
         #[row(25, since 6, Other, kind 39 "ending")]
         Overdue,
-        /// From a leader: a successor has made progress. To a leader: I have written more of a snapshot.
+        /// From a leader: a member that catches up has made progress. To a leader: I have written more of a snapshot.
         #[row(26, since 6, Other, kind 39 "ending")]
         Progress,
         /// Answer at once with `Echo`.

@@ -260,6 +260,25 @@ mod millis {
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
         Ok(Duration::from_millis(u64::deserialize(deserializer)?))
     }
+
+    pub(super) mod optional {
+        use serde::Serialize;
+
+        use super::{Deserialize, Deserializer, Duration, Serializer};
+
+        pub(in super::super) fn serialize<S: Serializer>(
+            span: &Option<Duration>,
+            serializer: S,
+        ) -> Result<S::Ok, S::Error> {
+            span.map(crate::types::millis).serialize(serializer)
+        }
+
+        pub(in super::super) fn deserialize<'de, D: Deserializer<'de>>(
+            deserializer: D,
+        ) -> Result<Option<Duration>, D::Error> {
+            Ok(Option::deserialize(deserializer)?.map(Duration::from_millis))
+        }
+    }
 }
 
 impl Config {
@@ -560,6 +579,12 @@ impl Settings {
     /// Returns the limits.
     pub fn limits(&self) -> &Limits {
         &self.limits
+    }
+
+    /// Returns the bytes of one kind of work that a turn may do although it could wait. Without a driver that keeps every deadline,
+    /// no work can wait.
+    pub(crate) fn allowance(&self) -> usize {
+        if self.applies_later { (self.limits.append_window / 8).max(1) } else { usize::MAX }
     }
 }
 

@@ -113,7 +113,7 @@ pub enum Refusal {
         /// State of the leader, and the problem with each member.
         why: String,
     },
-    /// The log has reached `logBytes`. Only reads are served.
+    /// The log has reached `logBytes`, and had no room within half of the time limit. Only reads are served.
     LogFull {
         /// The limit in bytes.
         limit: usize,

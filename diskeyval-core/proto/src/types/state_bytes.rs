@@ -1,7 +1,7 @@
 //! How many bytes a key counts for the quota: about the memory that the key takes.
 
 /// The memory of a key besides its bytes and those of its value. A key that expires takes as much once more.
-const OVERHEAD: usize = 200;
+pub(crate) const OVERHEAD: usize = 200;
 
 /// The length of the longest counter. No value counts as shorter, so adding to a counter never grows the state.
 const LEAST_VALUE: usize = 20;

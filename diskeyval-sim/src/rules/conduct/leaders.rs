@@ -4,6 +4,7 @@ use core::time::Duration;
 
 use diskeyval_core::inspect::Members;
 use diskeyval_core::{Instant, NodeId, RoleName};
+use diskeyval_proto::internal::EngineExt;
 
 use super::Checked;
 use crate::trace::notes::name;
@@ -56,10 +57,10 @@ impl Leaders {
         let leads = turn.vitals.role == RoleName::Leader;
         this.leads_since = this.leads_since.filter(|_| leads).or(leads.then_some(turn.clock));
         let transfer = this.ends_transfer(turn, self.election_timeout);
-        // A leader steps down after one election timeout without contact. The check allows two.
+        // A leader steps down when its patience is over, which V21 bounds. The check allows twice that.
         transfer.and(
             members
-                .map_or(Ok(()), |members| this.has_quorum(turn, names, members, self.election_timeout * 2)),
+                .map_or(Ok(()), |members| this.has_quorum(turn, names, members, turn.engine.patience() * 2)),
         )
     }
 }

@@ -79,7 +79,8 @@ impl Memory {
         [
             // The state, the snapshot that is being written, and its encoded form.
             ("data", 3 * sizes.peak),
-            ("snapshots in transfer", transfers * (sizes.peak + sizes.peak.min(limits.append_window))),
+            // All receivers share one frozen state, and each has its window.
+            ("snapshots in transfer", sizes.peak + transfers * sizes.peak.min(limits.append_window)),
             // Entries that are not applied yet are also on their way to the disk, and so may be some that were replaced or released.
             ("the log", burden.log + burden.uncommitted + limits.max_uncommitted),
             ("the history", limits.history_bytes + sizes.largest_entry),

@@ -7,7 +7,9 @@ use diskeyval_core::{Part, Request};
 use diskeyval_proto::internal::SmallSort;
 
 use super::fleets::Rollout;
-use super::{Checked, MS, Platform, SECOND, clones, endings, events, fleets, mishaps, names, votes};
+use super::{
+    Checked, MS, Platform, SECOND, clones, endings, events, fleets, mishaps, names, pressure, votes,
+};
 use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
 use crate::schedule::plan::extra::Scenario;
@@ -39,6 +41,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::Outage => fleets::outage(platform),
         Scenario::Upgrade => fleets::upgrade(platform),
         Scenario::Events => events::run(platform),
+        Scenario::Pressure => pressure::run(platform),
         Scenario::Alone => fleets::alone(platform),
     }
 }

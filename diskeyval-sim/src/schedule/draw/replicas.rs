@@ -15,7 +15,8 @@ use crate::schedule::disasters::{is_disaster, soften};
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::extra::{ExtraFault, ExtraSetting, Scenario};
 use crate::schedule::plan::{Deed, Plan, Setting, What};
-use crate::schedule::steps::MAX_MEMBERS;
+use crate::schedule::pressure::LONG_GRACE;
+use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let (scenario, _) = *choices.pick(&Scenario::ALL[..Scenario::Mishaps as usize]);
@@ -105,6 +106,70 @@ fn draw_scenario(choices: &mut Choices<'_>, wishes: &Wishes, scenario: Scenario)
     deeds.insert(0, ExtraSetting::Discovery { scenario, replicas, haste, after }.deed());
     deeds.small_sort_by_key(|deed| deed.at);
     (Plan { setting, deeds }, has_programs.then(|| wishes.clone()))
+}
+
+/// Draws a run under pressure. Shortages and events are drawn without regard to each other, so that all of them meet.
+pub(super) fn draw_pressure(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
+    let quick = |most: u64| (Duration::from_micros(most / 10), Duration::from_micros(most));
+    let setting = Setting {
+        delay: quick(*choices.pick(&[200, 3_000])),
+        disk: quick(*choices.pick(&[100, 3_000])),
+        memory: choices.chance(1, 4),
+        log_bytes: if choices.chance(1, 8) { 600_000 } else { 1 << 30 },
+        ..draw_setting(choices, wishes, VOTERS)
+    };
+    let shortages: [fn(&mut Choices<'_>, u32) -> ExtraSetting; 4] = [
+        |choices, replica| ExtraSetting::SlowCpu { replica, nanos: *choices.pick(&[300, 1_000, 2_400]) },
+        |choices, replica| ExtraSetting::BusyHost {
+            replica,
+            stall: Duration::from_millis(*choices.pick(&[200, 400])),
+        },
+        |choices, replica| {
+            let rate = *choices.pick(&[100_000, 100_000, 400_000]);
+            ExtraSetting::Uplink { replica, rate, queue: *choices.pick(&[0, 4_096]) }
+        },
+        |choices, replica| ExtraSetting::DiskRate { replica, rate: *choices.pick(&[1_000_000, 3_000_000]) },
+    ];
+    let temporary = !setting.memory && choices.chance(1, 2);
+    let mut deeds = vec![
+        ExtraSetting::Discovery {
+            scenario: Scenario::Pressure,
+            replicas: 3,
+            haste: 1,
+            after: *choices.pick(&[0, 1, 2, 3]),
+        }
+        .deed(),
+        ExtraSetting::Platform { zones: 0, temporary }.deed(),
+    ];
+    for draw in shortages {
+        let one = *choices.pick(&[1, 2, 3, 4]);
+        if let Some(replica) = *choices.pick(&[None, None, None, Some(0), Some(0), Some(one)]) {
+            deeds.push(draw(choices, replica).deed());
+        }
+    }
+    let (drain, has_fault) =
+        (*choices.pick(&[0, 0, 0, 1, 2, 2, 3, 3]), wishes.faults.is_some() || choices.chance(2, 5));
+    // Temporary voters can be removed before a copy is complete, if one stays.
+    let may_be_killed = (temporary || setting.memory) && drain < 3 && !has_fault;
+    let rush = ExtraSetting::Rush {
+        joiners: *choices.pick(&[0, 0, 1, 1, 2, 4]),
+        expiry: *choices.pick(&[0, 0, 0, 0, 2_000, 5_000]),
+        burst: choices.chance(1, 3),
+    };
+    let grace = if may_be_killed && choices.chance(1, 2) { 20 } else { LONG_GRACE };
+    deeds.extend([rush.deed(), ExtraSetting::Drain { voters: drain, grace }.deed()]);
+    if choices.chance(1, 3) {
+        draw_asks(choices, &setting, &mut deeds);
+        draw_watches(choices, &setting, &mut deeds);
+    }
+    if has_fault {
+        let before = deeds.len();
+        draw_faults(choices, wishes, &setting, &mut deeds);
+        deeds.truncate(before + 1);
+    }
+    deeds.retain(|deed| deed.at < setting.hostile);
+    deeds.small_sort_by_key(|deed| deed.at);
+    soften(Plan { setting, deeds })
 }
 
 /// Draws a rollout for the program of a user.

@@ -113,6 +113,18 @@ kinds! {
         SmallVolumes = "small-volumes" { keys: u32 [1..=100], tenths: u32 [27..=1000] },
         /// After the recovery, a program may take so many seconds `awake`, and an async test so many more `asleep`.
         Patience = "patience" { awake: u32, asleep: u32 },
+        /// Under pressure, each byte of a copy costs a `replica` so many `nanos`, and other work less. Replica 0 stands for all.
+        SlowCpu = "slow-cpu" { replica: u32, nanos: u32 [1..=10_000] },
+        /// Under pressure, the program of a replica keeps stopping its node, for up to `stall`.
+        BusyHost = "busy-host" { replica: u32, stall: Duration [SHORT] },
+        /// Under pressure, the connections of a replica share `rate` bytes a second. Each busy one has `queue` bytes before the others.
+        Uplink = "uplink" { replica: u32, rate: u32 [50_000..=u32::MAX], queue: u32 [0..=64 << 10] },
+        /// Under pressure, the disk of a replica stores `rate` bytes a second.
+        DiskRate = "disk-rate" { replica: u32, rate: u32 [100_000..=u32::MAX] },
+        /// In the scenario `pressure`, so many `joiners` start, so many keys expire, and writes may come in a `burst`.
+        Rush = "rush" { joiners: u32 [0..=7], expiry: u32 [0..=20_000], burst: bool },
+        /// In the scenario `pressure`, so many `voters` hand over to successors, and are killed after `grace` seconds.
+        Drain = "drain" { voters: u32 [0..=3], grace: u32 [10..=3_600] },
     }
 }
 

@@ -47,7 +47,8 @@ impl Autopilot {
         let leases_end_by =
             node.now + LEASES_END_WITHIN.min(limit / 4).max(node.settings.election_timeout / 2);
         node.requests.end_leases(leases_end_by);
-        let handover = Handover::new(departure, self.ending_since.unwrap_or(node.now), limit);
+        let grace = self.discovery.as_ref().and_then(|discovery| discovery.stop_grace).unwrap_or(limit);
+        let handover = Handover::new(departure, self.ending_since.unwrap_or(node.now), limit, grace);
         self.check_at = Some(node.now);
         Some(Ending { handover, tickets: vec![asker], leases_end_by })
     }
@@ -139,7 +140,19 @@ impl Autopilot {
                 && (!is_removed || observer.uplink().is_some()),
             is_free: is_removed || is_waiting || self.is_alone(node) || node.transport.original().is_some(),
             can_be_spared: self.can_spare(node, &node.own.id, ending.handover.departure, is_temporary(node)),
+            is_awaited: self.is_awaited(node),
         }
+    }
+
+    /// Returns `true` if this node is a temporary voter, and a learner could still get its data. That needs no leader now.
+    fn is_awaited(&self, node: Facts<'_>) -> bool {
+        let configuration = node.raft.configuration();
+        let could_copy = |seat: &Seat| self.stays(node, seat) && !node.raft.is_disk_full(&seat.id);
+        let has_successor = node.members().is_some_and(|members| members.learners.iter().any(could_copy));
+        is_temporary(node)
+            && configuration.counts(&node.own.id, node.own.incarnation)
+            && (has_successor || is(Mutant::LastHolderWaitsForNobody))
+            && configuration.is_majority(0, |id| *id == node.own.id || node.transport.is_linked(id))
     }
 
     /// Takes the steps that are due. Returns `true` once the handover is over.
@@ -154,6 +167,7 @@ impl Autopilot {
                     let peers: Vec<NodeId> = node.transport.peers().map(|peer| peer.id.clone()).collect();
                     peers.iter().for_each(|peer| self.tell_handover(node, peer));
                 }
+                Step::Stay(why) => node.decide(why.into()),
                 Step::Stop(why) => {
                     node.decide(why.into());
                     return true;

@@ -19,7 +19,7 @@ use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, T
 /// No request of the program has this number, so nobody gets the result of a change that the leader has chosen.
 const OWN_CHANGE: Requester = Requester::Own(u64::MAX);
 
-/// A member that has answered within so many election timeouts may soon be a successor.
+/// A member that has answered within so many times the patience of the leader may soon be a successor.
 const NEAR: u32 = 4;
 
 /// What a leader has seen in its term.
@@ -64,7 +64,7 @@ impl Autopilot {
         self.note_signs(node, &members);
         let roles = self.roles(node.facts(), &members);
         if let Some(Choice { change, demoted, decision }) = roles.next_change() {
-            let give_up_at = node.now + node.settings.election_timeout;
+            let give_up_at = node.now + node.raft.patience();
             if node.raft.change_members(OWN_CHANGE, change, give_up_at).is_ok() {
                 node.raft.keep_as_learners(demoted);
                 node.decide(decision);
@@ -96,7 +96,7 @@ impl Autopilot {
             newcomers: self.newcomers(node, members),
             promotes: discovery.is_some(),
             proven_after: replace_after,
-            is_newly_led: node.now.since(self.observations.began) < node.settings.election_timeout,
+            is_newly_led: node.now.since(self.observations.began) < node.raft.patience(),
             is_calm: node.now.since(self.observations.calm.1) >= replace_after,
         }
     }
@@ -154,13 +154,13 @@ impl Autopilot {
             Health::Silent
         } else if idleness >= replace_after {
             Health::Unfit
-        } else if is_barred || silence >= node.settings.election_timeout * NEAR {
+        } else if is_barred || silence >= node.raft.patience() * NEAR {
             Health::Away
-        } else if silence < node.settings.election_timeout && node.raft.is_ready_to_vote(seat) {
+        } else if silence < node.raft.patience() && node.raft.is_ready_to_vote(seat) {
             Health::Ready
         } else if signs
             .and_then(|signs| signs.ready_at)
-            .is_some_and(|at| node.now.since(at) < node.settings.election_timeout)
+            .is_some_and(|at| node.now.since(at) < node.raft.patience())
         {
             Health::Lagging
         } else {

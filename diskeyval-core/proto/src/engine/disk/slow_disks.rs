@@ -1,7 +1,7 @@
 //! Notices disks that are too slow for the election timeout. This is for the status: no decision of a node depends on it.
 //!
 //! An election has to end within the timeout, and takes two fsyncs, one after the other: the candidate stores its term, then a voter
-//! stores its vote. A leader steps down if one fsync takes a whole timeout.
+//! stores its vote. A leader steps down if one fsync outlasts its patience.
 //!
 //! A node measures its own fsyncs. No message has those of its peers, but the time until a vote or an acknowledgement arrives
 //! includes one.

@@ -10,24 +10,40 @@ use crate::engine::peers::peer_facts::LAG_INTERVAL;
 use crate::kv::{Encoder, Machine};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
-use crate::snapshot::freeze;
+use crate::snapshot::{Allowance, Frozen};
 use crate::transport::{Queued, Transport};
 use crate::types::entry::MAX_BATCH_ENTRIES;
-use crate::types::{ConnId, Index, Instant, Limits};
+use crate::types::{CloseReason, ConnId, Index, Instant, Limits, Settings};
 
 /// The bytes of entries or of a snapshot in one message, unless one entry is larger.
 const CHUNK: usize = 256 << 10;
 
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Feeds {
     /// The snapshots that are on their way to observers.
     snapshots: BTreeMap<ConnId, Encoder>,
+    pub(in crate::engine) allowance: Allowance,
+    /// The observer that has got the last chunk of those, and the number of all chunks.
+    served: Option<ConnId>,
+    pub(in crate::engine) chunks: u64,
     /// When this member last knew a leader, and when it last kept up with one.
     led_at: Option<Instant>,
     current_at: Option<Instant>,
 }
 
 impl Feeds {
+    pub(in crate::engine) fn new(settings: &Settings) -> Feeds {
+        let allowance = Allowance::new(settings);
+        Feeds {
+            snapshots: BTreeMap::new(),
+            allowance,
+            served: None,
+            chunks: 0,
+            led_at: None,
+            current_at: None,
+        }
+    }
+
     /// Returns `true` if this member is fit to serve observers. `lags` is what its leader says; `None` without one. A failover ends
     /// within the time limits, and so does a lag that one report of the leader shows.
     pub(in crate::engine) fn is_fit(
@@ -46,12 +62,21 @@ impl Feeds {
     }
 
     /// Returns what follows an entry, up to the last one that this node has applied.
-    fn next_after(&mut self, conn: ConnId, after: Index, raft: &Raft, kv: &Machine) -> Option<Queued> {
+    fn next_after(
+        &mut self,
+        conn: ConnId,
+        after: Index,
+        frozen: &mut Frozen,
+        raft: &Raft,
+        kv: &Machine,
+    ) -> Option<Queued> {
         let missing = kv.applied().0.checked_sub(after.0).filter(|missing| *missing > 0)?;
         if after == Index(0) || after < raft.log().base().index {
             // A state that this node has installed meanwhile takes the place of the rest. The observer finds the mix malformed.
-            self.snapshots.insert(conn, Encoder::new(freeze(raft, kv)?));
-            return Some(Queued::State(kv.applied()));
+            let encoder = Encoder::new(frozen.share(raft, kv)?);
+            let last = encoder.last().index;
+            self.snapshots.insert(conn, encoder);
+            return Some(Queued::State(last));
         }
         // A membership counts as 32 entries of a batch.
         let count = usize::try_from(missing).unwrap_or(usize::MAX).min(MAX_BATCH_ENTRIES / 32);
@@ -59,18 +84,20 @@ impl Feeds {
         (!entries.is_empty()).then(|| Queued::Entries(after.next(), entries))
     }
 
-    /// Returns the next bytes of a snapshot, and whether these are the last. If the memory of the state is corrupted, the observer
-    /// finds the snapshot incomplete, and asks another member.
-    fn next_chunk(&mut self, conn: ConnId) -> (Bytes, bool) {
-        let chunk = self
-            .snapshots
-            .get_mut(&conn)
-            .and_then(|encoder| Some((encoder.next(CHUNK).ok()?, encoder.is_done())));
-        let (bytes, done) = chunk.unwrap_or((Bytes::new(), true));
+    /// Returns the next bytes of a snapshot, and whether these are the last; `None` if they have to wait for the next turn. If the
+    /// memory of the state is corrupted, the observer finds the snapshot incomplete, and asks another member.
+    fn next_chunk(&mut self, conn: ConnId) -> Option<(Bytes, bool)> {
+        if !self.allowance.has_room() {
+            return None;
+        }
+        let encode =
+            |encoder: &mut Encoder| Some((self.allowance.encode(encoder, CHUNK).ok()?, encoder.is_done()));
+        let (bytes, done) = self.snapshots.get_mut(&conn).and_then(encode).unwrap_or((Bytes::new(), true));
         if done {
             self.forget(conn);
         }
-        (bytes, done)
+        (self.served, self.chunks) = (Some(conn), self.chunks + 1);
+        Some((bytes, done))
     }
 
     pub(in crate::engine) fn forget(&mut self, conn: ConnId) {
@@ -81,14 +108,21 @@ impl Feeds {
     #[cold]
     pub(in crate::engine) fn send(
         &mut self,
+        frozen: &mut Frozen,
         raft: &Raft,
         kv: &Machine,
         transport: &mut Transport,
         limits: &Limits,
     ) {
         let limit = limits.log_bytes.max(limits.buffer_bytes);
-        let next = |conn, after| self.next_after(conn, after, raft, kv);
+        let next = |conn, after| self.next_after(conn, after, frozen, raft, kv);
         transport.feed_observers(next, (raft.leader(), raft.term()), limit);
-        transport.send_states(|conn| self.next_chunk(conn));
+        for (conn, _) in self.snapshots.extract_if(.., |_, encoder| frozen.is_outdated(encoder.last())) {
+            transport.close_client(conn, CloseReason::Replaced);
+        }
+        self.allowance.renew();
+        transport.send_states(self.served, |conn| self.next_chunk(conn));
+        self.snapshots.retain(|conn, _| transport.clients.is_observer(*conn));
+        frozen.has_feeds = !self.snapshots.is_empty();
     }
 }

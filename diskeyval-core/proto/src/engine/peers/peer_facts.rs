@@ -59,13 +59,18 @@ impl PeerFacts {
         }
     }
 
-    /// As a leader, tells the members when the lags have changed.
+    /// Returns `true` once in each interval between reports.
     #[inline]
-    pub(in crate::engine) fn report_lags(&mut self, now: Instant, raft: &Raft, transport: &mut Transport) {
-        if now < self.look_at {
-            return;
+    pub(in crate::engine) fn is_due(&mut self, now: Instant) -> bool {
+        let is_due = now >= self.look_at;
+        if is_due {
+            self.look_at = now + LAG_INTERVAL;
         }
-        self.look_at = now + LAG_INTERVAL;
+        is_due
+    }
+
+    /// As a leader, tells the members if the lags have changed.
+    pub(in crate::engine) fn report_lags(&mut self, raft: &Raft, transport: &mut Transport) {
         let Some(lags) = raft.lags().filter(|lags| lags[..] != *self.lags_of_term(raft)) else { return };
         transport.send_to_all(|| Service::Lags { lags: lags.clone() });
         self.lags = (raft.term(), lags);

@@ -4,7 +4,9 @@
 //! 2. A leader yields when a majority of all voters complain. A higher priority holds, unless the calls of a voter fail.
 //! 3. The leader tries a transfer, and then steps down. If it still seems to lead after that, the other members close their links to
 //!    it: the bytes that are queued there would keep them loyal.
-//! 4. A loaded leader always looks worse than idle followers. So each change makes the voters more patient.
+//! 4. A copy for a new member fills the uplink of any leader, and would begin again under the next. So while the leader reports that a
+//!    copy advances, it holds like a preferred one. A stuck receiver takes no bytes, and excuses nothing.
+//! 5. A loaded leader always looks worse than idle followers. So each change makes the voters more patient.
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
 
@@ -16,6 +18,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::engine::parts::{Facts, Parts};
+use crate::engine::peers::peer_facts::LAG_INTERVAL;
 use crate::mutants::{Mutant, is};
 use crate::small::SmallMap;
 use crate::transport::{Complaint, Service, Urgency};
@@ -27,6 +30,9 @@ const GRACE_TIMEOUTS: u32 = 10;
 
 /// A complaint counts for so many election timeouts, unless it is repeated.
 const COMPLAINT_TIMEOUTS: u32 = 4;
+
+/// A report of a copy counts for so many election timeouts, and two intervals between reports.
+const COPY_TIMEOUTS: u32 = 20;
 
 /// The status names a slow leader for so long afterwards. An alert needs a minute.
 const REPORTED_FOR: Duration = Duration::from_secs(120);
@@ -40,6 +46,11 @@ pub(in crate::engine) struct SlowLeaders {
     round_at: Option<Instant>,
     /// The last complaint of each voter, this node included, and when it has arrived.
     complaints: SmallMap<NodeId, (Complaint, Instant)>,
+    /// At the last look of a leader, how far the copy of each follower was, and how many chunks observers had got.
+    copies: SmallMap<NodeId, u64>,
+    fed: u64,
+    /// Until when the leader counts as copying.
+    copies_until: Instant,
     /// The leader has to yield, and this is the time of the next step.
     yields_at: Option<Instant>,
     /// The last leader of which a majority has complained, a complaint, and its time.
@@ -64,6 +75,7 @@ impl SlowLeaders {
         self.complaints.clear();
         if is_new {
             self.round_trips.forget_leader();
+            self.copies_until = Instant::ZERO;
         }
         if let Some(former) = former.filter(|_| is_new && had_to_yield) {
             node.raft.pass_over(&former, node.now + QUIET);
@@ -83,6 +95,27 @@ impl SlowLeaders {
 
     pub(in crate::engine) fn note_echo(&mut self, from: &NodeId, now: Instant) {
         self.round_trips.end(from, now);
+    }
+
+    /// Returns `true` if this node leads, and a copy has advanced since the last call. `fed` counts the chunks for observers.
+    pub(in crate::engine) fn check_copies(&mut self, node: &mut Parts<'_>, fed: u64) -> bool {
+        let before = core::mem::take(&mut self.copies);
+        node.raft.copies().for_each(|(id, mark)| _ = self.copies.insert(id.clone(), mark));
+        let has_advanced = core::mem::replace(&mut self.fed, fed) != fed
+            || self.copies.iter().any(|(id, mark)| before.get(id).is_some_and(|before| before != mark))
+            || node.raft.configuration().has_learners() && is(Mutant::StuckCopyExcuses);
+        let is_copying = has_advanced && node.raft.is_leader();
+        if is_copying {
+            self.note_copy(node);
+        }
+        is_copying
+    }
+
+    /// Notes that a copy of the leader has advanced.
+    pub(in crate::engine) fn note_copy(&mut self, node: &mut Parts<'_>) {
+        if !is(Mutant::CopyDeposesLeader) {
+            self.copies_until = node.now + node.settings.election_timeout * COPY_TIMEOUTS + LAG_INTERVAL * 2;
+        }
     }
 
     /// Judges the round trips since the last round, and begins the next ones.
@@ -140,7 +173,7 @@ impl SlowLeaders {
         };
         let outranks = |(id, (one, _)): (&NodeId, &(Complaint, Instant))| {
             one.urgency == Urgency::CallsFail
-                || node.raft.priority_of(id) >= node.raft.priority_of(&leader)
+                || now >= self.copies_until && node.raft.priority_of(id) >= node.raft.priority_of(&leader)
                 || is(Mutant::PreferredLeaderYields)
         };
         if !is_majority(Urgency::Patient) || !self.complaints.iter().any(outranks) {

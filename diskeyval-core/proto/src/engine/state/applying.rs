@@ -4,7 +4,9 @@
 //!    other nodes work meanwhile.
 //! 2. A leader applies a long run of writes in parts, so that the program can react to the first answers, and its next writes can
 //!    travel while the rest is applied.
-//! 3. A turn ends once it has touched a number of bytes. That bounds its time and its events, also in the replay after a restart.
+//! 3. A turn ends once it has touched a number of bytes. That bounds its time and its events, also in the replay after a restart and when
+//!    masses of keys expire. Followers acknowledge before they apply, so the entries of one turn add to the allowance of the next.
+//!    Otherwise reading would outrun applying.
 //!
 //! This only delays applying, as a slow processor may. No rule of safety depends on it. It needs a driver that keeps every deadline.
 //! A program that drives an engine by hand may stop when no message is left, so adapters have to ask for it.
@@ -21,9 +23,12 @@ const SMALLEST_PART: u64 = 32;
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Applying {
     may_wait: bool,
-    /// How many bytes a turn may touch, and at which [`Machine::touched`] this one ends.
-    budget: u64,
+    /// How many bytes a turn may touch: without new entries, and with the most of them.
+    allowance: (u64, u64),
+    /// The [`Machine::touched`] at which this turn ends.
     ends_at: u64,
+    /// The weight of the log when the turn began.
+    weight: u64,
     /// The last entry of the log, and the last applied one, when the turn began.
     pub(in crate::engine) began_with: (Index, Index),
     /// The turn before has left entries for this one.
@@ -35,12 +40,15 @@ pub(in crate::engine) struct Applying {
 impl Applying {
     pub(in crate::engine) fn new(settings: &Settings) -> Applying {
         let may_wait = settings.applies_later;
+        let least = settings.allowance() as u64;
         // Enough for all plain writes that can arrive at once, with the values that they replace.
-        let budget = if may_wait { 2 * settings.limits.append_window as u64 } else { u64::MAX };
+        let most = least.max(2 * settings.limits.append_window as u64);
         Applying {
             may_wait,
-            budget,
-            ends_at: budget,
+            allowance: (least, most),
+            ends_at: least,
+            // The log that a node has read from its directory is not new.
+            weight: u64::MAX,
             began_with: Default::default(),
             is_continued: false,
             is_due: false,
@@ -49,7 +57,9 @@ impl Applying {
 
     pub(in crate::engine) fn begin_turn(&mut self, raft: &Raft, kv: &Machine) {
         self.began_with = (raft.log().last().index, kv.applied());
-        self.ends_at = kv.touched().saturating_add(self.budget);
+        let (weight, (least, most)) = (raft.log().total_weight(), self.allowance);
+        let new = weight.saturating_sub(core::mem::replace(&mut self.weight, weight));
+        self.ends_at = kv.touched().saturating_add(least.saturating_add(2 * new).min(most));
         self.is_continued = core::mem::take(&mut self.is_due);
     }
 

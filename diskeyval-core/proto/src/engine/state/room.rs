@@ -33,7 +33,8 @@ pub(in crate::engine) fn check_room(
     let exceeded = (is_log_full, is_behind);
     mutate!(exceeded, LogUnbounded => (false, is_behind), UncommittedUnbounded => (is_log_full, false));
     match exceeded {
-        (true, _) => Err(WriteRejection::LogFull),
+        // A write waits for room in the log, and not for room on a disk.
+        (true, _) => check_disks(raft).and(Err(WriteRejection::LogFull)),
         (false, true) => check_disks(raft).and(Err(WriteRejection::Overloaded)),
         (false, false) => check_disks(raft),
     }

@@ -27,7 +27,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// The size of a tick.
 const SIZE: usize = 32;
 
-/// The most ticks of a round. A node may apply them in one turn, which has to be much shorter than an election timeout.
+/// The most ticks of a round. A full one uses up the allowance of a turn (`applying.rs`).
 const MOST_IN_ROUND: usize = 8;
 
 /// While keys are due, a tick follows each so many operations of batches.

@@ -12,6 +12,7 @@ use crate::engine::clients::Clients;
 use crate::engine::disk::Disk;
 use crate::engine::disk::damaged::{NextIncarnation, take_reset_permission};
 use crate::engine::disk::opening::{Opener, origin};
+use crate::engine::observer::Feeds;
 use crate::engine::own::{EngineSettings, Own, OwnSeat, Phase};
 use crate::engine::parts::parts;
 use crate::engine::peers::announced::Announced;
@@ -72,7 +73,7 @@ impl Engine {
             autopilot: Autopilot::new(settings),
             observer: Default::default(),
             decisions: VecDeque::new(),
-            feeds: Default::default(),
+            feeds: Feeds::new(settings),
             snapshots: Snapshots::new(settings),
             admin: AdminRequests::default(),
             clients: Clients::default(),
@@ -114,7 +115,10 @@ impl Engine {
     /// Handles a completed disk operation.
     pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
         self.disk.times.done(op, self.now);
-        let Phase::Opening(opener) = &mut self.phase else { return self.raft.store_mut().done(op, result) };
+        let Phase::Opening(opener) = &mut self.phase else {
+            let flush = self.raft.store_mut().done(op, result);
+            return flush.into_iter().for_each(|took| self.raft.note_delay(took));
+        };
         match opener.done(op, result) {
             Ok(()) => {
                 self.report_reset();
@@ -144,7 +148,7 @@ impl Engine {
                 }
                 self.own.incarnation = recalled.incarnation;
                 self.seat.is_reset = recalled.is_reset;
-                self.snapshots.recall(&self.raft);
+                self.snapshots.recall(&self.raft, &self.state.kv);
                 // The first hello must already contain the cluster id.
                 self.note_cluster();
                 self.transport.set_ready(recalled.incarnation);
@@ -339,6 +343,7 @@ impl Engine {
         if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {
             self.transport.set_members(entry.index, members.clone());
         }
+        self.snapshots.members_applied(&self.own.id, &self.raft, &self.state.kv);
         let named = members.names(&self.own.id, self.own.incarnation);
         if self.seat.admitted && !named {
             if members.has_replaced(&self.own.id, self.own.incarnation) {

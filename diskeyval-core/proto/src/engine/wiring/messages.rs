@@ -150,7 +150,12 @@ impl Engine {
             Service::HostName(name) => self.autopilot.note_host_name(from, name),
             Service::Placement(said) => self.autopilot.note_placement(from, said),
             Service::Overdue => self.autopilot.peer_is_overdue(from),
-            Service::Progress => self.autopilot.note_progress(parts!(self), from),
+            Service::Progress => {
+                if self.raft.leader() == Some(from) {
+                    self.slow_leaders.note_copy(parts!(self));
+                }
+                self.autopilot.note_progress(parts!(self), from);
+            }
             Service::Roster(roster) => self.rosters.note(from, roster),
             Service::NoSuccessor => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
@@ -401,7 +406,10 @@ impl Engine {
             self.reported.listening || self.state.is_watched() || self.transport.clients.has_observers();
         self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
         self.rosters.report(self.now, &self.own, &mut self.transport);
-        self.peer_facts.report_lags(self.now, &self.raft, &mut self.transport);
+        if self.peer_facts.is_due(self.now) {
+            self.peer_facts.report_lags(&self.raft, &mut self.transport);
+            self.report_copies();
+        }
         let applied = self.state.kv.applied();
         // What a node applies before the first entry of the present leader was written earlier.
         if self.revision_ages.is_due(applied, self.now)
@@ -412,6 +420,18 @@ impl Engine {
         }
         if let Some(up_to) = self.announced.replicated(&self.raft, &mut self.transport) {
             self.shorten_log(up_to);
+        }
+    }
+
+    /// As a leader, tells the members that a copy advances. To a member that ends, the message also prolongs its handover, so such a
+    /// member gets it by the stricter rule of `fleet/handover/progress.rs`.
+    #[cold]
+    fn report_copies(&mut self) {
+        if self.slow_leaders.check_copies(parts!(self), self.feeds.chunks) {
+            let peers = self.transport.peers().map(|peer| peer.id.clone());
+            let staying: Vec<NodeId> =
+                peers.filter(|id| self.autopilot.notice_of(self.facts(), id).is_none()).collect();
+            staying.iter().for_each(|id| _ = self.transport.send_service(id, Service::Progress, &[]));
         }
     }
 

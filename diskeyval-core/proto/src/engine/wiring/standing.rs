@@ -95,7 +95,8 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
             .then(|| NO_ROOM.into())
             .or_else(|| engine.memory_trouble())
             .or_else(|| engine.raft.store().volume_trouble())
-            .or_else(|| slow.trouble()),
+            .or_else(|| slow.trouble())
+            .or_else(|| shortage(engine)),
         certificates: None,
         redis_certificates: alloc::vec::Vec::new(),
         discovery: engine.autopilot.discovery_status(engine.facts(), &engine.decisions),
@@ -138,8 +139,19 @@ fn as_observed(
     members
 }
 
+/// Describes what else the node lacks, or the elections that follow from a shortage that it cannot see.
+fn shortage(engine: &Engine) -> Option<String> {
+    let found =
+        engine.raft.starvation().or_else(|| engine.snapshots.trouble()).or_else(|| engine.raft.storm());
+    found.filter(|_| engine.phase.takes_part())
+}
+
 fn slow_disks(engine: &Engine) -> SlowDisks {
-    if !engine.phase.takes_part() || engine.settings.storage == StorageKind::Memory {
+    // A process that stands still gets the results of fast disks late, too.
+    if !engine.phase.takes_part()
+        || engine.settings.storage == StorageKind::Memory
+        || engine.raft.starvation().is_some()
+    {
         return SlowDisks::default();
     }
     let leads = engine.raft.is_leader().then(|| engine.raft.term());

@@ -3,9 +3,15 @@ use crate::fleet::ranking::tests::check;
 
 const TENTH: Duration = Duration::from_millis(100);
 
-/// Returns in which tenths of a second a handover of 10 s takes its steps, if there is progress up to one of them.
 fn steps(situation: Situation, progress_until: u32) -> Vec<u32> {
-    let (mut handover, mut times) = (Handover::new(Departure::End, Instant::ZERO, TENTH * 100), Vec::new());
+    steps_within(100, situation, progress_until)
+}
+
+/// Returns in which tenths of a second a handover of 10 s takes its steps, if there is progress up to one of them. The grace is in
+/// tenths, too.
+fn steps_within(grace: u32, situation: Situation, progress_until: u32) -> Vec<u32> {
+    let (mut handover, mut times) =
+        (Handover::new(Departure::End, Instant::ZERO, TENTH * 100, TENTH * grace), Vec::new());
     for tenth in 0..1000 {
         let now = Instant::ZERO + TENTH * tenth;
         if tenth <= progress_until {
@@ -13,12 +19,12 @@ fn steps(situation: Situation, progress_until: u32) -> Vec<u32> {
         }
         while let Some(step) = handover.step(now, situation) {
             times.push(tenth);
-            if step != Step::Notify {
+            if matches!(step, Step::Stop(_)) {
                 return times;
             }
         }
     }
-    panic!("it never stops");
+    times
 }
 
 #[test]
@@ -27,6 +33,29 @@ fn only_time_without_progress_counts_for_the_end_and_all_time_for_the_half() {
     assert_eq!(steps(Situation::default(), 300), [0, 50, 400]);
     assert_eq!(steps(Situation { can_be_spared: true, ..Situation::default() }, 0), [0, 15]);
     assert_eq!(steps(Situation { is_free: true, ..Situation::default() }, 0), [0, 0]);
+}
+
+#[test]
+fn a_voter_is_overdue_without_progress_or_shortly_before_its_kill() {
+    assert_eq!(steps_within(600, Situation::default(), 0), [0, 50, 100]);
+    assert_eq!(steps_within(600, Situation::default(), 300), [0, 350, 400]);
+    assert_eq!(steps_within(600, Situation::default(), 800), [0, 550, 900]);
+    assert_eq!(steps_within(40, Situation::default(), 300), [0, 20, 400]);
+}
+
+#[test]
+fn a_voter_whose_data_is_awaited_says_so_once_and_stays_until_that_ends() {
+    let awaited = Situation { is_awaited: true, ..Situation::default() };
+    assert_eq!(steps(awaited, 0), [0, 50, 100]);
+    let at = |tenths| Instant::ZERO + TENTH * tenths;
+    for (departure, ends_at) in [(Departure::End, 520), (Departure::Leave, 100)] {
+        let mut handover = Handover::new(departure, at(0), TENTH * 100, TENTH * 100);
+        let stops = |tenth: &u32| {
+            let situation = if *tenth <= 500 { awaited } else { Situation::default() };
+            matches!(handover.step(at(*tenth), situation), Some(Step::Stop(_)))
+        };
+        assert_eq!((0..1000).find(stops), Some(ends_at));
+    }
 }
 
 #[test]

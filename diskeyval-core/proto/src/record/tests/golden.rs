@@ -102,6 +102,15 @@ fn inputs(version: u16) -> Vec<Input> {
         .collect()
 }
 
+fn settings_of(version: u16) -> Settings {
+    let mut settings = settings();
+    if version >= 5 {
+        settings.discovery = Config::discover("nodes:8050").expect("a name").discovery;
+        settings.discovery.iter_mut().for_each(|it| it.stop_grace = Some(Duration::from_secs(60)));
+    }
+    settings
+}
+
 #[test]
 fn full_recordings_of_each_version_are_written_and_read_as_ever() {
     (1..=FULL_VERSION).for_each(full_recording_is_as_ever);
@@ -117,7 +126,7 @@ fn full_recording_is_as_ever(version: u16) {
         Effect::Event(Event::Admitted),
         Effect::Halt { fault: Fault::Superseded },
     ];
-    let (mut recorder, mut present) = FullRecorder::new(&settings(), &Seed::from_u64(1));
+    let (mut recorder, mut present) = FullRecorder::new(&settings_of(version), &Seed::from_u64(1));
     recorder.turn(
         Instant::from_nanos(1_234_567),
         &inputs(version),
@@ -132,7 +141,8 @@ fn full_recording_is_as_ever(version: u16) {
     let (start, mut rest) = postcard::take_from_bytes::<Record<'_>>(&bytes).expect("a record");
     assert!(matches!(start, Record::Start(_)));
     assert_eq!(rest, turn);
-    assert_eq!(format!("{:?}", open(&file).expect("a recording").settings()), format!("{:?}", settings()));
+    let recording = open(&file).expect("a recording");
+    assert_eq!(format!("{:?}", recording.settings()), format!("{:?}", settings_of(version)));
     let records = core::iter::from_fn(|| {
         let (record, after) = postcard::take_from_bytes::<Record<'_>>(rest).ok()?;
         rest = after;

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::{FULL_PAUSE, Purpose, Spare, Wal, Worth};
+use super::{FULL_PAUSE, MAX_FLUSH, Purpose, Spare, Wal, Worth};
 use crate::io::DiskOp;
 use crate::mutants::{Mutant, is};
 use crate::store::format::{ZEROS, blocks};
@@ -162,9 +162,9 @@ impl Wal {
             self.room.reserve_is_refused = false;
             return;
         }
-        // The segment has to be ready before the last one is full. A leader whose flushes wait for it would step down.
+        // The segment has to be ready before the last one is full. But no flush waits for more zeros than it can have bytes.
         let used = if self.stuck_since.is_some() && !self.is_rotating() { size } else { self.used_bytes() };
-        let filled = size.min((at + PIECE).max(used + used / 2));
+        let filled = size.min((used + used / 2).clamp(at + PIECE, at + MAX_FLUSH));
         self.room.spare = Spare::Asked { number, size, filled };
         let file = FileName::Segment(number);
         let mut parts = Vec::new();

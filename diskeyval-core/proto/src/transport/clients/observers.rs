@@ -160,17 +160,25 @@ impl Transport {
         self.clients.observers.refusal = refusal;
     }
 
-    /// Sends the snapshots that are next, as far as their connections have room. `next` returns some bytes, and whether these are the
-    /// last.
-    pub(crate) fn send_states(&mut self, mut next: impl FnMut(ConnId) -> (Bytes, bool)) {
-        for (conn, link) in &mut self.clients.links {
-            link.encode();
-            while matches!(link.answers.front(), Some(Queued::State(_)))
-                && link.unsent + link.out.len() < MOST_UNSENT
+    /// Sends the snapshots that are next, as far as their connections have room, beginning after the one that was `served` last. `next`
+    /// returns some bytes, and whether these are the last.
+    pub(crate) fn send_states(
+        &mut self,
+        served: Option<ConnId>,
+        mut next: impl FnMut(ConnId) -> Option<(Bytes, bool)>,
+    ) {
+        for is_first in [true, false] {
+            for (conn, link) in
+                self.clients.links.iter_mut().filter(|(conn, _)| (Some(**conn) > served) == is_first)
             {
-                let (bytes, done) = next(*conn);
-                write_client(&mut link.out, ClientMessage::State { bytes, done });
-                link.answers.pop_front_if(|_| done);
+                link.encode();
+                while matches!(link.answers.front(), Some(Queued::State(_)))
+                    && link.unsent + link.out.len() < MOST_UNSENT
+                    && let Some((bytes, done)) = next(*conn)
+                {
+                    write_client(&mut link.out, ClientMessage::State { bytes, done });
+                    link.answers.pop_front_if(|_| done);
+                }
             }
         }
     }

@@ -42,7 +42,7 @@ pub struct Discovery {
     #[serde(default, skip_serializing_if = "super::is_false")]
     pub temporary: bool,
     /// How long a replica that ends waits while no successor makes progress. Before it is killed, give it 5 s more, and the time
-    /// to copy the state. Default: 10 s.
+    /// to copy the state. A temporary voter that cannot be removed waits for as long as a successor is connected. Default: 10 s.
     #[serde(
         rename = "handoverMs",
         with = "millis",
@@ -50,6 +50,16 @@ pub struct Discovery {
         skip_serializing_if = "is_default_handover"
     )]
     pub handover: Duration,
+    /// The time from SIGTERM until the platform kills the process. While successors make progress, temporary voters keep their votes
+    /// until shortly before that. Default: `handover`.
+    #[doc(alias = "terminationGracePeriodSeconds")]
+    #[serde(
+        rename = "stopGraceMs",
+        with = "millis::optional",
+        default,
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub stop_grace: Option<Duration>,
 }
 
 /// The longest name of a zone, in bytes.
@@ -101,6 +111,7 @@ impl Discovery {
             machine: None,
             temporary: false,
             handover: default_handover(),
+            stop_grace: None,
         })
     }
 
@@ -128,6 +139,15 @@ impl Discovery {
         if !(config.election_timeout..=Duration::from_secs(3600)).contains(&self.handover) {
             let must = "from electionTimeoutMs to 1 hour";
             return Err(ConfigError::BadTiming { option: "handoverMs", given: self.handover, must });
+        }
+        if let Some(given) =
+            self.stop_grace.filter(|it| !(config.election_timeout..=Duration::from_secs(86_400)).contains(it))
+        {
+            return Err(ConfigError::BadTiming {
+                option: "stopGraceMs",
+                given,
+                must: "from electionTimeoutMs to 1 day",
+            });
         }
         if !self.zone.as_deref().is_none_or(is_zone) {
             return bad("its `zone` must have 1 to 63 letters, digits, `.`, `_` or `-`");

@@ -266,7 +266,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "a-full-log",
-        "A full log refuses writes and serves reads, until its entries are committed.",
+        "A write waits for room in a full log for half of its time, and is then refused. Reads are served.",
         bounds::a_full_log,
     ),
     case(

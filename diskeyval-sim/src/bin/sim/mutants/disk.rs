@@ -40,8 +40,11 @@ fn by_rot(only: Option<u64>, jobs: usize) -> Option<(u64, String)> {
         Ok(beds) => beds,
         Err(_) => return Some((0, RUN.into())),
     };
-    let tally = rot_on_all_cores(&beds, jobs, &rot::Wanted { only, ..default_wanted() });
-    tally.failed.first().map(|failed| (failed.case, rule(&failed.what)))
+    // All cases take minutes, and most mutants fail at many neighbouring bytes.
+    [101, 1].into_iter().find_map(|every| {
+        let tally = rot_on_all_cores(&beds, jobs, &rot::Wanted { only, every, ..default_wanted() });
+        tally.failed.first().map(|failed| (failed.case, rule(&failed.what)))
+    })
 }
 
 /// Returns the name of the rule at the beginning of a message.

@@ -34,11 +34,13 @@ pub(crate) enum Scenario {
     Outage,
     /// No script: the noise of the plan draws what ends, what starts, and when.
     Events,
+    /// Processors, uplinks and disks run short, while the events of the plan happen.
+    Pressure,
 }
 
 impl Scenario {
     /// All scenarios, with their names in schedules.
-    pub(crate) const ALL: [(Scenario, &'static str); 24] = [
+    pub(crate) const ALL: [(Scenario, &'static str); 25] = [
         (Scenario::Steady, "steady"),
         (Scenario::Founding, "founding"),
         (Scenario::BadName, "bad-name"),
@@ -63,6 +65,7 @@ impl Scenario {
         (Scenario::Mishaps, "mishaps"),
         (Scenario::Outage, "outage"),
         (Scenario::Events, "events"),
+        (Scenario::Pressure, "pressure"),
     ];
 
     pub(crate) fn name(self) -> &'static str {

@@ -75,6 +75,9 @@ fn with_slow_disks(nodes: &str) -> World {
 
 fn recovers(mut world: World) {
     run(&mut world, &["release-disk", "advance 7s"]);
+    let text = explained(&mut world, "n2");
+    assert!(text.contains("leaders in a row were lost") && !text.contains("`electionTimeoutMs`"), "{text}");
+    run(&mut world, &["advance 4s"]);
     for node in ["n1", "n2", "n3"] {
         let text = explained(&mut world, node);
         assert!(text.contains("nothing is wrong"), "{node}: {text}");

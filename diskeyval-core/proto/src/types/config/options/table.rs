@@ -42,6 +42,8 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
             => discovery(config)?.replace_after = time(text)?;
         "handover-ms TIME": "How long a replica that ends waits while no successor makes progress [default: 10s]"
             => discovery(config)?.handover = time(text)?;
+        "stop-grace-ms TIME": "How long the platform waits after SIGTERM before it kills this replica [default: --handover-ms]"
+            => discovery(config)?.stop_grace = Some(time(text)?);
         "host-name NAME": "What `status` calls this machine [default: its host name]"
             => discovery(config)?.host_name = Some(label(text)?);
         "machine NAME": "The machine of this container. Voters are spread over the machines [default: --host-name]"

@@ -71,12 +71,15 @@ pub(super) fn a_full_log(fixture: &Fixture<'_>) {
     let node = fixture.alone_with(|config| config.limits.log_bytes = 64 << 10);
     let full = Error::Refused(Refusal::LogFull { limit: 64 << 10 });
     // Writes that are sent together enter the log together. Their space is free again once they are
-    // committed.
-    until("more has come at once than the log holds", || {
+    // committed, and writes wait for that if they have time.
+    let errors_within = |budget| {
+        let node = node.with_timeout(budget);
         let writes: Vec<_> = (0..500).map(|_| node.submit(set("k", "v".repeat(1000)))).collect();
-        let errors: Vec<Error> = writes.into_iter().filter_map(|write| write.wait().err()).collect();
-        assert!(errors.iter().all(|error| *error == full), "{errors:?}");
-        !errors.is_empty()
+        writes.into_iter().filter_map(|write| write.wait().err()).collect::<Vec<Error>>()
+    };
+    assert_eq!(errors_within(Duration::from_secs(600)), []);
+    until("more has come at once than the log holds", || {
+        errors_within(Duration::from_millis(80)).contains(&full)
     });
     assert!(node.metrics().writes_refused >= 1);
     assert_eq!(value(&node, "k").map(|value| value.len()), Some(1000), "reads go on");

@@ -1,0 +1,214 @@
+//! How long a node waits before it gives up on its leader, its quorum or its disk.
+//!
+//! A node that is short of processor time or disk bandwidth cannot tell its own delays from the silence of others. Equal machines have
+//! equal delays, so another leader would be no better.
+//!
+//! 1. A node measures how late its turns come, and how long its flushes take. Its patience is three times the longest delay, from the
+//!    election timeout up to a limit, and is halved every 30 s. A delay above the limit is an outage, and teaches nothing.
+//! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: it needs a voter that keeps
+//!    standing still. The time for which it had waited counts as a delay.
+//! 3. Patience delays what a node starts, and never what it grants. Votes, promises and leases keep the election timeout, so no rule of
+//!    safety depends on patience, and healthy followers replace a sick leader as soon as ever.
+//!
+//! This needs a driver that keeps every deadline. An engine that is driven by hand measures nothing.
+
+use alloc::format;
+use alloc::string::String;
+use core::time::Duration;
+
+use super::common::Common;
+use super::{Raft, Role};
+use crate::mutants::{Mutant, is};
+use crate::types::{Instant, Settings, Term, millis};
+
+const DELAYS: u32 = 3;
+const MOST_TIMEOUTS: u32 = 8;
+const HALF_LIFE: Duration = Duration::from_secs(30);
+
+/// The status reports so many late turns or elections in a row, until there was none for this time.
+const STREAK: u32 = 3;
+const STREAK_ENDS_AFTER: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Patience {
+    pub(super) time: Duration,
+    /// The limit. `None`: the node measures nothing.
+    most: Option<Duration>,
+    /// Set while the time is above the election timeout.
+    halves_at: Option<Instant>,
+    /// When this node last stepped down for the silence of its quorum.
+    pub(super) lost_quorum_at: Option<Instant>,
+    /// The turns that came half an election timeout late, with the delay of the last one.
+    late_turns: Streak<Duration>,
+    /// The terms whose leader was given up although it ran, with the last of them.
+    lost_terms: Streak<Term>,
+}
+
+#[derive(Clone, Debug, Default, Hash)]
+struct Streak<T> {
+    count: u32,
+    at: Instant,
+    last: T,
+}
+
+impl<T> Streak<T> {
+    fn note(&mut self, last: T, now: Instant) {
+        let before = if now.since(self.at) < STREAK_ENDS_AFTER { self.count } else { 0 };
+        *self = Streak { count: before.saturating_add(1), at: now, last };
+    }
+
+    fn is_long(&self, now: Instant) -> bool {
+        self.count >= STREAK && now.since(self.at) < STREAK_ENDS_AFTER
+    }
+}
+
+impl Patience {
+    pub(super) fn new(settings: &Settings) -> Patience {
+        let most = (settings.election_timeout * MOST_TIMEOUTS).min(settings.rpc_timeout);
+        let is_patient = settings.applies_later && is(Mutant::PatientWithoutDelays);
+        Patience {
+            time: if is_patient { most } else { settings.election_timeout },
+            most: settings.applies_later.then_some(most),
+            halves_at: None,
+            lost_quorum_at: None,
+            late_turns: Streak::default(),
+            lost_terms: Streak::default(),
+        }
+    }
+}
+
+impl Common {
+    /// Restarts the election timer. The only voter of a cluster starts at once, unless it recently had contact with a leader: that
+    /// leader may be leaving the cluster and still rely on a lease.
+    pub(super) fn rearm_election(&mut self) {
+        let alone = self.is_alone();
+        let promised =
+            self.election.leader_contact.map_or(self.now, |heard| heard + self.settings.election_timeout);
+        self.election.election_at =
+            if alone { self.now.max(promised) } else { self.now + self.election_wait() };
+    }
+
+    /// Returns the patience and a random part. Without delays, that is between one and two election timeouts.
+    fn election_wait(&mut self) -> Duration {
+        let (timeout, patience) = (self.settings.election_timeout, self.patience.time);
+        let drawn = if patience == timeout {
+            self.prng.once_to_twice(timeout)
+        } else {
+            let spread = timeout.max(patience / 2);
+            self.prng.once_to_twice(spread) + patience.saturating_sub(spread)
+        };
+        let drawn = if is(Mutant::NoJitter) { patience } else { drawn };
+        drawn + timeout * self.election_delay()
+    }
+
+    /// Returns when the disk will have finished nothing for too long.
+    pub(super) fn disk_stalls_at(&self) -> Option<Instant> {
+        self.busy_since().map(|since| since + self.patience.time)
+    }
+
+    /// Returns `true` if that time has come. The node can promise nothing then.
+    pub(super) fn disk_is_stalled(&self) -> bool {
+        self.disk_stalls_at().is_some_and(|at| self.now >= at) && !is(Mutant::StallUnnoticed)
+    }
+
+    /// Notes that the leader of the present term is given up for its silence.
+    pub(super) fn note_lost_term(&mut self) {
+        if self.patience.lost_terms.last != self.term && self.is_bootstrapped() {
+            self.patience.lost_terms.note(self.term, self.now);
+        }
+    }
+}
+
+impl Raft {
+    /// Returns how long this node waits for a silent peer or disk.
+    pub(crate) fn patience(&self) -> Duration {
+        self.common.patience.time
+    }
+
+    /// Returns when a follower or candidate needs a turn to notice its own delays. Usually a heartbeat comes before.
+    #[inline]
+    pub(super) fn measures_at(&self) -> Option<Instant> {
+        let Common { patience, leader, now, settings, .. } = &self.common;
+        let measures = patience.most.is_some() && (leader.is_some() || self.common.is_voter());
+        measures.then(|| *now + settings.two_heartbeats)
+    }
+
+    /// Sets the time of a new turn, and learns from how late that is.
+    #[inline]
+    pub(super) fn advance_clock(&mut self, now: Instant) {
+        let due = match &self.role {
+            Role::Leader(leader) => Some(leader.heartbeat_at),
+            Role::Follower | Role::Candidate(_) => self.measures_at(),
+        };
+        self.common.now = now;
+        if let Some(due) = due.filter(|due| *due < now) {
+            self.note_late_turn(now.since(due));
+        }
+        if self.common.patience.halves_at.is_some_and(|at| at <= now) {
+            self.set_patience(self.common.patience.time / 2);
+        }
+    }
+
+    #[cold]
+    fn note_late_turn(&mut self, delay: Duration) {
+        let Common { patience, settings, now, .. } = &mut self.common;
+        if delay >= settings.election_timeout / 2 && patience.most.is_some_and(|most| delay <= most) {
+            patience.late_turns.note(delay, *now);
+        }
+        self.note_delay(delay);
+    }
+
+    /// Learns from an election that this node has won.
+    pub(super) fn note_election(&mut self) {
+        let Common { patience, now, .. } = &mut self.common;
+        let away = patience.lost_quorum_at.take().map(|at| now.since(at));
+        if away.is_some() && away <= patience.most && !is(Mutant::FalseAlarmIsForgotten) {
+            self.note_delay(self.patience());
+        }
+    }
+
+    /// Learns from a late turn, or from the time that a flush has taken.
+    pub(crate) fn note_delay(&mut self, delay: Duration) {
+        let Some(most) = self.common.patience.most.filter(|most| delay <= *most) else { return };
+        let wanted = most.min(delay * DELAYS);
+        if wanted >= self.common.patience.time && !is(Mutant::NoPatience) {
+            self.set_patience(wanted);
+        }
+    }
+
+    #[cold]
+    fn set_patience(&mut self, time: Duration) {
+        let common = &mut self.common;
+        let time = time.max(common.settings.election_timeout);
+        let former = core::mem::replace(&mut common.patience.time, time);
+        common.patience.halves_at = (time > common.settings.election_timeout).then(|| common.now + HALF_LIFE);
+        match &mut self.role {
+            Role::Leader(leader) => leader.known_quorum = None,
+            Role::Follower | Role::Candidate(_) if common.is_alone() => {}
+            Role::Follower | Role::Candidate(_) => {
+                common.election.election_at = common.election.election_at + time.saturating_sub(former);
+            }
+        }
+    }
+
+    /// Describes the shortage of processor time, while turns keep coming late.
+    pub(crate) fn starvation(&self) -> Option<String> {
+        let Patience { late_turns, time, .. } = &self.common.patience;
+        late_turns.is_long(self.common.now).then(|| {
+            format!(
+                "this process gets too little CPU: it stood still for {} ms, and waits {} ms for a silent member; raise its CPU limit, \
+                 or lower the load",
+                millis(late_turns.last),
+                millis(*time)
+            )
+        })
+    }
+
+    /// Describes a storm of elections, while there is one.
+    pub(crate) fn storm(&self) -> Option<String> {
+        let lost = &self.common.patience.lost_terms;
+        lost.is_long(self.common.now).then(|| {
+            format!("{} leaders in a row were lost to timeouts: check CPU, network and disks; `timeline` names the causes", lost.count)
+        })
+    }
+}

@@ -1,0 +1,62 @@
+//! The one frozen state that all copies of a node share, to followers and observers alike. A frozen state keeps the values alive that
+//! were replaced since, so one for each receiver would multiply the memory.
+//!
+//! 1. While a copy runs, the log after its state stays (`catch_up.rs`), and each new receiver gets that state, too.
+//! 2. Once that log is gone, running copies may finish. But the next receiver gets a new state, and all others begin again with it. So
+//!    nobody waits for a stuck receiver.
+
+use super::freeze;
+use crate::kv::{Machine, Snapshot};
+use crate::mutants::{Mutant, is};
+use crate::raft::Raft;
+use crate::types::{EntryId, Index};
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Frozen {
+    /// `None` without copies, and once the log after it is gone.
+    state: Option<Snapshot>,
+    /// The last entry of the latest state.
+    last: EntryId,
+    /// An observer is getting the state.
+    pub(crate) has_feeds: bool,
+    /// Writes have filled the log since the present copies began.
+    pub(super) is_outrun: bool,
+}
+
+impl Frozen {
+    /// Returns the state for a new receiver; `None` before the first ordinary entry.
+    pub(crate) fn share(&mut self, raft: &Raft, kv: &Machine) -> Option<Snapshot> {
+        self.check_log(raft);
+        if self.state.is_none() || is(Mutant::EachCopyFreezes) || is(Mutant::NewcomerRestartsCopies) {
+            self.state = freeze(raft, kv);
+            self.last = self.state.as_ref()?.last;
+        }
+        self.state.clone()
+    }
+
+    /// Returns `true` if a copy of the state up to this entry has to begin again.
+    pub(crate) fn is_outdated(&self, last: EntryId) -> bool {
+        last != self.last && !is(Mutant::EachCopyFreezes)
+    }
+
+    /// Returns the entry after which the log is needed.
+    #[inline]
+    pub(super) fn needs_log_after(&self) -> Option<Index> {
+        self.state.as_ref().map(|state| state.last.index)
+    }
+
+    /// Drops the state once it is of no use to a new receiver, or no receiver is left.
+    #[inline]
+    pub(super) fn check(&mut self, raft: &Raft, has_transfers: bool) {
+        if has_transfers || self.has_feeds {
+            self.check_log(raft);
+        } else if self.state.is_some() || self.is_outrun {
+            (self.state, self.is_outrun) = (None, false);
+        }
+    }
+
+    fn check_log(&mut self, raft: &Raft) {
+        let is_cut_off = |state: &mut Snapshot| state.last.index < raft.log().base().index;
+        self.is_outrun |= self.state.take_if(is_cut_off).is_some();
+    }
+}

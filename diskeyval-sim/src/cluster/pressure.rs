@@ -1,0 +1,113 @@
+//! Machines that run short: a turn costs time, a program stops its node, connections share an uplink, and a disk has a bandwidth.
+
+use core::time::Duration;
+
+use diskeyval_core::{DiskOp, Engine, Input};
+use diskeyval_proto::internal::EngineExt;
+
+use super::{Due, Time, World};
+use crate::env::network::Uplink;
+use crate::schedule::pressure::{SLICE, Shortages};
+
+/// A byte that is sent or received costs so much less than a byte of a copy, and a byte that is applied half of that. The limits of
+/// simulated nodes are far below the defaults, but a tick has as many keys.
+const CHEAPER: usize = 8;
+
+#[derive(Clone, Default, Hash)]
+pub(super) struct Machine {
+    shortages: Shortages,
+    /// Until when its process takes no turn, and whether one is scheduled for then.
+    busy_until: Time,
+    is_awaited: bool,
+    stalls_at: Time,
+    unsynced: u64,
+}
+
+/// What a turn has done, in bytes.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Work {
+    pub(super) copied: usize,
+    pub(super) moved: usize,
+    touched_before: u64,
+}
+
+impl Work {
+    pub(super) fn begin(engine: Option<&Engine>, inputs: &[Input]) -> Work {
+        let size = |input: &Input| if let Input::Received { bytes, .. } = input { bytes.len() } else { 0 };
+        Work {
+            copied: 0,
+            moved: inputs.iter().map(size).sum(),
+            touched_before: engine.map_or(0, EngineExt::touched),
+        }
+    }
+}
+
+impl World<'_> {
+    /// Lets the shortages of the plan begin or end, also for replicas that come later.
+    pub(crate) fn set_pressure(&mut self, is_on: bool) {
+        self.say(&[], || format!("the shortages {}", if is_on { "begin" } else { "end" }));
+        self.fleet.is_under_pressure = is_on;
+        (0..self.nodes.len()).for_each(|node| self.press(node));
+    }
+
+    /// Gives a node the shortages of its replica.
+    pub(super) fn press(&mut self, node: usize) {
+        let replica = self.nodes[node].replica.filter(|_| self.fleet.is_under_pressure);
+        let of =
+            |replica: usize| Shortages::of(&self.variants.extras, |number| number as usize == replica + 1);
+        let shortages = replica.map(of).unwrap_or_default();
+        self.nodes[node].machine.shortages = shortages;
+        let uplink = Uplink { rate: shortages.uplink, queue: shortages.queue };
+        self.network.set_uplink(node, (uplink.rate > 0).then_some(uplink));
+    }
+
+    /// Returns `true` if a process is busy. It then gets a turn as soon as it is free.
+    pub(super) fn postpone_turn(&mut self, node: usize) -> bool {
+        let machine = &mut self.nodes[node].machine;
+        let (until, is_busy) = (machine.busy_until, self.now < machine.busy_until);
+        if !core::mem::replace(&mut machine.is_awaited, is_busy) && is_busy {
+            self.schedule(until, Due::Free(node));
+        }
+        is_busy
+    }
+
+    /// Keeps a process busy for the time that its turn costs. The effects of the turn are not delayed.
+    pub(super) fn charge(&mut self, node: usize, work: Work) {
+        let this = &mut self.nodes[node];
+        let Shortages { nanos, stall, .. } = this.machine.shortages;
+        if nanos == 0 && stall.is_zero() {
+            return;
+        }
+        let touched = this.engine().map_or(0, EngineExt::touched).saturating_sub(work.touched_before);
+        let bytes = work.copied as u64 + (work.moved as u64 + touched / 2) / CHEAPER as u64;
+        let machine = &mut this.machine;
+        (machine.busy_until, machine.is_awaited) =
+            (self.now + Duration::from_nanos(bytes * u64::from(nanos)), false);
+        if !stall.is_zero() && machine.busy_until >= machine.stalls_at {
+            machine.busy_until = machine.busy_until + self.noise.span((stall / 2, stall));
+            machine.stalls_at = machine.busy_until + self.noise.span((SLICE, SLICE * 2));
+        }
+    }
+
+    /// Returns how long the bytes of an operation take. A write only reaches the cache, so the next sync pays for it.
+    pub(super) fn time_for_bytes(&mut self, node: usize, what: &DiskOp) -> Duration {
+        let machine = &mut self.nodes[node].machine;
+        let bytes = match what {
+            _ if machine.shortages.disk == 0 => return Duration::ZERO,
+            DiskOp::Write { parts, .. } => {
+                machine.unsynced += parts.iter().map(|part| part.len() as u64).sum::<u64>();
+                0
+            }
+            DiskOp::Sync { .. } => core::mem::take(&mut machine.unsynced),
+            DiskOp::Create { size, .. } => *size,
+            _ => 0,
+        };
+        Duration::from_secs(bytes) / machine.shortages.disk
+    }
+
+    /// Returns the longest time for which a running node waits for a silent peer.
+    pub(crate) fn longest_patience(&self) -> Duration {
+        let all = self.nodes.iter().filter_map(|this| this.engine()).map(EngineExt::patience);
+        all.fold(self.setting.election_timeout, Duration::max)
+    }
+}

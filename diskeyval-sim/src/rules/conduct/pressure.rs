@@ -1,0 +1,156 @@
+//! V19, V21, V22 and M4: a turn copies little, patience follows real delays, few states are sent to each node, and one at a time.
+
+use core::hash::{Hash, Hasher};
+use core::time::Duration;
+use std::collections::VecDeque;
+
+use diskeyval_core::inspect::{Claim, Word};
+use diskeyval_core::{EntryId, Index, Input, Instant, Limits, RoleName, Term};
+use diskeyval_proto::internal::EngineExt;
+
+use super::Checked;
+use crate::trace::notes::name;
+use crate::trace::observe::{Turn, Violation};
+
+/// The other messages that leave together with chunks.
+const SMALL_MESSAGES: usize = 8 << 10;
+
+#[derive(Clone)]
+pub(crate) struct Pressure {
+    election_timeout: Duration,
+    nodes: Vec<Node>,
+}
+
+/// The times are those of its own clock.
+#[derive(Clone, Default)]
+struct Node {
+    last_turn: Instant,
+    due: Option<Instant>,
+    /// When it has asked for each disk operation that has not ended.
+    asked: VecDeque<Instant>,
+    longest_delay: Duration,
+    /// Its last turn as a leader, with its term.
+    led: Option<(Instant, Term)>,
+    /// The last state that it was sent, with the term of the sender, and the number of all.
+    state: Option<(Term, EntryId)>,
+    states: u64,
+    /// The last entry of the latest state of which it has sent a part.
+    sent: Index,
+}
+
+/// These are only measurements, so runs that differ in them alone are the same to the explorer.
+impl Hash for Pressure {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+impl Pressure {
+    pub(super) fn new(election_timeout: Duration) -> Pressure {
+        Pressure { election_timeout, nodes: Vec::new() }
+    }
+
+    pub(super) fn add_node(&mut self) {
+        self.nodes.push(Node::default());
+    }
+
+    pub(super) fn crashed(&mut self, node: usize) {
+        self.nodes[node] = Node::default();
+    }
+
+    /// A node asks for its next turn.
+    pub(crate) fn is_due(&mut self, node: usize, at: Option<Instant>) {
+        self.nodes[node].due = at;
+    }
+
+    pub(crate) fn begins_turn(&mut self, node: usize, clock: Instant, inputs: &[Input]) {
+        let this = &mut self.nodes[node];
+        let before = core::mem::replace(&mut this.last_turn, clock);
+        let due = this.due.filter(|_| before > Instant::ZERO).map(|due| due.max(before));
+        let ended = inputs
+            .iter()
+            .filter(|input| matches!(input, Input::Disk { .. }))
+            .filter_map(|_| this.asked.pop_front());
+        this.longest_delay =
+            ended.chain(due).map(|since| clock.since(since)).fold(this.longest_delay, Duration::max);
+    }
+
+    pub(crate) fn asks_disk(&mut self, node: usize, clock: Instant, operations: usize) {
+        self.nodes[node].asked.extend(core::iter::repeat_n(clock, operations));
+    }
+
+    /// Returns `true` if these messages have a part of a state.
+    pub(crate) fn sends(&mut self, words: &[(usize, Word)]) -> bool {
+        let mut has_state = false;
+        for (to, word) in words {
+            if let Claim::Snapshot { term, last, .. } = word.claim() {
+                let this = &mut self.nodes[*to];
+                this.states += u64::from(this.state.replace((term, last)) != Some((term, last)));
+                has_state = true;
+            }
+        }
+        has_state
+    }
+
+    /// Checks that a node does not go on with a state after it has begun a later one. `words` are the messages of one turn.
+    pub(crate) fn check_sharing(&mut self, node: usize, words: &[(usize, Word)]) -> Checked {
+        let (before, this) = (self.nodes[node].sent, &mut self.nodes[node]);
+        for (_, word) in words {
+            let Claim::Snapshot { last, .. } = word.claim() else { continue };
+            if last.index < before {
+                let (node, older) = (name(node), last.index);
+                return Err(Violation::new(
+                    "M4",
+                    format!("{node} sends the states of {older} and {before} at once"),
+                ));
+            }
+            this.sent = this.sent.max(last.index);
+        }
+        Ok(())
+    }
+
+    /// Checks that a node waits no longer than its delays justify.
+    pub(super) fn turn(&mut self, turn: &Turn<'_>) -> Checked {
+        let (this, patience) = (&mut self.nodes[turn.node], turn.engine.patience());
+        // If a leader is soon elected again, its quorum was only late, by the time that it was allowed to wait.
+        if turn.vitals.role == RoleName::Leader
+            && let Some((at, term)) = this.led.replace((turn.clock, turn.vitals.term))
+            && term < turn.vitals.term
+            && turn.clock.since(at) <= self.election_timeout * 16
+        {
+            this.longest_delay =
+                self.election_timeout.max(this.longest_delay * 3).min(self.election_timeout * 8);
+        }
+        let delay = this.longest_delay;
+        // A damaged node keeps no deadline of consensus, and has no use for patience.
+        if patience <= self.election_timeout.max(delay * 3) || turn.engine.found().is_none() {
+            return Ok(());
+        }
+        let node = name(turn.node);
+        Err(Violation::new(
+            "V21",
+            format!("{node} waits for {patience:?}, although its longest delay was {delay:?}"),
+        ))
+    }
+
+    /// Checks the number of states that a node was sent, after so many changes of the leader.
+    pub(crate) fn check_states(&self, node: usize, terms: u64) -> Checked {
+        match self.nodes[node].states {
+            states if states <= 3 + terms => Ok(()),
+            states => Err(Violation::new(
+                "V22",
+                format!("{} was sent {states} states within {terms} new terms", name(node)),
+            )),
+        }
+    }
+}
+
+/// Checks the bytes of states that a turn has sent to followers: its allowance, and one chunk.
+pub(crate) fn check_copied(node: usize, bytes: usize, limits: &Limits) -> Checked {
+    let most = limits.append_window / 8 + limits.append_window / 4 + SMALL_MESSAGES;
+    if bytes <= most {
+        return Ok(());
+    }
+    Err(Violation::new(
+        "V19",
+        format!("one turn of {} sends {bytes} bytes of states, but the limit is {most}", name(node)),
+    ))
+}

@@ -1,0 +1,183 @@
+//! Processors, uplinks and disks run short while replicas join, voters are drained, keys expire and writes come in a burst. The
+//! cluster may get slow, by what the shortages explain. It loses nothing (A5, A6), and keeps its leader (V17, V20).
+
+use core::time::Duration;
+
+use diskeyval_core::{Part, Request};
+
+use super::{Checked, MS, Platform, SECOND};
+use crate::cluster::KEYS_OF_A_BATCH;
+use crate::schedule::pressure::{Rush, Shortages};
+use crate::schedule::steps::{HANDOVER, VOTERS};
+use crate::trace::observe::Violation;
+use crate::workload::program::BUDGET;
+
+/// The size of a value.
+const SIZE: u32 = 8 << 10;
+
+/// The writes of a second in a burst, and its seconds.
+const BURST: (u32, u32) = (30, 6);
+
+/// The most terms that a steady shortage of all machines may cost.
+const TERMS: u64 = 3;
+
+const YIELDS: &str = "gives up its leadership";
+
+pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
+    let rush = Rush::of(platform.world.variants.extras.iter().copied());
+    let old = platform.found(VOTERS)?;
+    let keys = u32::try_from(platform.count(30, 100)).expect("few");
+    platform.fill(&old, keys, rush.expiry)?;
+
+    let (term, has_faults) = (platform.highest_term(), platform.world.plans_faults());
+    platform.world.set_pressure(true);
+    platform.run_for(SECOND)?;
+    platform.world.cue_steps();
+    if rush.burst {
+        let writer = *platform.choices.pick(&old);
+        platform.world.begin_load(platform.world.node_of(writer), SECOND * BURST.1, (BURST.0, SIZE, keys));
+    }
+    let (mut new, apart) = (Vec::new(), *platform.choices.pick(&[Duration::ZERO, SECOND]));
+    for _ in 0..(rush.joiners + rush.drain).min(7) {
+        new.extend(platform.add(1));
+        platform.pause(apart)?;
+    }
+    let worst = Shortages::of(&platform.world.variants.extras, |_| true);
+    let bytes = (keys + u32::from(rush.burst) * BURST.0 * BURST.1) * SIZE;
+    // A copy may begin again with each term.
+    let receivers = u32::try_from(new.len()).expect("few");
+    let limit = SECOND * 30 + worst.explain(bytes * receivers, 100) * 3;
+    let ending: Vec<usize> = platform.shuffled(old).into_iter().take(rush.drain).collect();
+    let was_stuck = !ending.is_empty() && platform.drain(&ending, &new, limit)?;
+    platform.run_for(SECOND * BURST.1)?;
+    platform.wait(limit, SECOND / 4, "all replicas are members with the data", |platform| {
+        Ok(platform.have_caught_up())
+    })?;
+
+    let is_equal = Shortages::of(&platform.world.variants.extras, |_| false) == worst;
+    let terms = platform.highest_term().saturating_sub(term);
+    let has_yielded = platform.world.fleet.decisions.iter().any(|(_, what)| what.starts_with(YIELDS));
+    if is_equal && !has_faults && !was_stuck {
+        // Each voter that is drained may have to pass the leadership on.
+        if terms > TERMS + rush.drain as u64 {
+            return Err(Violation::new(
+                "V20",
+                format!("all machines are equally short, and that has cost {terms} terms"),
+            )
+            .into());
+        }
+        if has_yielded && !rush.burst && worst.stall.is_zero() {
+            return Err(Violation::new(
+                "V17",
+                "a leader has yielded, although all machines are equal and it only copied",
+            )
+            .into());
+        }
+    }
+    if platform.world.setting.log_bytes / 2 > bytes as usize && !has_faults {
+        for replica in &new {
+            platform.world.conduct.pressure.check_states(platform.world.node_of(*replica), terms)?;
+        }
+    }
+    let shortages = [worst.nanos > 0, !worst.stall.is_zero(), worst.uplink > 0, worst.disk > 0];
+    let events = [rush.joiners > 0, rush.drain > 0, rush.expiry > 0, rush.burst, has_faults];
+    platform.world.coverage.count_meetings(shortages, events);
+    platform.world.set_pressure(false);
+    platform.mend(0)?;
+    if !has_faults
+        && !has_yielded
+        && !platform.world.setting.memory
+        && new.len() < 7
+        && platform.choices.chance(1, 6)
+    {
+        platform.far_leader_goes_beside_a_stuck_learner()?;
+    }
+    Ok(())
+}
+
+impl Platform<'_, '_> {
+    /// Writes a state that only a snapshot can bring to a new replica, and keys that expire a few seconds later.
+    fn fill(&mut self, voters: &[usize], keys: u32, expiring: u32) -> Checked {
+        let writer = self.world.node_of(voters[0]);
+        for key in 0..keys {
+            self.world.write_value(writer, key as usize, SIZE as usize);
+            self.run_for(MS * 20)?;
+        }
+        for _ in 0..expiring / KEYS_OF_A_BATCH {
+            self.world.write_short_lived(writer, KEYS_OF_A_BATCH, SECOND * 4);
+            self.run_for(MS * 20)?;
+        }
+        voters
+            .iter()
+            .for_each(|voter| _ = self.world.ask(self.world.node_of(*voter), Request::Snapshot, BUDGET));
+        self.run_for(SECOND / 2)
+    }
+
+    fn highest_term(&self) -> u64 {
+        let terms = self.world.places().into_iter().filter_map(|node| self.world.vitals(node));
+        terms.map(|vitals| vitals.term.0).max().unwrap_or(0)
+    }
+
+    /// Returns `true` if the running replicas are the members, and each has the entry that says so.
+    fn have_caught_up(&self) -> bool {
+        let members = self.leader(0).and_then(|leader| self.engine(leader)?.members());
+        let has_them = |replica: &usize| {
+            self.engine(*replica).is_some_and(|it| it.is_member() && it.members() == members)
+        };
+        self.world.running(0).iter().all(has_them) && self.mended_members(0).is_some()
+    }
+
+    /// Ends voters soon after their successors have started. Returns `true` if the disks of all successors have hung meanwhile, for
+    /// longer than a handover.
+    fn drain(&mut self, ending: &[usize], successors: &[usize], limit: Duration) -> Checked<bool> {
+        let (has_faults, is_temporary) = (self.world.plans_faults(), self.world.stops_for_good());
+        let is_stuck = is_temporary && !self.world.setting.memory && !has_faults && self.choices.chance(1, 4);
+        let are_admitted = |platform: &mut Self| {
+            let learners = platform.in_role(Part::Learner);
+            Ok(learners
+                .iter()
+                .any(|learner| platform.engine(*learner).is_some_and(|it| it.leader().is_some())))
+        };
+        if is_stuck {
+            self.wait(limit, MS * 20, "a successor is admitted", are_admitted)?;
+            successors
+                .iter()
+                .for_each(|one| self.world.stall_disk(self.world.node_of(*one), HANDOVER + SECOND * 4));
+        } else {
+            self.run_for(SECOND * 2)?;
+        }
+        let grace = Rush::of(self.world.variants.extras.iter().copied()).grace;
+        self.world.fleet.grace = Some(grace);
+        self.world.fleet.overdue_after =
+            (!has_faults && !is_stuck).then_some(grace.saturating_sub(HANDOVER / 2));
+        self.stop_within(ending, MS * 100)?;
+        let have_exited =
+            |platform: &mut Self| Ok(ending.iter().all(|replica| platform.engine(*replica).is_none()));
+        self.wait(limit + HANDOVER * 2, MS * 100, "the voters hand over", have_exited)?;
+        self.world.fleet.grace = None;
+        // After a fault, a voter whose directory lasts may have kept its vote.
+        if has_faults && !is_temporary {
+            self.start_all(ending);
+        } else {
+            self.delete_all(ending);
+        }
+        Ok(is_stuck)
+    }
+
+    /// V16: a learner that takes no bytes does not excuse a slow leader.
+    fn far_leader_goes_beside_a_stuck_learner(&mut self) -> Checked {
+        let (stuck, limit) = (self.add(1)[0], self.world.setting.election_timeout * 100);
+        self.wait(SECOND, MS, "a replica opens its directory", |it| {
+            Ok(it.engine(stuck).is_some_and(|it| it.found().is_some()))
+        })?;
+        self.world.stall_disk(self.world.node_of(stuck), limit * 2);
+        let far = self.leader(0).ok_or_else(|| self.stuck("the leader stays"))?;
+        self.world.move_away(self.world.node_of(far), MS * 50, u32::MAX);
+        self.wait_by("V16", limit, SECOND / 4, "a far leader is replaced", |it| {
+            Ok(it.leader(0).is_some_and(|one| one != far))
+        })?;
+        self.world.move_back(self.world.node_of(far));
+        self.world.delete_replica(stuck);
+        Ok(())
+    }
+}
