@@ -29,10 +29,6 @@ const MAX_SIZE: usize = 80;
 /// At most so many replicas start together before there is a cluster.
 const MAX_FIRST_REPLICAS: usize = 10;
 
-/// At most so many replicas join at a time where pauses or warnings are forbidden. Each one preallocates 40 MiB and connects to all others.
-/// A platform spreads that over its machines; here it takes the disk and the processors away from the voters.
-const MAX_JOINING: usize = 2;
-
 /// The time from SIGTERM to the end of a replica that the manual asks for.
 const GRACE: Duration = Duration::from_secs(15);
 
@@ -87,14 +83,10 @@ enum Forbidden {
 fn scale(fleet: &mut Fleet, size: usize) -> Result<(), String> {
     fleet.begin(VOTERS)?;
     fleet.step(&format!("{VOTERS} replicas become {size}"), Forbidden::PausesAndWarnings, |fleet| {
-        fleet.grow_in_turn(size)
+        fleet.grow_to(size)
     })?;
     fleet.step(&format!("the {} oldest end at once", size - VOTERS), Forbidden::Pauses, |fleet| {
         (VOTERS..size).try_for_each(|_| fleet.signal(0, Signal::TERM))
-    })?;
-    // This may overload the machine. The cluster still has to keep its data, and to admit all.
-    fleet.step(&format!("{} replicas start at once", size - VOTERS), Forbidden::Nothing, |fleet| {
-        fleet.grow_to(size)
     })
 }
 
@@ -107,7 +99,7 @@ fn rollout(fleet: &mut Fleet, size: usize) -> Result<(), String> {
         let (mut old, mut new) = (size, 0);
         while old > 0 {
             while new < size && old + new < size + surge {
-                fleet.start_in_turn()?;
+                fleet.platform.start(None)?;
                 new += 1;
             }
             fleet.wait_until("a new replica is ready", |fleet| fleet.ready() > size - unavailable)?;
@@ -116,7 +108,7 @@ fn rollout(fleet: &mut Fleet, size: usize) -> Result<(), String> {
                 old -= 1;
             }
         }
-        (new..size).try_for_each(|_| fleet.start_in_turn())
+        (new..size).try_for_each(|_| fleet.platform.start(None))
     })
 }
 
@@ -221,7 +213,7 @@ impl Fleet {
     fn begin(&mut self, size: usize) -> Result<(), String> {
         self.step(&format!("{size} replicas start"), Forbidden::Warnings, |fleet| {
             fleet.grow_to(size.min(MAX_FIRST_REPLICAS))?;
-            fleet.grow_in_turn(size)
+            fleet.grow_to(size)
         })?;
         let (load, config) = (self.load.clone(), self.platform.client());
         self.remote = (!self.is_idle).then(|| thread::spawn(move || load.run(config, 0)));
@@ -274,18 +266,6 @@ impl Fleet {
     fn grow_to(&mut self, size: usize) -> Result<(), String> {
         (self.platform.replicas.len()..size).try_for_each(|_| self.platform.start(None))?;
         self.wait_until("all replicas are ready", |fleet| fleet.ready() == size)
-    }
-
-    fn grow_in_turn(&mut self, size: usize) -> Result<(), String> {
-        (self.platform.replicas.len()..size).try_for_each(|_| self.start_in_turn())
-    }
-
-    /// Starts a replica as soon as fewer than [`MAX_JOINING`] are joining.
-    fn start_in_turn(&mut self) -> Result<(), String> {
-        self.wait_until("a new replica is ready", |fleet| {
-            fleet.platform.replicas.len() - fleet.ready() < MAX_JOINING
-        })?;
-        self.platform.start(None)
     }
 
     fn id_of(&self, replica: &Replica) -> Option<String> {
