@@ -31,9 +31,11 @@ struct Node {
     longest_delay: Duration,
     /// Its last turn as a leader, with its term.
     led: Option<(Instant, Term)>,
-    /// The last state that it was sent, with the term of the sender, and the number of all.
+    /// The last state that it was sent, with the term of the sender, and the number of those before it has joined. Later, a state may
+    /// cost less than the entries that a slow member lacks.
     state: Option<(Term, EntryId)>,
     states: u64,
+    has_joined: bool,
     /// The last entry of the latest state of which it has sent a part.
     sent: Index,
 }
@@ -83,7 +85,8 @@ impl Pressure {
         for (to, word) in words {
             if let Claim::Snapshot { term, last, .. } = word.claim() {
                 let this = &mut self.nodes[*to];
-                this.states += u64::from(this.state.replace((term, last)) != Some((term, last)));
+                this.states +=
+                    u64::from(!this.has_joined && this.state.replace((term, last)) != Some((term, last)));
                 has_state = true;
             }
         }
@@ -110,6 +113,7 @@ impl Pressure {
     /// Checks that a node waits no longer than its delays justify.
     pub(super) fn turn(&mut self, turn: &Turn<'_>) -> Checked {
         let (this, patience) = (&mut self.nodes[turn.node], turn.engine.patience());
+        this.has_joined |= turn.engine.is_member();
         // If a leader is soon elected again, its quorum was only late, by the time that it was allowed to wait.
         if turn.vitals.role == RoleName::Leader
             && let Some((at, term)) = this.led.replace((turn.clock, turn.vitals.term))
