@@ -241,15 +241,23 @@ mod tests {
         }
     }
 
+    /// Returns the name of a case that has measured something. A busy machine may finish no operation within a short span.
+    fn name_after_measuring(mut case: Case<'_>) -> String {
+        loop {
+            let rows = measure(&case).expect("it runs").rows(OURS, &case, 0);
+            if rows[0].value.is_some_and(|ops| ops > 0.0) {
+                return rows[0].case.clone();
+            }
+            assert!(case.span < Duration::from_secs(30), "{} measures nothing", rows[0].case);
+            case.span *= 4;
+        }
+    }
+
     #[test]
     fn each_way_to_make_the_load_measures_something() {
         for by in [By::Calls, By::Inline, By::Waits, By::Threads, By::Loop] {
             for op in [Op::Put, Op::Get, Op::Batch] {
-                let case = small(op, by);
-                let measured = measure(&case).expect("it runs");
-                let rows = measured.rows(OURS, &case, 0);
-                assert!(rows[0].value.is_some_and(|ops| ops > 0.0), "{by:?} {op:?}");
-                assert_eq!(rows[0].case, format!("embed-mem-{}-c4", op.name()));
+                assert_eq!(name_after_measuring(small(op, by)), format!("embed-mem-{}-c4", op.name()));
             }
         }
     }
@@ -257,9 +265,7 @@ mod tests {
     #[test]
     fn a_client_outside_the_cluster_makes_the_same_load() {
         let case = Case { in_flight: 300, nodes: 3, is_remote: true, ..small(Op::Put, By::Calls) };
-        let rows = measure(&case).expect("it runs").rows(OURS, &case, 0);
-        assert!(rows[0].value.is_some_and(|ops| ops > 0.0));
-        assert_eq!(rows[0].case, "remote-mem-put-c300");
+        assert_eq!(name_after_measuring(case), "remote-mem-put-c300");
     }
 
     #[test]
