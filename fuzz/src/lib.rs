@@ -14,6 +14,7 @@ pub mod engine;
 pub mod frames;
 pub mod hello;
 pub mod history;
+pub mod leaf;
 pub mod machine;
 pub mod recording;
 pub mod recovery;
@@ -37,6 +38,7 @@ pub const TARGETS: &[Target] = &[
     ("frames", frames::run),
     ("hello", hello::run),
     ("history", history::run),
+    ("leaf", leaf::run),
     ("machine", machine::run),
     ("recording", recording::run),
     ("recovery", recovery::run),

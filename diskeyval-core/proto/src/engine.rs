@@ -170,7 +170,7 @@ impl Engine {
         // Consensus has to check its timers before it handles messages that arrived while this process may
         // have been suspended.
         self.raft.wake(self.now);
-        self.applying.begin_turn(&self.raft, &self.state.kv);
+        self.applying.begin_turn(&self.raft, &self.state.kv, self.snapshots.turn_at());
         self.transport.set_leader(self.raft.has_living_leader(), self.raft.is_leader());
         Turn::of(self)
     }

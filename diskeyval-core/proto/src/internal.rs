@@ -26,7 +26,8 @@ pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
 use crate::kv::{Backup, View};
 pub use crate::kv::{
-    BackupSummary, BackupVerifier, JournalPage, JournalScope, Step, StepKind, Usage, is_lock_key,
+    BackupSummary, BackupVerifier, JournalPage, JournalScope, Key, Pairs, Step, StepKind, Usage, is_lock_key,
+    owned,
 };
 pub use crate::mutants::Mutant;
 pub use crate::small::{SmallMap, SmallSet, SmallSort};
@@ -36,9 +37,9 @@ pub use crate::tls::provider;
 pub use crate::transport::SERVICE_MESSAGES;
 pub use crate::types::config::{MIN_MEMORY, options, without_cluster};
 pub use crate::types::{
-    Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Hosts, Kept, Latencies,
-    Lifetime, Lookup, Lookups, Measured, Patch, TOUCHED, TTLS, Tally, compact, counter, key_in_queue, millis,
-    revision_ceiling, whole,
+    Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Found, Hosts, Kept,
+    Latencies, Lifetime, Lookup, Lookups, Measured, Patch, TOUCHED, TTLS, Tally, compact, counter,
+    key_in_queue, millis, revision_ceiling, whole,
 };
 use crate::types::{
     Address, Batch, BatchResult, Cause, ClusterId, Config, ConfigError, Error, Instant, IntoBytes, KeyRange,
@@ -208,7 +209,9 @@ extend!(ViewExt for View {
     fn is_of_level_three(&self) -> bool { self.is_of_level_three() }
     fn count(&self, range: &KeyRange) -> usize { self.count(range) }
     fn count_expiring(&self, range: &KeyRange) -> usize { self.count_expiring(range) }
-    fn nth(&self, range: &KeyRange, place: usize) -> Option<&Bytes> { self.nth(range, place) }
+    fn nth(&self, range: &KeyRange, place: usize) -> Option<Bytes> { self.nth(range, place) }
+    fn find(&self, key: &[u8]) -> Option<Found<'_>> { self.find(key) }
+    fn pairs(&self, range: &KeyRange) -> Pairs<'_> { self.pairs(range) }
     fn lifetime_before(&self, update: &Update) -> Lifetime { self.lifetime_before(update) }
     fn bytes_of(&self, key: &[u8], value: &[u8]) -> usize { self.bytes_of(key, value) }
     fn usage(&self) -> Usage { self.usage }

@@ -79,6 +79,11 @@ impl Snapshots {
         self.compaction.stagger(own, raft, kv);
     }
 
+    /// Returns the total size of the applied entries at which this voter takes its next snapshot in turn with the others.
+    pub(crate) fn turn_at(&self) -> Option<u64> {
+        self.compaction.turn_at
+    }
+
     /// Describes why copies do not end, if that is the case.
     pub(crate) fn trouble(&self) -> Option<String> {
         self.frozen.is_outrun.then(|| {
@@ -101,13 +106,13 @@ impl Snapshots {
         self.transfers.allowance.renew();
     }
 
+    fn has_work(&self, raft: &Raft) -> bool {
+        self.compaction.has_work(raft) || !self.frozen.old.is_empty()
+    }
+
     /// Returns when the next step is due, or a request expires.
     pub(crate) fn deadline(&self, raft: &Raft) -> Option<Deadline> {
-        let slice = self
-            .compaction
-            .has_work(raft)
-            .then_some(self.now)
-            .or(self.transfers.allowance.deadline(self.now));
+        let slice = self.has_work(raft).then_some(self.now).or(self.transfers.allowance.deadline(self.now));
         let next = slice.into_iter().chain(self.compaction.again_at()).min();
         let next = next.map(|at| Deadline { at, why: Timer::Snapshot });
         let request = self.compaction.request_deadline().map(|at| Deadline { at, why: Timer::Request });
@@ -257,6 +262,9 @@ impl Snapshots {
         let up_to = self.catch_ups.limit_for_state(up_to, self.frozen.needs_log_after(), raft);
         self.compaction.release_log(up_to, raft);
         self.compaction.expire(self.now, requests);
+        if !self.frozen.old.is_empty() {
+            self.frozen.old.free_slice();
+        }
     }
 
     /// Replaces state and log by the received snapshot, once that is durable.
@@ -280,9 +288,8 @@ impl Snapshots {
         if is_fed {
             raft.drop_acknowledgement();
         }
-        kv.replace_by(machine);
         // The copies of this node are of a state that no log continues.
-        self.frozen = Frozen::default();
+        self.frozen.reset(kv.replace_by(machine));
         true
     }
 }

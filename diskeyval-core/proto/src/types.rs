@@ -10,6 +10,7 @@ pub(crate) mod entry;
 pub(crate) mod error;
 mod expiry;
 mod file_name;
+mod found;
 mod id;
 mod into_bytes;
 mod key_range;
@@ -54,6 +55,7 @@ pub use error::{
 };
 pub use expiry::{Expiry, TTLS, millis, whole};
 pub use file_name::FileName;
+pub use found::Found;
 pub(crate) use id::Asker;
 pub use id::{ClusterId, ConnId, DialId, EntryId, Incarnation, Index, LeaseId, NodeId, OpId, Term, Ticket};
 pub use into_bytes::IntoBytes;

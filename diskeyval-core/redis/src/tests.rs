@@ -25,6 +25,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use bytes::{Bytes, BytesMut};
+use diskeyval_proto::internal::{ViewExt};
 use diskeyval_proto::{Instant, Op, Read, Refusal};
 
 use super::commands::{Run, SMALL_REPLY, table};
@@ -219,7 +220,8 @@ fn a_command_does_the_same_in_a_transaction() {
         let keys = |local: &LocalRedis| -> Vec<_> {
             let view = local.store.view();
             let expiry = |key: &Bytes| view.expires_in(key).map(|left| left.as_secs());
-            view.iter().map(|(key, found)| (key.clone(), found.value.clone(), expiry(key))).collect()
+            let pairs = view.pairs(&diskeyval_proto::KeyRange::all());
+ pairs.map(|(key, found)| (key.to_bytes(), found.to_bytes(), expiry(&key.to_bytes()))).collect()
         };
         assert_eq!(keys(&plain), keys(&queued), "{line}");
         compared += 1;

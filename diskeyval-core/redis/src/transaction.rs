@@ -106,11 +106,11 @@ impl<'t> Transaction<'t> {
 
     pub(crate) fn get(&mut self, key: &Bytes) -> Option<Bytes> {
         // No batch could check such a key, and none can set it.
-        if key.len() > self.limits.max_key && self.view.get(key).is_none() {
+        if key.len() > self.limits.max_key && self.view.find(key).is_none() {
             return None;
         }
         let mut entry = self.entry(key);
-        let value = entry.access.get(|| self.view.get(key));
+        let value = entry.access.get(|| self.view.find(key));
         self.record(key, entry);
         value
     }
@@ -124,7 +124,7 @@ impl<'t> Transaction<'t> {
                 "ERR the key gets its revision when this request commits: ask in a later request".into()
             );
         }
-        Ok(self.view.get(key).map(|found| found.revision).filter(|_| exists))
+        Ok(self.view.find(key).map(|found| found.revision).filter(|_| exists))
     }
 
     /// Returns `true` if a watched key has not changed. The commit checks that again.
@@ -133,7 +133,7 @@ impl<'t> Transaction<'t> {
         let Some(entry) = self.set.entries.get_mut(key) else { return !existed };
         entry.stays_absent |= !existed;
         !entry.has_change()
-            && match self.view.get(key) {
+            && match self.view.find(key) {
                 Some(found) => found.revision <= *since,
                 None => {
                     !existed && (self.view.is_absent_since(key, *since) || is(Mutant::WatchMissesDeletions))
@@ -155,7 +155,7 @@ impl<'t> Transaction<'t> {
 
     /// Returns the revision of a key that this transaction has not changed.
     pub(crate) fn committed_revision(&self, key: &[u8]) -> Option<u64> {
-        self.view.get(key).filter(|_| self.change_of(key).is_none()).map(|found| found.revision)
+        self.view.find(key).filter(|_| self.change_of(key).is_none()).map(|found| found.revision)
     }
 
     pub(crate) fn set(&mut self, key: &Bytes, value: Bytes, expiry: Expiry, event: Event) {
@@ -187,7 +187,7 @@ impl<'t> Transaction<'t> {
         }
         if expiry == Expiry::Keep && !entry.has_change() {
             // Later commands take the time to live from the view.
-            entry.access.read = Some(self.view.get(key).map(|found| found.revision));
+            entry.access.read = Some(self.view.find(key).map(|found| found.revision));
         }
         entry.access.set(value, expiry);
         self.record(key, entry);
@@ -199,7 +199,7 @@ impl<'t> Transaction<'t> {
         let exists = self.get(key).is_some();
         if exists {
             let mut entry = self.entry(key);
-            if self.view.get(key).is_none() {
+            if self.view.find(key).is_none() {
                 // By this condition, the commit says that the key came and went.
                 entry.access.read = Some(None);
             }

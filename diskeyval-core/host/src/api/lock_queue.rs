@@ -7,7 +7,7 @@
 //! 4. Any change of a key gives it another revision, and so takes the place in the queue from its process.
 
 use bytes::Bytes;
-use diskeyval_proto::internal::key_in_queue;
+use diskeyval_proto::internal::{ViewExt, key_in_queue};
 use diskeyval_proto::{Batch, Error, KeyRange, LeaseId, NodeId, Op, OpResult, Read, Refusal, Request, View};
 
 /// The prefix of the queues of all locks.
@@ -84,10 +84,10 @@ impl LockPlace {
     /// # Errors
     /// [`Refusal::LeaseEnded`]: the key is gone.
     pub fn look(&self, view: &View) -> Result<QueuePosition, Error> {
-        let own = view.get(&self.key).ok_or(Refusal::LeaseEnded)?.revision;
-        let before = view.range(&self.queue).filter(|(_, found)| found.revision < own);
+        let own = view.find(&self.key).ok_or(Refusal::LeaseEnded)?.revision;
+        let before = view.pairs(&self.queue).filter(|(_, found)| found.revision < own);
         let next = before.max_by_key(|(_, found)| found.revision);
-        Ok(next.map_or(QueuePosition::Holds(own), |(key, _)| QueuePosition::WaitsFor(key.clone())))
+        Ok(next.map_or(QueuePosition::Holds(own), |(key, _)| QueuePosition::WaitsFor(key.to_bytes())))
     }
 }
 

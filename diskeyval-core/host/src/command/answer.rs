@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::ViewExt;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
     BackupStream, Batch, BatchResult, Command, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics,
@@ -303,7 +304,8 @@ fn state(view: View) -> Response {
         write_list(
             f,
             ["{", "}"],
-            view.iter().map(|(key, found)| format!("{}:{}", string(key), string(&found.value))),
+            view.pairs(&KeyRange::all())
+                .map(|(key, found)| format!("{}:{}", string(&key.to_bytes()), string(found.value))),
         )
     })
 }

@@ -22,7 +22,7 @@ fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(Deleted, Status), Str
     }
     let (status, view) =
         node.status().and_then(|status| Ok((status, node.view()?))).map_err(|error| error.to_string())?;
-    let pairs = view.range(&KeyRange::prefix(prefix)).map(|(key, found)| (key, &found.value));
+    let pairs = view.pairs(&KeyRange::prefix(prefix)).map(|(key, found)| (key.to_bytes(), found.value));
     safety_copy::find_room(&status, pairs).map(|deleted| (deleted, status))
 }
 
@@ -110,7 +110,7 @@ impl Deletion<'_> {
     fn save_and_delete(&mut self, copy: &Writer, keys: &[Bytes], range: &KeyRange) -> Result<(), Error> {
         let (view, unknown) = (self.node.view()?, self.steps.unknown);
         save(copy, &view, false, keys.iter().filter_map(|key| pair(&view, key)).collect())?;
-        let as_saved = |key: &Bytes| match view.get(key) {
+        let as_saved = |key: &Bytes| match view.find(key) {
             Some(found) => Op::delete(key.clone()).only_if(Expect::Revision(found.revision)),
             None => Op::check(key.clone(), Expect::Absent),
         };
@@ -127,7 +127,7 @@ impl Deletion<'_> {
         // have written it before.
         let last_seen = |key| pair(&latest, key).or_else(|| pair(&view, key).filter(|_| !is_repeated));
         save(copy, &latest, true, changed.clone().filter_map(last_seen).collect())?;
-        let left = changed.filter(|key| latest.get(key).is_some());
+        let left = changed.filter(|key| latest.find(key).is_some());
         let ops = Vec::from_iter(left.cloned().map(Op::delete));
         drop((view, latest));
         self.write(&ops)?;
@@ -145,7 +145,7 @@ impl Deletion<'_> {
         let pairs = updates.iter().filter_map(|update| {
             let lifetime =
                 if is_lock_key(&update.key) { Lifetime::Leased } else { view.lifetime_before(update) };
-            Some((&update.key, &update.previous.as_ref()?.value, lifetime))
+            Some((&update.key[..], &update.previous.as_ref()?.value[..], lifetime))
         });
         copy.save(&[NewPage::deleted(self.until, pairs.collect())]).map_err(without_copy)
     }
@@ -157,7 +157,7 @@ fn pair<'v>(view: &'v View, key: &'v Bytes) -> Option<Pair<'v>> {
         true => Lifetime::Leased,
         false => view.expires_in(key).map_or(Lifetime::Unlimited, Lifetime::Left),
     };
-    Some((key, &view.get(key)?.value, lifetime))
+    Some((key, view.find(key)?.value, lifetime))
 }
 
 /// Saves keys that are about to be deleted.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::internal::whole;
+use diskeyval_proto::internal::{ViewExt, whole};
 use diskeyval_proto::{Error, Expiry, Op, OpResult, Read, Refusal};
 
 use super::answer::{Awaited, Operate};
@@ -30,7 +30,7 @@ pub(super) fn expire(node: &dyn Operate, key: Vec<u8>, expiry: Expiry) -> Result
 
 pub(super) fn ttl(node: &dyn Operate, key: &[u8]) -> Result<String, Error> {
     let view = node.view_with(Read::Linearizable)?;
-    Ok(match (view.get(key), view.expires_in(key)) {
+    Ok(match (view.find(key), view.expires_in(key)) {
         (None, _) => "absent".to_owned(),
         (Some(_), None) => "ttl none".to_owned(),
         (Some(_), Some(left)) => format!("ttl {}.{:03}", left.as_secs(), left.subsec_millis()),

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use diskeyval_proto::internal::{Age, PositionExt, StatusExt};
+use diskeyval_proto::internal::{Age, PositionExt, StatusExt, ViewExt};
 use diskeyval_proto::{Cause, Error, KeyRange, Position, Read, Status, Update, View, Watched};
 use serde::Serialize;
 
@@ -76,7 +76,7 @@ pub(super) fn of_key(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> R
             latest.truncate(limit);
         },
     )?;
-    let mut oldest = view.get(&key).cloned();
+    let mut oldest = view.find(&key).map(|found| found.to_versioned());
     latest.back().into_iter().for_each(|first| oldest = first.previous.clone());
     Ok(Response::lazy(move |f| {
         let updates =

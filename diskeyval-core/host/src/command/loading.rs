@@ -30,7 +30,7 @@ pub(super) fn local_view(node: &dyn Operate) -> Result<View, Error> {
 pub(super) fn get_local(node: &dyn Operate, key: Bytes) -> Result<Option<Versioned>, Error> {
     match node.get_with(key.clone(), Read::Local)? {
         // The node of a client waits by itself.
-        None if !node.is_client() => Ok(local_view(node)?.get(&key).cloned()),
+        None if !node.is_client() => Ok(local_view(node)?.find(&key).map(|found| found.to_versioned())),
         found => Ok(found),
     }
 }

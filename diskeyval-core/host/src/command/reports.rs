@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::{Caller, Hosts, Latencies, StatusExt};
-use diskeyval_proto::{Error, View};
+use diskeyval_proto::internal::{SmallSort, ViewExt};
+use diskeyval_proto::{Error, KeyRange, View};
 use serde_json::{Value, json};
 
 use super::{Arguments, Awaited, Operate, Response, answer, text};
@@ -24,8 +24,11 @@ pub(super) fn slow(latencies: &Latencies) -> Vec<Value> {
 
 pub(super) fn largest(view: &View) -> Vec<Value> {
     let mut largest = BinaryHeap::new();
-    for (key, found) in view.iter() {
-        largest.push((Reverse(key.len() + found.value.len()), key));
+    for (key, found) in view.pairs(&KeyRange::all()) {
+        let bytes = Reverse(key.len() + found.value.len());
+        if largest.len() < LARGEST || largest.peek().is_some_and(|(smallest, _)| bytes < *smallest) {
+            largest.push((bytes, key.to_bytes()));
+        }
         if largest.len() > LARGEST {
             largest.pop();
         }

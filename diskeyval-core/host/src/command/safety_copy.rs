@@ -44,7 +44,7 @@ enum Mark {
 }
 
 /// A key with its value, and what is left of its life.
-pub(super) type Pair<'p> = (&'p Bytes, &'p Bytes, Lifetime);
+pub(super) type Pair<'p> = (&'p [u8], &'p [u8], Lifetime);
 
 /// Keys that one write is going to delete, or has deleted.
 pub(super) struct NewPage<'p> {
@@ -94,7 +94,7 @@ fn cluster_of(status: &Status) -> String {
 /// Returns the directory for a copy of these keys, or why there can be none.
 pub(super) fn find_room<'p>(
     status: &Status,
-    pairs: impl Iterator<Item = (&'p Bytes, &'p Bytes)>,
+    pairs: impl Iterator<Item = (Bytes, &'p [u8])>,
 ) -> Result<Deleted, String> {
     let deleted = copies_of(status).ok_or("this node has no directory")?;
     let escaped = |byte: &u8| match byte {
@@ -105,7 +105,7 @@ pub(super) fn find_room<'p>(
     let size = |bytes: &[u8]| {
         if str::from_utf8(bytes).is_ok() { bytes.iter().map(escaped).sum() } else { 2 * bytes.len() as u64 }
     };
-    let needed = pairs.map(|(key, value)| size(key) + size(value) + 48).sum::<u64>()
+    let needed = pairs.map(|(key, value)| size(&key) + size(value) + 48).sum::<u64>()
         + status.state_bytes as u64
         + RESERVE;
     match deleted.free_bytes().filter(|free| *free < needed) {

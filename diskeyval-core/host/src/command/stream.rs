@@ -117,19 +117,20 @@ impl<'n> Stream<'n> {
     fn of_view(view: View, mut range: KeyRange, form: Form) -> Stream<'n> {
         let mut count = 0_usize;
         Stream(Box::new(move || {
-            let (mut lines, mut last) = (String::new(), None);
-            for (key, found) in view.range(&range).take(CHUNK_KEYS) {
+            let (mut lines, mut last, mut buffer) = (String::new(), None, Vec::new());
+            for (key, found) in view.pairs(&range).take(CHUNK_KEYS) {
                 last = Some(key);
+                let key = key.join(&mut buffer);
                 // A lease cannot be carried to another cluster.
                 if form == Form::Keys || !view.has_lease(key) {
-                    count += usize::from(form.write(&mut lines, key, &found.value, view.expires_in(key)));
+                    count += usize::from(form.write(&mut lines, key, found.value, view.expires_in(key)));
                 }
                 if lines.len() >= CHUNK_BYTES {
                     break;
                 }
             }
             let Some(last) = last else { return Piece::Answer(format!("ok {count}")) };
-            range = range.rest(last, false);
+            range = range.rest(&last.to_bytes(), false);
             Piece::Chunk(lines.into())
         }))
     }

@@ -16,11 +16,11 @@ const SHOWN: usize = 30;
 const SEPARATORS: [&[u8]; 2] = [b"/:", b"-_.|#"];
 
 /// The keys that share a segment.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Segment<'k> {
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Segment {
     bytes: usize,
     keys: usize,
-    prefix: Reverse<&'k [u8]>,
+    prefix: Reverse<Vec<u8>>,
 }
 
 pub(super) fn usage(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
@@ -36,28 +36,30 @@ fn of(view: &View, prefix: &[u8]) -> Value {
         }
     };
     // For each set of separators, and for keys without any. Within each, the keys of a segment follow each other.
-    let mut open = [Segment::default(); 3];
-    for (key, found) in view.range(&KeyRange::prefix(prefix)) {
+    let mut open = <[Segment; 3]>::default();
+    let mut buffer = Vec::new();
+    for (key, found) in view.pairs(&KeyRange::prefix(prefix)) {
+        let key = key.join(&mut buffer);
         // As in etcd, keys may begin with a separator.
         let start = (prefix.len() + 1).min(key.len());
         let end = |set: usize| {
             Some((set, start + key[start..].iter().position(|byte| SEPARATORS[set].contains(byte))? + 1))
         };
         let (set, end) = end(0).or_else(|| end(1)).unwrap_or((2, key.len()));
-        if open[set].prefix.0 != &key[..end] {
+        if open[set].prefix.0 != key[..end] {
             rank(std::mem::replace(
                 &mut open[set],
-                Segment { prefix: Reverse(&key[..end]), ..Segment::default() },
+                Segment { prefix: Reverse(key[..end].to_vec()), ..Segment::default() },
             ));
         }
-        let size = view.bytes_of(key, &found.value);
+        let size = view.bytes_of(key, found.value);
         (open[set].keys, open[set].bytes) = (open[set].keys + 1, open[set].bytes + size);
         (keys, bytes) = (keys + 1, bytes + size);
     }
     open.into_iter().for_each(rank);
-    let row = |Reverse(one): Reverse<Segment<'_>>| {
+    let row = |Reverse(one): Reverse<Segment>| {
         (one.keys > 0)
-            .then(|| json!({"prefix": text::name(one.prefix.0), "keys": one.keys, "bytes": one.bytes}))
+            .then(|| json!({"prefix": text::name(&one.prefix.0), "keys": one.keys, "bytes": one.bytes}))
     };
     json!({"keys": keys, "bytes": bytes, "segments": largest.into_sorted_vec().into_iter().filter_map(row).collect::<Value>()})
 }

@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 
-use crate::types::{Action, Expect, Expiry, Op, Versioned};
+use crate::types::{Action, Expect, Expiry, Found, Op};
 
 /// What a transaction has done with one key: its entry in the read set and the write set.
 #[derive(Clone, Debug, Default)]
@@ -25,14 +25,14 @@ pub enum Change {
 impl Access {
     /// Returns the value as the transaction sees it. Without a change, that is a read of the stored one.
     #[inline]
-    pub fn get<'s>(&mut self, stored: impl FnOnce() -> Option<&'s Versioned>) -> Option<Bytes> {
+    pub fn get<'s>(&mut self, stored: impl FnOnce() -> Option<Found<'s>>) -> Option<Bytes> {
         match &self.change {
             Some(Change::Set(value, _)) => Some(value.clone()),
             Some(Change::Deleted) => None,
             None => {
                 let found = stored();
                 self.read = Some(found.map(|found| found.revision));
-                found.map(|found| found.value.clone())
+                found.map(Found::to_bytes)
             }
         }
     }

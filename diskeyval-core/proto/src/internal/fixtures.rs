@@ -7,6 +7,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use crate::inspect::state::State;
+use crate::kv::map::{Map, Pair, Slot, is_small};
 use crate::kv::{
     Backup, BackupReader, BackupStream, BadBackup, Journal, JournalPage, JournalScope, Machine, Snapshot,
     View,
@@ -186,5 +187,35 @@ pub fn node(number: usize) -> Status {
         revision_ages: Default::default(),
         observers: Vec::new(),
         activity: Default::default(),
+    }
+}
+
+/// The map of the state machine with the smallest nodes, for the fuzzer.
+#[derive(Clone, Default)]
+pub struct SmallTree(Map<Versioned, 8, 8>);
+
+impl SmallTree {
+    /// Gives a key a value, and returns the one that it had. Only a small pair is ever packed.
+    pub fn insert(&mut self, key: &Bytes, value: &Versioned, packs: bool) -> Option<Versioned> {
+        match packs && is_small(key.len(), value.value.len()) {
+            true => self.0.insert(key, Slot::Packed { number: value.revision, bytes: &value.value }),
+            false => self.0.insert(key, Slot::Loose { key, value }),
+        }
+    }
+
+    /// Removes a key, and returns the value that it had.
+    pub fn remove(&mut self, key: &[u8]) -> Option<Versioned> {
+        self.0.remove(key)
+    }
+
+    /// Returns the value of a key.
+    pub fn get(&self, key: &[u8]) -> Option<Versioned> {
+        self.0.get(key).map(Pair::value)
+    }
+
+    /// Checks all invariants, and returns the pairs from a key on.
+    pub fn checked_pairs(&self, from: &[u8]) -> impl Iterator<Item = (Bytes, Versioned)> + use<'_> {
+        self.0.check();
+        self.0.range(from, None).map(Pair::to_owned)
     }
 }

@@ -176,8 +176,14 @@ fn expired(snapshot: Snapshot, time: u64) -> Snapshot {
 }
 
 /// Reads a backup from its bytes, in chunks of any size.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct BackupReader(Dated<Decoder>);
+
+impl Default for BackupReader {
+    fn default() -> BackupReader {
+        BackupReader(Dated { decoder: Decoder::of_loose_pairs(), ..Dated::default() })
+    }
+}
 
 /// Verifies a backup, in chunks of any size, without keeping its keys.
 #[derive(Default)]

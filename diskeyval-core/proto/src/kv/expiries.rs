@@ -11,9 +11,9 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_128, xxh3_128_with_seed};
 
-use super::map::{Map, Touch};
+use super::map::{Emptied, Map, Pair, Slot, TimedAscending, TimedEmptied, TimedMap, Value, is_small};
 use crate::mutants::{Mutant, is};
-use crate::types::{LeaseId, PreviousEnd, TOUCHED, compact, state_bytes};
+use crate::types::{LeaseId, PreviousEnd, compact, state_bytes};
 
 /// As many keys expire at once, and those that share a lease with the last one.
 pub(crate) const MOST_AT_ONCE: usize = 4096;
@@ -29,11 +29,9 @@ pub(super) const MOST_LEASES: usize = 1 << 16;
 pub(crate) struct Expiries {
     /// The present time, in milliseconds since the beginning of the cluster's first leader.
     time: u64,
-    keys: Map<KeyExpiry>,
+    keys: TimedMap<KeyExpiry>,
     /// By their ids, as [`lease_key`] has them.
-    leases: Map<Lease>,
-    /// Everything that has a time, by that: see [`Due`].
-    due: Map<()>,
+    leases: TimedMap<Lease>,
     /// The keys of each lease: its id, followed by the key.
     held: Map<()>,
     /// The sum of the hashes of all keys and leases.
@@ -50,7 +48,39 @@ pub(crate) enum KeyExpiry {
     With(LeaseId),
 }
 
-impl Touch for KeyExpiry {}
+impl KeyExpiry {
+    /// Calls `store` with the form in which a map holds this end of a key.
+    #[inline(always)]
+    fn stored<R>(self, key: &[u8], store: impl FnOnce(Slot<'_, KeyExpiry>) -> R) -> R {
+        let (number, kind): (u64, &[u8]) = match self {
+            KeyExpiry::At(time) => (time, &[]),
+            KeyExpiry::With(lease) => (lease.0, &[0]),
+        };
+        let loose = (!is_small(key.len(), kind.len())).then(|| compact(&[key]));
+        store(
+            loose
+                .as_ref()
+                .map_or(Slot::Packed { number, bytes: kind }, |key| Slot::Loose { key, value: &self }),
+        )
+    }
+}
+
+impl Value for KeyExpiry {
+    const HAS_TIME: bool = true;
+
+    #[inline(always)]
+    fn unpack(number: u64, kind: &[u8]) -> KeyExpiry {
+        if kind.is_empty() { KeyExpiry::At(number) } else { KeyExpiry::With(LeaseId(number)) }
+    }
+
+    #[inline(always)]
+    fn time(&self) -> Option<u64> {
+        match self {
+            KeyExpiry::At(time) => Some(*time),
+            KeyExpiry::With(_) => None,
+        }
+    }
+}
 
 impl From<Option<KeyExpiry>> for PreviousEnd {
     #[inline]
@@ -76,30 +106,12 @@ pub(super) struct Lease {
     keys: u32,
 }
 
-/// What ends at a time.
-enum Due {
-    Key(Bytes),
-    Lease(LeaseId),
-}
+impl Value for Lease {
+    const HAS_TIME: bool = true;
 
-/// The first byte after the time in `due`.
-const KEY: u8 = 0;
-const LEASE: u8 = 1;
-
-impl Due {
-    fn parse(entry: &Bytes) -> Option<(u64, Due)> {
-        let (time, rest) = entry.split_first_chunk::<8>()?;
-        let what = match rest.split_first()? {
-            (&KEY, key) => Due::Key(entry.slice_ref(key)),
-            (_, id) => Due::Lease(LeaseId(u64::from_be_bytes(id.try_into().ok()?))),
-        };
-        Some((u64::from_be_bytes(*time), what))
+    fn time(&self) -> Option<u64> {
+        Some(self.ends_at)
     }
-}
-
-/// Returns the entry in `due` of a key that expires at a time of its own.
-fn due_key(time: u64, key: &[u8]) -> Bytes {
-    compact(&[&time.to_be_bytes(), &[KEY], key])
 }
 
 /// Returns the entry in `held` of a key.
@@ -109,6 +121,11 @@ fn held_key(lease: LeaseId, key: &[u8]) -> Bytes {
 
 fn lease_key(lease: LeaseId) -> [u8; 8] {
     lease.0.to_be_bytes()
+}
+
+fn lease_of(pair: Pair<'_, Lease>) -> (LeaseId, Lease) {
+    let [_, key] = pair.key().parts();
+    (LeaseId(key.first_chunk().map_or(0, |id| u64::from_be_bytes(*id))), pair.value())
 }
 
 impl Expiries {
@@ -132,6 +149,11 @@ impl Expiries {
         self.bytes
     }
 
+    /// Returns the number of keys that expire.
+    pub(super) fn len(&self) -> usize {
+        self.keys.len()
+    }
+
     /// Returns `true` if no key expires.
     pub(super) fn is_empty(&self) -> bool {
         self.keys.is_empty()
@@ -139,7 +161,20 @@ impl Expiries {
 
     /// Returns the time of what is due first.
     pub(crate) fn first(&self) -> Option<u64> {
-        self.due.first().and_then(|(entry, ())| entry.first_chunk()).map(|time| u64::from_be_bytes(*time))
+        self.first_key().into_iter().chain(self.first_lease()).min()
+    }
+
+    /// Returns the earliest time of a key that has one of its own.
+    fn first_key(&self) -> Option<u64> {
+        (self.keys.len() > self.held.len()).then(|| self.keys.earliest())
+    }
+
+    fn first_lease(&self) -> Option<u64> {
+        (!self.leases.is_empty()).then(|| self.leases.earliest())
+    }
+
+    fn lease(&self, lease: LeaseId) -> Option<Lease> {
+        self.leases.get(&lease_key(lease)).map(Pair::value)
     }
 
     /// Returns by how much the clock of a leader may run ahead of the time in the state: an eighth of what is left until
@@ -157,14 +192,14 @@ impl Expiries {
 
     /// Returns when a key expires.
     pub(super) fn get(&self, key: &[u8]) -> Option<KeyExpiry> {
-        self.keys.get(key).copied()
+        self.keys.get(key).map(Pair::value)
     }
 
     /// Returns how long a key still lives at a time, if it expires.
     pub(super) fn left(&self, key: &[u8], time: u64) -> Option<u64> {
         let ends_at = match self.get(key)? {
             KeyExpiry::At(time) => time,
-            KeyExpiry::With(lease) => self.leases.get(&lease_key(lease))?.ends_at,
+            KeyExpiry::With(lease) => self.lease(lease)?.ends_at,
         };
         Some(ends_at.saturating_sub(time))
     }
@@ -181,61 +216,60 @@ impl Expiries {
         }
     }
 
+    /// Copies the memory of the keys from `first` to `last` ([`Map::copy_leaves`]).
+    pub(super) fn copy_leaves(&mut self, first: &[u8], last: &[u8]) {
+        self.keys.copy_leaves(first, last);
+    }
+
     /// Sets when a key expires; `None` means never. Returns when it expired before.
     pub(super) fn set(&mut self, key: &[u8], end: Option<KeyExpiry>) -> Option<KeyExpiry> {
         let former = match end {
             None => self.keys.remove(key),
-            Some(end) => {
-                self.hash = self.hash.wrapping_add(key_hash(key, end));
-                self.bytes += state_bytes::of_expiry(key.len());
-                let (index, entry) = match end {
-                    KeyExpiry::At(time) => (&mut self.due, due_key(time, key)),
-                    KeyExpiry::With(lease) => (&mut self.held, held_key(lease, key)),
-                };
-                // Both entries are removed together, so they can share memory.
-                let key = entry.slice(entry.len() - key.len()..);
-                index.insert(entry, ());
-                self.keys.insert(key, end)
-            }
+            Some(end) => end.stored(key, |slot| self.keys.insert(key, slot)),
         };
-        if let Some(former) = former {
-            self.subtract(key, former);
-        }
         if former != end {
-            match former {
-                Some(KeyExpiry::At(time)) => _ = self.due.remove(&due_key(time, key)),
-                Some(KeyExpiry::With(lease)) => {
-                    self.held.remove(&held_key(lease, key));
-                    self.change_lease(lease, |lease| lease.keys -= 1);
-                }
-                None => {}
-            }
-            if let Some(KeyExpiry::With(lease)) = end {
-                self.change_lease(lease, |lease| lease.keys += 1);
-            }
+            former.into_iter().for_each(|former| self.subtract(key, former));
+            end.into_iter().for_each(|end| self.add(key, end));
         }
         former
     }
 
-    /// Takes the former end of a key out of the sums.
+    /// Adds the end of a key to the sums, and the key to its lease.
+    fn add(&mut self, key: &[u8], end: KeyExpiry) {
+        self.hash = self.hash.wrapping_add(key_hash(key, end));
+        self.bytes += state_bytes::of_expiry(key.len());
+        if let KeyExpiry::With(lease) = end {
+            let key = &held_key(lease, key);
+            let packed = Slot::Packed { number: 0, bytes: &[] };
+            self.held
+                .insert(key, if is_small(key.len(), 0) { packed } else { Slot::Loose { key, value: &() } });
+            self.change_lease(lease, |lease| lease.keys += 1);
+        }
+    }
+
+    /// Takes the former end of a key out of the sums, and the key from its lease.
     fn subtract(&mut self, key: &[u8], end: KeyExpiry) {
         self.hash = self.hash.wrapping_sub(key_hash(key, end));
         self.bytes -= state_bytes::of_expiry(key.len());
+        if let KeyExpiry::With(lease) = end {
+            self.held.remove(&held_key(lease, key));
+            self.change_lease(lease, |lease| lease.keys -= 1);
+        }
     }
 
     /// Returns whether a lease exists, and whether it takes another key.
     pub(super) fn has_room(&self, lease: LeaseId) -> Option<bool> {
-        self.leases.get(&lease_key(lease)).map(|lease| lease.keys < MOST_KEYS)
+        self.lease(lease).map(|lease| lease.keys < MOST_KEYS)
     }
 
     /// Returns the key of the client that a lease was granted to, or 0. `None`: it has ended.
     pub(super) fn owner(&self, lease: LeaseId) -> Option<u128> {
-        self.leases.get(&lease_key(lease)).map(|lease| lease.owner)
+        self.lease(lease).map(|lease| lease.owner)
     }
 
     /// Returns `true` if there are keys that expire with a lease. The session of a client has none.
     pub(crate) fn has_keys(&self, lease: LeaseId) -> bool {
-        self.leases.get(&lease_key(lease)).is_some_and(|lease| lease.keys > 0)
+        self.lease(lease).is_some_and(|lease| lease.keys > 0)
     }
 
     /// Returns the leases without keys that were granted to clients with such a key. All their sessions are among them.
@@ -247,7 +281,7 @@ impl Expiries {
     /// Grants a lease. Returns `false` if there are too many.
     pub(super) fn grant(&mut self, lease: LeaseId, ttl: u64, owner: u128) -> bool {
         let has_room = self.leases.len() < MOST_LEASES;
-        if has_room && self.leases.get(&lease_key(lease)).is_none() {
+        if has_room && self.lease(lease).is_none() {
             self.put_lease(lease, Lease { ttl, ends_at: self.end_of(ttl), owner, keys: 0 });
         }
         has_room
@@ -264,16 +298,13 @@ impl Expiries {
 
     /// Ends a lease. Returns its keys, which nothing expires any more.
     pub(super) fn revoke(&mut self, lease: LeaseId) -> Option<Vec<Bytes>> {
-        self.leases.get(&lease_key(lease))?;
+        self.lease(lease)?;
         let id = lease_key(lease);
-        let held = self
-            .held
-            .range_from(&id)
-            .map_while(|(entry, ())| entry.strip_prefix(&id).map(|key| entry.slice_ref(key)));
-        let mut keys: Vec<Bytes> = held.collect();
+        let mut keys: Vec<Bytes> =
+            self.held.with_prefix(&id).map(|pair| pair.key().to_bytes().split_off(id.len())).collect();
         keys.iter().for_each(|key| _ = self.set(key, None));
         if let Some(former) = self.leases.remove(&id) {
-            self.forget_lease(lease, &former);
+            self.hash = self.hash.wrapping_sub(lease_hash(lease, &former));
         }
         if is(Mutant::LeaseForgetsKey) {
             keys.pop();
@@ -281,30 +312,22 @@ impl Expiries {
         Some(keys)
     }
 
-    /// Ends what is due, the earliest first, but not all if it is too much. Returns the keys and the leases.
+    /// Ends what is due, but not all if it is too much. Returns the keys and the leases.
+    ///
+    /// All nodes have to agree on the order: by time, keys before leases, and then by key or id.
     pub(super) fn take_due(&mut self) -> (Vec<Bytes>, Vec<LeaseId>) {
         let (mut keys, mut leases) = (Vec::new(), Vec::new());
         while keys.len() < MOST_AT_ONCE
-            && let Some((time, what)) = self.due.first().and_then(|(entry, ())| Due::parse(entry))
-            && time <= self.time
+            && let Some(first) = self.first().filter(|first| *first <= self.time)
         {
-            match what {
-                Due::Key(key) => {
-                    self.due.pop_first();
-                    keys.push(key);
-                }
-                Due::Lease(lease) => {
-                    keys.extend(self.revoke(lease).unwrap_or_default());
-                    leases.push(lease);
-                }
-            }
-        }
-        for keys in keys.chunks(TOUCHED) {
-            self.touch(keys.iter().map(|key| &key[..]));
-            for key in keys {
-                if let Some(end) = self.keys.remove(key) {
-                    self.subtract(key, end);
-                }
+            if self.first_key() == Some(first) {
+                let Some(key) = self.keys.first_due().map(|pair| pair.key().to_bytes()) else { break };
+                self.set(&key, None);
+                keys.push(key);
+            } else {
+                let Some((lease, _)) = self.leases.first_due().map(lease_of) else { break };
+                keys.extend(self.revoke(lease).unwrap_or_default());
+                leases.push(lease);
             }
         }
         (keys, leases)
@@ -312,11 +335,10 @@ impl Expiries {
 
     /// Changes a lease. Returns `false` if there is none.
     fn change_lease(&mut self, id: LeaseId, change: impl FnOnce(&mut Lease)) -> bool {
-        let Some(former) = self.leases.get(&lease_key(id)).copied() else { return false };
+        let Some(former) = self.lease(id) else { return false };
         let mut lease = former;
         change(&mut lease);
         if lease != former {
-            self.forget_lease(id, &former);
             self.put_lease(id, lease);
         }
         true
@@ -324,13 +346,10 @@ impl Expiries {
 
     fn put_lease(&mut self, id: LeaseId, lease: Lease) {
         self.hash = self.hash.wrapping_add(lease_hash(id, &lease));
-        self.due.insert(compact(&[&lease.ends_at.to_be_bytes(), &[LEASE], &lease_key(id)]), ());
-        self.leases.insert(compact(&[&lease_key(id)]), lease);
-    }
-
-    fn forget_lease(&mut self, id: LeaseId, lease: &Lease) {
-        self.hash = self.hash.wrapping_sub(lease_hash(id, lease));
-        self.due.remove(&compact(&[&lease.ends_at.to_be_bytes(), &[LEASE], &lease_key(id)]));
+        let key = &compact(&[&lease_key(id)]);
+        if let Some(former) = self.leases.insert(key, Slot::Loose { key, value: &lease }) {
+            self.hash = self.hash.wrapping_sub(lease_hash(id, &former));
+        }
     }
 
     /// Returns the hash of all this. It is zero if there has never been anything that expires.
@@ -340,8 +359,7 @@ impl Expiries {
 
     /// Returns all leases, for a snapshot.
     pub(super) fn leases(&self) -> Vec<(LeaseId, Lease)> {
-        let id = |key: &Bytes| key.first_chunk().map_or(0, |id| u64::from_be_bytes(*id));
-        self.leases.iter().map(|(key, lease)| (LeaseId(id(key)), *lease)).collect()
+        self.leases.iter().map(lease_of).collect()
     }
 
     /// Returns the owners of the leases of clients, for a snapshot.
@@ -350,33 +368,59 @@ impl Expiries {
         owners.filter(|(_, owner)| *owner != 0).collect()
     }
 
-    /// Restores the owners of leases from a snapshot.
-    pub(super) fn restore_owners(&mut self, owners: Vec<(LeaseId, u128)>) {
-        for (lease, owner) in owners {
-            self.change_lease(lease, |lease| lease.owner = owner);
-        }
+    /// Returns the maps, to free them leaf by leaf.
+    pub(super) fn emptied(self) -> EmptiedExpiries {
+        EmptiedExpiries(Emptied::new(self.keys), Emptied::new(self.held))
     }
+}
 
-    /// Restores the leases from a snapshot. Their keys follow ([`restore`](Expiries::restore)).
-    pub(super) fn restored(time: u64, leases: Vec<(LeaseId, Lease)>) -> Expiries {
+/// What is left of the keys of [`Expiries`].
+#[derive(Clone)]
+pub(super) struct EmptiedExpiries(TimedEmptied<KeyExpiry>, Emptied<()>);
+
+impl EmptiedExpiries {
+    /// Lets go of a leaf. Returns `None` if it is the last one.
+    pub(super) fn next_leaf(&mut self) -> Option<()> {
+        self.0.next_leaf().or_else(|| self.1.next_leaf())
+    }
+}
+
+/// [`Expiries`] that are read from a snapshot: first the leases, and then the keys in ascending order.
+#[derive(Clone)]
+pub(super) struct Loading {
+    /// Everything but `keys`.
+    expiries: Expiries,
+    keys: TimedAscending<KeyExpiry>,
+}
+
+impl Loading {
+    pub(super) fn new(time: u64, leases: Vec<(LeaseId, Lease)>, owners: Vec<(LeaseId, u128)>) -> Loading {
         let mut expiries = Expiries { time, ..Expiries::default() };
         for (id, lease) in leases {
             expiries.put_lease(id, lease);
         }
-        expiries
+        for (lease, owner) in owners {
+            expiries.change_lease(lease, |lease| lease.owner = owner);
+        }
+        Loading { expiries, keys: TimedAscending::default() }
     }
 
-    /// Restores when a key expires. Returns `false` if its lease does not exist or has too many keys.
+    /// Adds when the next key expires. Returns `false` if the key is out of order, or its lease does not exist or is full.
     #[must_use]
-    pub(super) fn restore(&mut self, key: &[u8], end: KeyExpiry) -> bool {
-        let is_possible = match end {
+    pub(super) fn push(&mut self, key: &[u8], end: KeyExpiry) -> bool {
+        let has_room = match end {
             KeyExpiry::At(_) => true,
-            KeyExpiry::With(lease) => self.has_room(lease) == Some(true),
+            KeyExpiry::With(lease) => self.expiries.has_room(lease) == Some(true),
         };
-        if is_possible {
-            self.set(key, Some(end));
+        let is_added = has_room && end.stored(key, |slot| self.keys.push(key, slot));
+        if is_added {
+            self.expiries.add(key, end);
         }
-        is_possible
+        is_added
+    }
+
+    pub(super) fn finish(self) -> Expiries {
+        Expiries { keys: self.keys.finish(), ..self.expiries }
     }
 }
 
@@ -401,71 +445,4 @@ fn lease_hash(id: LeaseId, lease: &Lease) -> u128 {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SECOND: u64 = 1000;
-
-    fn expire_after(expiries: &mut Expiries, key: &[u8], ttl: u64) {
-        let end = expiries.after(ttl);
-        expiries.set(key, Some(end));
-    }
-
-    fn due(expiries: &mut Expiries, time: u64) -> Vec<Bytes> {
-        expiries.advance(time);
-        expiries.take_due().0
-    }
-
-    #[test]
-    fn keys_expire_in_the_order_of_their_times_and_never_early() {
-        let mut expiries = Expiries::default();
-        expiries.advance(5);
-        expire_after(&mut expiries, b"later", 2 * SECOND);
-        expire_after(&mut expiries, b"soon", SECOND);
-        expire_after(&mut expiries, b"never", SECOND);
-        expiries.set(b"never", None);
-        assert_eq!((expiries.first(), expiries.left(b"soon", 505)), (Some(1006), Some(501)));
-        assert_eq!(
-            (due(&mut expiries, 1005), due(&mut expiries, 1006)),
-            (Vec::new(), alloc::vec!["soon".into()])
-        );
-        assert_eq!(due(&mut expiries, 9000), ["later"]);
-        assert_eq!((expiries.first(), expiries.left(b"later", 0)), (None, None));
-        assert_eq!(expiries.hash(), 9000 << 64);
-    }
-
-    #[test]
-    fn a_lease_takes_its_keys_with_it_and_no_others() {
-        let mut expiries = Expiries::default();
-        assert!(expiries.grant(LeaseId(1), SECOND, 0) && expiries.grant(LeaseId(2), SECOND, 0));
-        for (key, lease) in [("a", 1), ("b", 2), ("c", 1)] {
-            expiries.set(key.as_bytes(), Some(KeyExpiry::With(LeaseId(lease))));
-        }
-        expiries.advance(600);
-        assert!(expiries.renew(LeaseId(2)) && !expiries.renew(LeaseId(3)));
-        assert_eq!(due(&mut expiries, 1001), ["a", "c"]);
-        assert_eq!((expiries.has_room(LeaseId(1)), expiries.has_room(LeaseId(2))), (None, Some(true)));
-        assert_eq!(expiries.revoke(LeaseId(2)), Some(alloc::vec!["b".into()]));
-        assert_eq!((expiries.revoke(LeaseId(2)), expiries.first(), expiries.hash), (None, None, 0));
-    }
-
-    #[test]
-    fn not_everything_expires_at_once() {
-        let mut expiries = Expiries::default();
-        for key in 0..MOST_AT_ONCE + 1 {
-            expire_after(&mut expiries, &key.to_le_bytes(), SECOND);
-        }
-        assert_eq!((due(&mut expiries, 2000).len(), expiries.take_due().0.len()), (MOST_AT_ONCE, 1));
-    }
-
-    #[test]
-    fn an_outage_counts_for_an_eighth_of_what_is_left() {
-        let mut expiries = Expiries::default();
-        assert_eq!(expiries.most_ahead(), 2_000);
-        expire_after(&mut expiries, b"k", 80 * SECOND);
-        assert_eq!(expiries.most_ahead(), 10_000);
-        expiries.set(b"k", None);
-        expire_after(&mut expiries, b"k", 80_000 * SECOND);
-        assert_eq!(expiries.most_ahead(), 120_000);
-    }
-}
+mod tests;

@@ -29,7 +29,7 @@ impl Growth {
             }
         };
         let pair = |value| state_bytes::of_pair(op.key.len(), value);
-        let present = map.get(&op.key).map_or(0, |found| pair(found.value.len()));
+        let present = map.find(&op.key).map_or(0, |found| pair(found.value.len()));
         let begins_to_expire =
             matches!(expiry, Expiry::After(_) | Expiry::Lease(_)) && expiries.get(&op.key).is_none();
         let pairs = value.map_or(0, |value| pair(value).saturating_sub(present));
@@ -50,7 +50,7 @@ impl Growth {
 /// Returns `true` if a batch frees at least as much of a state as it adds.
 pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expiries) -> bool {
     // The length of the value of a key, and whether the key expires.
-    let present = |key: &[u8]| map.get(key).map(|found| (found.value.len(), expiries.get(key).is_some()));
+    let present = |key: &[u8]| map.find(key).map(|found| (found.value.len(), expiries.get(key).is_some()));
     let mut keys = BTreeMap::new();
     for op in operations.iter() {
         // The operation that frees could be left out.

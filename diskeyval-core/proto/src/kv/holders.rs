@@ -38,8 +38,8 @@ impl Handovers {
     #[cold]
     fn note_departure(&mut self, queue: &[u8], token: u64, kv: &Machine) {
         self.0.remove(&token);
-        let front = kv.map().range_from(queue).take(FRONT).take_while(|(key, _)| key.starts_with(queue));
-        let next = front.map(|(_, found)| found.revision).min().filter(|next| *next > token);
+        let front = kv.map().with_prefix(queue).take(FRONT);
+        let next = front.map(|pair| pair.found().revision).min().filter(|next| *next > token);
         self.0.extend(next.map(|next| (next, kv.applied().0)));
         if self.0.len() > MAX_HANDOVERS {
             self.0.pop_first();
@@ -52,12 +52,12 @@ pub(crate) fn count_locks(kv: &Machine, activity: &mut Activity) {
     // The length of a name follows the prefix.
     let keys = kv.map().range(b"lock/0", Some(b"lock/:")).take(MAX_COUNTED);
     let mut places = keys
+        .map(|pair| (pair.key().to_bytes(), pair.found().revision))
         .filter(|(key, _)| is_lock_key(key))
-        .map(|(key, found)| (queue_of(key), found.revision))
         .peekable();
-    while let Some((queue, mut token)) = places.next() {
+    while let Some((first, mut token)) = places.next() {
         let mut waiters = 0;
-        while let Some((_, other)) = places.next_if(|(next, _)| *next == queue) {
+        while let Some((_, other)) = places.next_if(|(next, _)| queue_of(next) == queue_of(&first)) {
             (token, waiters) = (token.min(other), waiters + 1);
         }
         (activity.locks, activity.lock_waiters) = (activity.locks + 1, activity.lock_waiters + waiters);

@@ -11,6 +11,6 @@ pub(super) fn bytes_of(key: &[u8], value: usize) -> usize {
 
 /// Returns the same for all keys.
 pub(super) fn bytes_in(map: &Map) -> usize {
-    let queues = map.range_from(PREFIX).take_while(|(key, _)| key.starts_with(PREFIX));
-    queues.filter(|(key, _)| is_lock_key(key)).map(|(key, found)| bytes_of(key, found.value.len())).sum()
+    let queues = map.with_prefix(PREFIX).map(|pair| (pair.key().to_bytes(), pair.found().value.len()));
+    queues.filter(|(key, _)| is_lock_key(key)).map(|(key, value)| bytes_of(&key, value)).sum()
 }

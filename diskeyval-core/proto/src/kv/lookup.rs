@@ -17,7 +17,7 @@ impl Machine {
             Some(_) if bytes >= MOST_BYTES => Lookup::LeftOut,
             Some(found) => {
                 bytes += found.value.len();
-                Lookup::Found(found.clone())
+                Lookup::Found(found.to_versioned())
             }
         });
         Lookups { revision: self.applied().0, keys: keys.collect() }

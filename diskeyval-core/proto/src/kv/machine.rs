@@ -5,7 +5,6 @@ mod relocate;
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::hint::black_box;
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128, xxh3_128_with_seed};
@@ -14,21 +13,18 @@ use crate::kv::answers::Verdict;
 use crate::kv::clients::Clients;
 use crate::kv::deletions::Deletions;
 use crate::kv::expiries::KeyExpiry;
-use crate::kv::map::{Map, Touch};
+use crate::kv::map::{Map, is_small};
 use crate::kv::sessions::Sessions;
 use crate::kv::{Expiries, Growth, Usage, View, growth, lock_keys};
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    Cause, ClusterId, Command, Content, Expect, Index, LeaseId, Level, Membership, Op, Outcome, Owner,
+    Cause, ClusterId, Command, Content, Expect, Found, Index, LeaseId, Level, Membership, Op, Outcome, Owner,
     Payload, Position, PreviousEnd, SessionId, TOUCHED, Update, Versioned, Write, WriteResult, compact,
     state_bytes,
 };
 
 /// States are compared at every multiple of this index.
 pub(crate) const CHECKPOINT_EVERY: u64 = 1024;
-
-/// About the memory that the first change of a key copies in the map while a view shares the map.
-const COPIED_BY_CHANGE: u64 = 2048;
 
 /// The replicated state, as one node has it.
 #[derive(Clone, Debug, Default, Hash)]
@@ -43,7 +39,9 @@ pub(crate) struct Machine {
     pair_bytes: usize,
     /// What the keys of locks count, with their expiry.
     lock_bytes: usize,
-    /// The memory that changes have replaced in this process. A view keeps no more alive than has been added since it was taken.
+    /// The number of pairs that are too large to be packed.
+    large_pairs: usize,
+    /// The memory that changes have replaced in this process, besides the leaves of `map`.
     replaced: u64,
     /// The bytes of all keys and values that changes have written, replaced or deleted in this process.
     touched: u64,
@@ -167,7 +165,7 @@ impl Machine {
 
     /// Loads the memory that one write needs.
     pub(crate) fn touch_one(&self, payload: &Payload) {
-        black_box(only_key(payload).and_then(|key| self.map.get(key)).map(Touch::touch));
+        only_key(payload).into_iter().for_each(|key| self.map.touch_one(key));
     }
 
     fn write(&mut self, at: Index, write: Write) -> Applied {
@@ -197,12 +195,7 @@ impl Machine {
         match command {
             Command::Set { key, value } => {
                 let previous_end = self.never_expires(&key).into();
-                let previous = self.put(&key, value.clone(), revision);
-                let cause = Cause::Set;
-                (
-                    Outcome::Set { revision },
-                    Some(Update { key, value: Some(value), revision, previous, cause, previous_end }),
-                )
+                (Outcome::Set { revision }, Some(self.put(key, value, revision, Cause::Set, previous_end)))
             }
             Command::Delete { key } => {
                 let update = self.delete(key, revision);
@@ -211,7 +204,7 @@ impl Machine {
                 (Outcome::Deleted { revision, found }, update.filter(|_| !is(Mutant::DeleteEmitsNothing)))
             }
             Command::CompareAndSet { key, expect, value } => {
-                let current = self.map.get(&key);
+                let current = self.map.find(&key);
                 if !expect.fits(current) {
                     let actual = current.map_or(0, |current| current.revision);
                     return (Outcome::Mismatch { revision, actual }, None);
@@ -221,41 +214,53 @@ impl Machine {
                     Expect::Absent | Expect::Revision(_) => (key, value),
                 };
                 let previous_end = self.never_expires(&key).into();
-                let previous = self.put(&key, value.clone(), revision);
-                let update =
-                    Update { key, value: Some(value), revision, previous, cause: Cause::Set, previous_end };
-                (Outcome::Swapped { revision }, Some(update))
+                (
+                    Outcome::Swapped { revision },
+                    Some(self.put(key, value, revision, Cause::Set, previous_end)),
+                )
             }
         }
     }
 
-    /// Sets the value of a key, and does not change when it expires. Returns the value before.
+    /// Sets the value of a key, and does not change when it expires.
     #[inline(always)]
-    fn put(&mut self, key: &Bytes, value: Bytes, revision: u64) -> Option<Versioned> {
-        let versioned = Versioned { value, revision };
-        self.map_hash = self.map_hash.wrapping_add(pair_hash(key, &versioned));
-        let bytes = state_bytes::of_pair(key.len(), versioned.value.len());
+    fn put(
+        &mut self,
+        key: Bytes,
+        value: Bytes,
+        revision: u64,
+        cause: Cause,
+        previous_end: PreviousEnd,
+    ) -> Update {
+        let new = Versioned { value, revision };
+        self.map_hash = self.map_hash.wrapping_add(pair_hash(&key, &new.value, revision));
+        let bytes = state_bytes::of_pair(key.len(), new.value.len());
         self.pair_bytes += bytes;
-        if super::is_lock_key(key) {
-            self.lock_bytes += lock_keys::bytes_of(key, versioned.value.len());
+        self.large_pairs += usize::from(!is_small(key.len(), new.value.len()));
+        if super::is_lock_key(&key) {
+            self.lock_bytes += lock_keys::bytes_of(&key, new.value.len());
         }
         self.touched += bytes as u64;
-        self.replaced += COPIED_BY_CHANGE;
-        let former = self.map.insert(key.clone(), versioned)?;
-        self.subtract(key, &former);
-        Some(former)
+        let previous = self.map.set(&key, &new);
+        if let Some(previous) = &previous {
+            self.subtract(&key, previous);
+        }
+        Update { key, value: Some(new.value), revision, previous, cause, previous_end }
     }
 
     /// Takes a value that has left the map out of the sums.
     #[inline(always)]
     fn subtract(&mut self, key: &[u8], former: &Versioned) {
         let bytes = state_bytes::of_pair(key.len(), former.value.len());
-        self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, former));
+        self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, &former.value, former.revision));
         self.pair_bytes -= bytes;
+        if !is_small(key.len(), former.value.len()) {
+            self.large_pairs -= 1;
+            self.replaced += bytes as u64;
+        }
         if super::is_lock_key(key) {
             self.lock_bytes -= lock_keys::bytes_of(key, former.value.len());
         }
-        self.replaced += bytes as u64;
         self.touched += bytes as u64;
     }
 
@@ -275,12 +280,11 @@ impl Machine {
     ) -> Option<Update> {
         let former = self.map.remove(&key)?;
         self.subtract(&key, &former);
-        self.replaced += COPIED_BY_CHANGE;
         Some(Update { key, value: None, revision, previous: Some(former), cause, previous_end })
     }
 
-    pub(crate) fn get(&self, key: &[u8]) -> Option<&Versioned> {
-        self.map.get(key)
+    pub(crate) fn get(&self, key: &[u8]) -> Option<Found<'_>> {
+        self.map.find(key)
     }
 
     /// Returns the keys, without a copy.
@@ -305,6 +309,12 @@ impl Machine {
     /// Returns the bytes that count for the quota.
     pub(crate) fn bytes(&self) -> usize {
         self.pair_bytes + self.expiries.bytes()
+    }
+
+    /// Returns about the memory that the keys really take. The quota counts packed pairs as if they were loose.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let packed = self.keys() - self.large_pairs + self.expiries.len();
+        self.bytes() - packed * state_bytes::SAVED_BY_PACKING
     }
 
     /// Returns about the size of a snapshot of this state.
@@ -338,7 +348,12 @@ impl Machine {
 
     /// Returns the most memory that a view of an earlier state can keep alive besides this state.
     pub(crate) fn replaced_since(&self, view: Usage) -> u64 {
-        self.replaced.saturating_sub(view.replaced)
+        self.replaced().saturating_sub(view.replaced)
+    }
+
+    /// Returns the memory that changes have replaced in this process. A view keeps no more alive than was added since it was taken.
+    fn replaced(&self) -> u64 {
+        self.replaced + self.map.changed_bytes()
     }
 
     /// Returns the work of applying so far, in bytes. A small entry can change large values.
@@ -346,9 +361,10 @@ impl Machine {
         self.touched
     }
 
-    /// Replaces the whole state, by that of a snapshot.
-    pub(crate) fn replace_by(&mut self, next: Machine) {
-        *self = Machine { replaced: self.replaced + self.bytes() as u64, touched: self.touched, ..next };
+    /// Replaces the whole state, by that of a snapshot. Returns the former state.
+    pub(crate) fn replace_by(&mut self, next: Machine) -> Machine {
+        let next = Machine { replaced: self.replaced() + self.bytes() as u64, touched: self.touched, ..next };
+        core::mem::replace(self, next)
     }
 
     /// Returns the bytes of the results that are kept for a client's session.
@@ -419,7 +435,7 @@ impl Machine {
     /// Creates the state that a snapshot contains.
     pub(super) fn restored(
         (applied, level): (Index, Level),
-        (map, map_hash, pair_bytes): (Map, u128, usize),
+        (map, map_hash, pair_bytes, large_pairs): (Map, u128, usize, usize),
         (expiries, deletions): (Arc<Expiries>, Deletions),
         (sessions, clients): (Sessions, Clients),
         cluster: ClusterId,
@@ -433,6 +449,7 @@ impl Machine {
             map,
             map_hash,
             pair_bytes,
+            large_pairs,
             replaced: 0,
             touched: 0,
             expiries,
@@ -463,9 +480,9 @@ impl Machine {
     /// Returns all keys at a later time.
     pub(crate) fn view_at(&self, time: u64) -> View {
         let position = Position::new(self.cluster, self.applied.0);
-        let usage = Usage { bytes: self.bytes(), quota: 0, is_incomplete: false, replaced: self.replaced };
+        let usage = Usage { bytes: self.bytes(), quota: 0, is_incomplete: false, replaced: self.replaced() };
         let (map, expiries, deletions) = (self.map.clone(), self.expiries.clone(), self.deletions.clone());
-        View { map, position, expiries, deletions, time, usage }
+        View { map, position, expiries, deletions, time, usage, lent: Default::default() }
     }
 
     /// Returns the hash of the whole state.
@@ -526,12 +543,12 @@ fn repeated_update(command: Command, revision: u64) -> Option<Update> {
     }
 }
 
-pub(super) fn pair_hash(key: &[u8], versioned: &Versioned) -> u128 {
-    xxh3_128_with_seed(&versioned.value, xxh3_64_with_seed(key, versioned.revision))
+pub(super) fn pair_hash(key: &[u8], value: &[u8], revision: u64) -> u128 {
+    xxh3_128_with_seed(value, xxh3_64_with_seed(key, revision))
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use crate::types::{Entry, Genesis, Incarnation, NodeId, Seat, StorageKind, Term};
 
@@ -539,7 +556,7 @@ mod tests {
         Bytes::from_static(text.as_bytes())
     }
 
-    pub(super) fn founded() -> Machine {
+    pub(in crate::kv) fn founded() -> Machine {
         let id = NodeId::new("n1").expect("a good name");
         let mut machine = Machine::default();
         let members =
@@ -552,7 +569,7 @@ mod tests {
         machine
     }
 
-    pub(super) fn run(
+    pub(in crate::kv) fn run(
         machine: &mut Machine,
         seq: u64,
         content: impl Into<Content>,
@@ -602,7 +619,10 @@ mod tests {
         );
         let set = Command::Set { key: bytes("k"), value: bytes("d") };
         assert_eq!(step(8, set), (Outcome::Set { revision: 10 }, Some(Some(bytes("d")))));
-        assert_eq!(machine.get(b"k"), Some(&Versioned { value: bytes("d"), revision: 10 }));
+        assert_eq!(
+            machine.get(b"k").map(Found::to_versioned),
+            Some(Versioned { value: bytes("d"), revision: 10 })
+        );
     }
 
     /// The memory of an expected value is released: otherwise a program that replaces values by
@@ -636,7 +656,18 @@ mod tests {
         run(&mut machine, 2, set("second"));
         let first = WriteResult::Command(Outcome::Set { revision: 3 });
         assert_eq!(run(&mut machine, 1, set("first")), (Decision::Repeated(first), Vec::new()));
-        assert_eq!(machine.get(b"k").map(|v| v.value.clone()), Some(bytes("second")));
+        assert_eq!(machine.get(b"k").map(Found::to_bytes), Some(bytes("second")));
+    }
+
+    /// A node that goes back to 0.1.5 needs the memory that the quota counts.
+    #[test]
+    fn packing_lowers_the_memory_and_not_the_count() {
+        let mut machine = founded();
+        let mut set = |seq, len| {
+            run(&mut machine, seq, Command::Set { key: bytes("k"), value: alloc::vec![0; len].into() });
+            (machine.bytes(), machine.memory_bytes())
+        };
+        assert_eq!([set(1, 254), set(2, 255), set(3, 254)], [(455, 279), (456, 456), (455, 279)]);
     }
 
     /// Keys are arbitrary bytes, without any reserved names.
@@ -644,7 +675,7 @@ mod tests {
     fn keys_are_arbitrary_bytes() {
         let mut machine = founded();
         for key in ["toString", "__proto__", "constructor", "", "\0"] {
-            assert_eq!(machine.get(key.as_bytes()), None);
+            assert!(machine.get(key.as_bytes()).is_none());
         }
         run(&mut machine, 1, Command::Set { key: bytes("__proto__"), value: bytes("v") });
         assert_eq!(machine.keys(), 1);

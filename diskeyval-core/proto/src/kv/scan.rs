@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::View;
+use super::{View, owned};
 use crate::mutants::{Mutant, is};
 use crate::types::{ClientKey, Error, KeyRange, Refusal, Versioned};
 
@@ -187,12 +187,8 @@ impl View {
             return self.scan(scan);
         }
         let view = scan.view().unwrap_or(self);
-        let (mut count, mut last) = (0, None);
-        for (key, _) in view.range(&scan.range).take(MAX_COUNTED) {
-            count += 1;
-            last = Some(key);
-        }
-        let rest = last.filter(|_| count == MAX_COUNTED as u64).map(|last| scan.range.rest(last, false));
+        let count = view.count(&scan.range).min(MAX_COUNTED) as u64;
+        let rest = view.nth(&scan.range, MAX_COUNTED - 1).map(|last| scan.range.rest(&last, false));
         let next = rest.map(|range| Scan { range, state: State::Former(view.clone()), ..scan.clone() });
         Page { revision: view.revision(), pairs: Vec::new(), count, next }
     }
@@ -202,11 +198,11 @@ impl View {
     pub fn scan(&self, scan: &Scan) -> Page {
         let view = scan.view().unwrap_or(self);
         let mut page = Page { revision: view.revision(), pairs: Vec::new(), count: 0, next: None };
-        let mut range = view.range(&scan.range);
         if scan.count_only {
-            page.count = range.count() as u64;
+            page.count = view.count(&scan.range) as u64;
             return page;
         }
+        let mut range = view.pairs(&scan.range);
         let limit = scan.limit.clamp(1, MAX_PAIRS);
         let mut bytes = 0;
         while let Some((key, found)) = if scan.reversed { range.next_back() } else { range.next() } {
@@ -216,9 +212,12 @@ impl View {
                     rest.map(|range| Scan { range, state: State::Former(view.clone()), ..scan.clone() });
                 break;
             }
-            let value = if scan.keys_only { Bytes::new() } else { found.value.clone() };
-            bytes += key.len() + value.len();
-            page.pairs.push((key.clone(), Versioned { value, revision: found.revision }));
+            let pair = match scan.keys_only {
+                true => (key.to_bytes(), Versioned { value: Bytes::new(), revision: found.revision }),
+                false => owned(key, found),
+            };
+            bytes += key.len() + pair.1.value.len();
+            page.pairs.push(pair);
         }
         page.count = page.pairs.len() as u64;
         page
@@ -237,7 +236,7 @@ mod tests {
         let mut map = Map::default();
         for key in 0..keys {
             let versioned = Versioned { value: alloc::vec![b'v'; value].into(), revision: key as u64 + 1 };
-            map.insert(format!("k{key:04}").into(), versioned);
+            map.set(&format!("k{key:04}").into(), &versioned);
         }
         View::new(map, (keys as u64).into())
     }

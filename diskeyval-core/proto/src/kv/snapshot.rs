@@ -19,6 +19,7 @@
 
 mod verifier;
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -32,9 +33,9 @@ use crate::bounded::bounded;
 use crate::kv::answers::Answers;
 use crate::kv::clients::Clients;
 use crate::kv::deletions::{Deletions, StoredDeletions};
-use crate::kv::expiries::{Expiries, KeyExpiry, Lease, MOST_LEASES};
+use crate::kv::expiries::{Expiries, KeyExpiry, Lease, Loading, MOST_LEASES};
 use crate::kv::machine::{Machine, pair_hash};
-use crate::kv::map::{Ascending, Emptied};
+use crate::kv::map::{Ascending, Emptied, Slot, is_small};
 use crate::kv::sessions::{Session, Sessions};
 use crate::mutants::{Mutant, is};
 use crate::types::entry::write_head;
@@ -189,21 +190,25 @@ impl Encoder {
     /// Encodes pairs until at least `count` bytes are ready.
     fn write_pairs(&mut self, count: usize) {
         while self.made.len() < count {
-            let Some((key, versioned)) = self.pairs.next() else {
+            let Some(pair) = self.pairs.next() else {
                 self.is_made = true;
                 return;
             };
+            let (key, found) = (pair.key(), pair.found());
             self.pairs_made += 1;
-            self.map_hash = self.map_hash.wrapping_add(pair_hash(key, versioned));
-            self.made.reserve(PAIR + key.len() + versioned.value.len() + END);
-            for len in [key.len(), versioned.value.len()] {
+            self.made.reserve(PAIR + key.len() + found.value.len() + END);
+            for len in [key.len(), found.value.len()] {
                 self.made.put_u32_le(u32::try_from(len).unwrap_or(u32::MAX));
             }
-            self.made.put_u64_le(versioned.revision);
-            self.made.put_slice(key);
-            self.made.put_slice(&versioned.value);
+            self.made.put_u64_le(found.revision);
+            let start = self.made.len();
+            key.parts().into_iter().for_each(|part| self.made.put_slice(part));
+            let key = self.made.get(start..).unwrap_or_default();
+            self.map_hash = self.map_hash.wrapping_add(pair_hash(key, found.value, found.revision));
+            let end = if self.expiries.is_empty() { None } else { self.expiries.get(key) };
+            self.made.put_slice(found.value);
             if self.level >= Level::Two {
-                write_end(&mut self.made, self.expiries.get(key));
+                write_end(&mut self.made, end);
             }
         }
     }
@@ -294,13 +299,15 @@ pub(crate) struct Decoder {
     checksum: Xxh3,
     /// How many bytes were understood.
     read_bytes: u64,
+    /// Whether small pairs are packed.
+    packs: bool,
 }
 
 #[derive(Clone)]
 enum Reading {
     Head,
-    Pairs(Partial),
-    Done(Snapshot),
+    Pairs(Box<Partial>),
+    Done(Box<Snapshot>),
 }
 
 /// A state without its last pairs.
@@ -312,25 +319,37 @@ struct Partial {
     configuration: EntryId,
     members: Membership,
     sessions: (Sessions, Clients),
-    expiries: Expiries,
+    expiries: Loading,
     deletions: Deletions,
     hash: u128,
     left: u64,
     map: Ascending,
     map_hash: u128,
     pair_bytes: usize,
+    large_pairs: usize,
 }
 
 impl Default for Decoder {
     fn default() -> Decoder {
-        Decoder { held: Vec::new(), reading: Reading::Head, checksum: Xxh3::new(), read_bytes: 0 }
+        Decoder {
+            held: Vec::new(),
+            reading: Reading::Head,
+            checksum: Xxh3::new(),
+            read_bytes: 0,
+            packs: true,
+        }
     }
 }
 
 impl Decoder {
+    /// Creates a decoder for a state over which a program will iterate. Its view lends loose pairs without a copy.
+    pub(crate) fn of_loose_pairs() -> Decoder {
+        Decoder { packs: false, ..Decoder::default() }
+    }
+
     /// Decodes the next bytes.
     pub(crate) fn push(&mut self, bytes: &[u8]) -> Result<(), NotASnapshot> {
-        // A map takes almost twice the space of its encoding.
+        // A map takes up to twice the space of its encoding.
         make_room(bytes.len() * 2);
         self.held.extend_from_slice(bytes);
         let held = core::mem::take(&mut self.held);
@@ -353,7 +372,7 @@ impl Decoder {
     /// Returns the snapshot if it is complete.
     pub(crate) fn finish(self) -> Result<Snapshot, NotASnapshot> {
         match self.reading {
-            Reading::Done(snapshot) => Ok(snapshot),
+            Reading::Done(snapshot) => Ok(*snapshot),
             Reading::Head | Reading::Pairs(_) => Err(NotASnapshot::Malformed),
         }
     }
@@ -363,11 +382,11 @@ impl Decoder {
         let len = match &mut self.reading {
             Reading::Head => {
                 let Some((len, partial)) = read_head(bytes)? else { return Ok(None) };
-                self.reading = Reading::Pairs(partial);
+                self.reading = Reading::Pairs(Box::new(partial));
                 len
             }
             Reading::Pairs(partial) if partial.left > 0 => {
-                let Some(len) = partial.read_pair(bytes)? else { return Ok(None) };
+                let Some(len) = partial.read_pair(bytes, self.packs)? else { return Ok(None) };
                 len
             }
             Reading::Pairs(_) => return self.end(bytes),
@@ -387,7 +406,7 @@ impl Decoder {
             return Err(NotASnapshot::Changed);
         }
         if let Reading::Pairs(partial) = core::mem::replace(&mut self.reading, Reading::Head) {
-            self.reading = Reading::Done(partial.finish()?);
+            self.reading = Reading::Done(Box::new(partial.finish()?));
         }
         Ok(Some(size_of::<u128>()))
     }
@@ -477,8 +496,7 @@ impl Partial {
         let clients = Clients::from_table(of_clients.sessions)?;
         let sessions = (Sessions::from_table(sessions, last.index.0)?, clients);
         let time = if is(Mutant::TimeNotInSnapshot) { 0 } else { timing.time };
-        let mut expiries = Expiries::restored(time, timing.leases);
-        expiries.restore_owners(of_clients.owners);
+        let expiries = Loading::new(time, timing.leases, of_clients.owners);
         let (map, map_hash, left) = (Ascending::default(), 0, pairs);
         Some(Partial {
             level,
@@ -497,24 +515,34 @@ impl Partial {
             map,
             map_hash,
             pair_bytes: 0,
+            large_pairs: 0,
         })
     }
 
-    /// Decodes a pair, if it is complete. Key and value share one new allocation.
-    fn read_pair(&mut self, bytes: &[u8]) -> Result<Option<usize>, NotASnapshot> {
+    /// Decodes a pair, if it is complete. Key and value of a loose pair share one new allocation.
+    fn read_pair(&mut self, bytes: &[u8], packs: bool) -> Result<Option<usize>, NotASnapshot> {
         let Some((head, rest)) = bytes.split_first_chunk() else { return Ok(None) };
         let (key_len, value_len, revision) = read_pair_head(head);
         let both = key_len.checked_add(value_len).ok_or(NotASnapshot::Malformed)?;
         let Some((pair, rest)) = rest.split_at_checked(both) else { return Ok(None) };
         let end = if self.level >= Level::Two { read_end(rest)? } else { Some((0, None)) };
         let Some((end_len, end)) = end else { return Ok(None) };
-        let mut key = compact(&[pair]);
-        let versioned = Versioned { value: key.split_off(key_len), revision };
-        self.map_hash = self.map_hash.wrapping_add(pair_hash(&key, &versioned));
+        let (key, value) = pair.split_at(key_len);
+        self.map_hash = self.map_hash.wrapping_add(pair_hash(key, value, revision));
         self.pair_bytes += state_bytes::of_pair(key_len, value_len);
+        self.large_pairs += usize::from(!is_small(key_len, value_len));
         self.left -= 1;
-        let expires = end.is_none_or(|end| self.expiries.restore(&key, end));
-        if !expires || revision > self.last.index.0 || !self.map.push(key, versioned) {
+        let is_in_order = if packs && is_small(key_len, value_len) {
+            self.map.push(key, Slot::Packed { number: revision, bytes: value })
+        } else {
+            let mut key = compact(&[pair]);
+            let value = &Versioned { value: key.split_off(key_len), revision };
+            self.map.push(&key, Slot::Loose { key: &key, value })
+        };
+        if !is_in_order
+            || revision > self.last.index.0
+            || end.is_some_and(|end| !self.expiries.push(key, end))
+        {
             return Err(NotASnapshot::Malformed);
         }
         Ok(Some(PAIR + both + end_len))
@@ -522,8 +550,9 @@ impl Partial {
 
     fn finish(self) -> Result<Snapshot, NotASnapshot> {
         let Partial { last, genesis, configuration, members, sessions, expiries, deletions, hash, .. } = self;
-        let (at, map) = ((last.index, self.level), (self.map.finish(), self.map_hash, self.pair_bytes));
-        let expiries = (Arc::new(expiries), deletions);
+        let (at, map) =
+            ((last.index, self.level), (self.map.finish(), self.map_hash, self.pair_bytes, self.large_pairs));
+        let expiries = (Arc::new(expiries.finish()), deletions);
         let mut machine = Machine::restored(at, map, expiries, sessions, genesis.cluster, members);
         if machine.hash() != hash && !is(Mutant::ChunksMixed) && !is(Mutant::TimeNotInSnapshot) {
             return Err(NotASnapshot::Malformed);

@@ -1,5 +1,7 @@
 //! Read-only view of the store.
 
+mod lent;
+
 use alloc::sync::Arc;
 use core::time::Duration;
 
@@ -7,11 +9,16 @@ use bytes::Bytes;
 
 use super::Expiries;
 use super::deletions::Deletions;
-use super::map::Map;
-use crate::types::{KeyRange, Lifetime, Position, Update, Versioned, state_bytes};
+use super::map::{Key, Map, Range, Slot};
+use crate::types::{Found, KeyRange, Lifetime, Position, Update, Versioned, state_bytes};
+use lent::Lent;
 
 /// Snapshot of all keys at one moment. Later writes do not change it. Creating and cloning one copies no
 /// data.
+///
+/// A node packs pairs of less than 256 bytes. [`get`](View::get), [`range`](View::range) and [`iter`](View::iter) copy each such pair
+/// that they return, and the view keeps the copy until it is dropped: about 120 bytes besides key and value. [`scan`](View::scan)
+/// keeps nothing, and so suits a walk over a large store.
 #[doc(alias = "snapshot")]
 #[derive(Clone, Debug, Hash)]
 pub struct View {
@@ -22,6 +29,7 @@ pub struct View {
     /// When it was created, by the clock of `expiries`.
     pub(super) time: u64,
     pub(crate) usage: Usage,
+    pub(super) lent: Lent,
 }
 
 /// The memory of the state when a view was taken.
@@ -48,10 +56,18 @@ impl View {
     pub(crate) fn of(pairs: impl IntoIterator<Item = (Bytes, Versioned)>, position: Position) -> View {
         let mut map = Map::default();
         for (key, found) in pairs {
-            map.insert(key, found);
+            map.insert(&key, Slot::Loose { key: &key, value: &found });
         }
         let deletions = Deletions::restored(position.revision(), None);
-        View { map, position, expiries: Arc::default(), deletions, time: 0, usage: Usage::default() }
+        View {
+            map,
+            position,
+            expiries: Arc::default(),
+            deletions,
+            time: 0,
+            usage: Usage::default(),
+            lent: Lent::default(),
+        }
     }
 
     /// Returns the revision of the last log entry that the view reflects.
@@ -76,7 +92,22 @@ impl View {
 
     /// Returns the value of a key and its revision, or `None` if the key does not exist.
     pub fn get(&self, key: &[u8]) -> Option<&Versioned> {
-        self.map.get(key)
+        self.map.get(key).map(|pair| self.lent.lend(pair).1)
+    }
+
+    /// Returns the same as [`get`](View::get), and keeps no copy.
+    #[inline]
+    pub(crate) fn find(&self, key: &[u8]) -> Option<Found<'_>> {
+        self.map.find(key)
+    }
+
+    /// Returns the same as [`range`](View::range), and keeps no copies.
+    pub(crate) fn pairs(&self, range: &KeyRange) -> Pairs<'_> {
+        Pairs(self.map_range(range))
+    }
+
+    fn map_range(&self, range: &KeyRange) -> Range<'_> {
+        self.map.range(range.start(), range.end().map(|end| &end[..]))
     }
 
     /// Returns how long a key still lived when the view was created. `None`: it does not expire, or does not exist.
@@ -137,9 +168,9 @@ impl View {
     }
 
     /// Returns the key that has so many keys of a range before it, without walking over them.
-    pub(crate) fn nth(&self, range: &KeyRange, place: usize) -> Option<&Bytes> {
+    pub(crate) fn nth(&self, range: &KeyRange, place: usize) -> Option<Bytes> {
         let before = self.map.count(&[], Some(range.start()));
-        self.map.nth(before + place).filter(|key| range.contains(key))
+        self.map.nth(before + place).map(|pair| pair.key().to_bytes()).filter(|key| range.contains(key))
     }
 
     /// Returns the keys of a range with their values, sorted by the bytes of the keys. The iterator goes in both directions.
@@ -156,12 +187,32 @@ impl View {
     /// ```
     #[doc(alias = "scan")]
     pub fn range(&self, range: &KeyRange) -> impl DoubleEndedIterator<Item = (&Bytes, &Versioned)> + use<'_> {
-        self.map.range(range.start(), range.end().map(|end| &end[..]))
+        self.map_range(range).map(|pair| self.lent.lend(pair))
     }
 
     /// Returns all keys with their values, sorted by the bytes of the keys.
     pub fn iter(&self) -> impl Iterator<Item = (&Bytes, &Versioned)> {
-        self.map.iter()
+        self.map.iter().map(|pair| self.lent.lend(pair))
+    }
+}
+
+/// The pairs of a range, as their leaves hold them.
+#[derive(Clone)]
+pub struct Pairs<'a>(Range<'a>);
+
+impl<'a> Iterator for Pairs<'a> {
+    type Item = (Key<'a>, Found<'a>);
+
+    #[inline]
+    fn next(&mut self) -> Option<Self::Item> {
+        self.0.next().map(|pair| (pair.key(), pair.found()))
+    }
+}
+
+impl DoubleEndedIterator for Pairs<'_> {
+    #[inline]
+    fn next_back(&mut self) -> Option<Self::Item> {
+        self.0.next_back().map(|pair| (pair.key(), pair.found()))
     }
 }
 
@@ -175,12 +226,42 @@ mod tests {
         let old = Versioned { value: Bytes::from_static(b"old"), revision: 7 };
         let new = Versioned { value: Bytes::from_static(b"new"), revision: 8 };
         let mut map = Map::default();
-        map.insert(key.clone(), old.clone());
+        map.set(&key, &old);
         let view = View::new(map.clone(), 7.into());
-        map.insert(key.clone(), new.clone());
-        map.insert(other, new);
+        map.set(&key, &new);
+        map.set(&other, &new);
         assert_eq!((view.revision(), view.len(), view.is_empty()), (7, 1, false));
         assert_eq!(view.get(b"key"), Some(&old));
         assert!(view.iter().eq([(&key, &old)]));
+    }
+
+    fn packed(count: u64) -> View {
+        let mut map = Map::default();
+        for revision in 0..count {
+            let key = Bytes::from(alloc::format!("key{revision:05}"));
+            map.set(&key, &Versioned { value: key.slice(3..), revision });
+        }
+        View::new(map, count.into())
+    }
+
+    #[test]
+    fn a_view_copies_a_packed_pair_once() {
+        let view = packed(5_000);
+        let all: alloc::vec::Vec<_> = view.iter().collect();
+        assert!(all.iter().map(|(_, found)| found.revision).eq(0..5_000));
+        for ((key, found), (same, _)) in all.iter().rev().zip(view.range(&KeyRange::all()).rev()) {
+            assert_eq!(key[3..], found.value);
+            assert!(
+                core::ptr::eq(*key, same) && view.get(key).is_some_and(|again| core::ptr::eq(again, *found))
+            );
+        }
+    }
+
+    #[test]
+    fn only_lending_keeps_copies_and_a_clone_has_none() {
+        let view = packed(100);
+        assert!(view.find(b"key00007").is_some() && view.scan(&KeyRange::all().into()).count == 100);
+        assert!(view.lent.is_empty());
+        assert!(view.get(b"key00007").is_some() && !view.lent.is_empty() && view.clone().lent.is_empty());
     }
 }

@@ -41,7 +41,7 @@ pub(super) struct Compaction {
     long: usize,
     /// The voters, and the total size of the applied entries at which this one takes its turn among them.
     voters: Vec<NodeId>,
-    turn_at: Option<u64>,
+    pub(super) turn_at: Option<u64>,
     size: u64,
     /// The total size of the applied entries when the last snapshot was started.
     grown_then: u64,

@@ -6,7 +6,7 @@
 //!    nobody waits for a stuck receiver.
 
 use super::freeze;
-use crate::kv::{Machine, Snapshot};
+use crate::kv::{Machine, OldStates, Snapshot};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::types::{EntryId, Index};
@@ -21,6 +21,8 @@ pub(crate) struct Frozen {
     pub(crate) has_feeds: bool,
     /// Writes have filled the log since the present copies began.
     pub(super) is_outrun: bool,
+    /// Earlier states that are being freed.
+    pub(super) old: OldStates,
 }
 
 impl Frozen {
@@ -51,12 +53,28 @@ impl Frozen {
         if has_transfers || self.has_feeds {
             self.check_log(raft);
         } else if self.state.is_some() || self.is_outrun {
-            (self.state, self.is_outrun) = (None, false);
+            self.drop_state();
+            self.is_outrun = false;
         }
     }
 
+    /// Ends all copies, since a snapshot has replaced this state of the node.
+    pub(super) fn reset(&mut self, replaced: Machine) {
+        self.drop_state();
+        self.old.push(replaced);
+        *self = Frozen { old: core::mem::take(&mut self.old), ..Frozen::default() };
+    }
+
     fn check_log(&mut self, raft: &Raft) {
-        let is_cut_off = |state: &mut Snapshot| state.last.index < raft.log().base().index;
-        self.is_outrun |= self.state.take_if(is_cut_off).is_some();
+        if self.needs_log_after().is_some_and(|last| last < raft.log().base().index) {
+            self.drop_state();
+            self.is_outrun = true;
+        }
+    }
+
+    fn drop_state(&mut self) {
+        if let Some(state) = self.state.take() {
+            self.old.push(state.machine);
+        }
     }
 }

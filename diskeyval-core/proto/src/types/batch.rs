@@ -19,7 +19,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Expect, Expiry, IntoBytes, LeaseId, Level, Versioned};
+use super::{Expect, Expiry, Found, IntoBytes, LeaseId, Level};
 pub(crate) use client::{ClientKey, ClientNumber, ClientWrite};
 pub(crate) use encoding::Operations;
 pub use patch::{Kept, Patch};
@@ -122,7 +122,7 @@ pub enum Condition {
 
 impl Condition {
     /// Returns whether a key is like this now. Whether it was deleted is not checked.
-    pub(crate) fn fits(&self, current: Option<&Versioned>) -> bool {
+    pub(crate) fn fits(&self, current: Option<Found<'_>>) -> bool {
         match (self, current) {
             (Condition::Exists, current) => current.is_some(),
             (Condition::AbsentSince(_), current) => current.is_none(),

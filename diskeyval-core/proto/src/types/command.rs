@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{BatchResult, IntoBytes, Op, OpResult};
+use super::{BatchResult, Found, IntoBytes, Op, OpResult};
 
 /// A write: one change of the store.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -52,7 +52,7 @@ impl Expect {
     }
 
     /// Returns whether a key is as expected.
-    pub(crate) fn fits(&self, current: Option<&Versioned>) -> bool {
+    pub(crate) fn fits(&self, current: Option<Found<'_>>) -> bool {
         match (self, current) {
             (Expect::Absent, None) => true,
             (Expect::Value(expected), Some(current)) => *expected == current.value,

@@ -1,7 +1,11 @@
-//! How many bytes a key counts for the quota: about the memory that the key takes.
+//! How many bytes a key counts for the quota: about the memory that the key takes if it is not packed.
 
 /// The memory of a key besides its bytes and those of its value. A key that expires takes as much once more.
 pub(crate) const OVERHEAD: usize = 200;
+
+/// By so much the real memory of a packed pair, or of its expiry, is below what it counts. The count must stay: releases up to 0.1.5
+/// do not pack, and a node has to be able to go back to them with a full store.
+pub(crate) const SAVED_BY_PACKING: usize = OVERHEAD - 24;
 
 /// The length of the longest counter. No value counts as shorter, so adding to a counter never grows the state.
 const LEAST_VALUE: usize = 20;

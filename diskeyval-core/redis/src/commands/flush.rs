@@ -59,13 +59,15 @@ impl Flush {
         while ops.is_empty()
             && let Some(range) = self.ranges.pop_front()
         {
-            for (key, _) in self.view.range(&range).filter(|(key, _)| !self.view.has_lease(key)) {
+            for key in
+                self.view.pairs(&range).map(|(key, _)| key.to_bytes()).filter(|key| !self.view.has_lease(key))
+            {
                 bytes += key.len() + OPERATION;
                 if let Some(last) = ops.last().filter(|_| ops.len() == MAX_OPERATIONS || bytes > max_batch) {
                     self.ranges.push_front(range.rest(last.key(), false));
                     break;
                 }
-                ops.push(Op::delete(key.clone()));
+                ops.push(Op::delete(key));
             }
         }
         ops
@@ -77,7 +79,7 @@ pub(super) fn in_transaction(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let keys = &mut call.keys;
     keys.listings += 1;
     let all = ranges(&call.caller.keyspace, words)?.into_iter().flat_map(|range| keys.range(range));
-    let deleted = all.map(|(key, _)| key.clone()).filter(|key| !keys.view.has_lease(key));
+    let deleted = all.map(|(key, _)| key).filter(|key| !keys.view.has_lease(key));
     for key in deleted.take(MAX_OPERATIONS + 1).collect::<Vec<_>>() {
         keys.delete(&key, Event::Del);
         call.has_flushed = true;

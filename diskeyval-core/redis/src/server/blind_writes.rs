@@ -203,7 +203,7 @@ impl Server {
         view: Option<View>,
     ) {
         let holds_hash = |key: &Bytes| {
-            view.as_ref().and_then(|view| view.get(key)).is_some_and(|found| is_hash(&found.value))
+            view.as_ref().and_then(|view| view.find(key)).is_some_and(|found| is_hash(found.value))
         };
         let mut rest = result.as_ref().map_or(&[][..], |result| &result.results[..]);
         for Part { client, reply, operations } in writes.parts {

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
-use diskeyval_proto::internal::Tally;
+use diskeyval_proto::internal::{Tally, ViewExt};
 use diskeyval_proto::{Instant, MAX_OPERATIONS};
 
 use super::session::Session;
@@ -146,7 +146,7 @@ impl Connection {
         let is_there = |place: usize| {
             words
                 .get(place)
-                .is_some_and(|name| view.get(&self.session.caller.keyspace.stored(name)).is_some())
+                .is_some_and(|name| view.find(&self.session.caller.keyspace.stored(name)).is_some())
         };
         crate::commands::table::of(words)
             .is_ok_and(|command| command.names_keys() && command.keys(words.len()).all(is_there))

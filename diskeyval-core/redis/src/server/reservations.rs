@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, OpExt, millis};
+use diskeyval_proto::internal::{Action, OpExt, ViewExt, millis};
 use diskeyval_proto::{Expiry, Instant, KeyRange, Op, Read, View};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -99,13 +99,13 @@ impl Reservations {
     /// Reads the reservations of all nodes.
     pub(super) fn read(&mut self, view: &View, now: Instant) {
         (self.read_at, self.of_others) = (now, None);
-        for (_, reservation) in view.range(&self.all) {
+        for (_, reservation) in view.pairs(&self.all) {
             if self.contested.1 <= now {
                 self.contested = (KeyFilter::default(), now + CONTESTED_FOR);
             }
-            self.contested.0.add(&reservation.value);
-            if view.get(&self.own_key).is_none_or(|own| reservation.revision < own.revision) {
-                self.of_others.get_or_insert_default().add(&reservation.value);
+            self.contested.0.add(reservation.value);
+            if view.find(&self.own_key).is_none_or(|own| reservation.revision < own.revision) {
+                self.of_others.get_or_insert_default().add(reservation.value);
             }
         }
     }
@@ -196,7 +196,7 @@ impl Server {
                 .for_each(|id| self.queues.push(Queue::Update, id, self.now));
         };
         reservations.read(&view, self.now);
-        reservations.has_own = view.get(&reservations.own_key).is_some();
+        reservations.has_own = view.find(&reservations.own_key).is_some();
         if reservations.of_others.is_some_and(|reserved| reserved.overlaps(&reservations.wanted)) {
             if self.now <= reservations.since + reservations.timeout {
                 reservations.ask_at = self.now + TURN_INTERVAL;

@@ -7,7 +7,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::compact;
+use diskeyval_proto::internal::{ViewExt, compact};
 use diskeyval_proto::{MAX_OPERATIONS, Read, View};
 
 use crate::commands::{Caller, Command, Multi, Run, ServerCommand, Shared, Subscription};
@@ -211,7 +211,7 @@ impl Session {
             }
             keys.push(WatchedKey {
                 since: view.revision(),
-                existed: view.get(&key).is_some(),
+                existed: view.find(&key).is_some(),
                 key: compact(&[&key]),
             });
         }

@@ -1,5 +1,7 @@
 //! Which keys a connection sees: databases and users.
 
+use diskeyval_proto::internal::ViewExt;
+
 use super::*;
 
 const USERS: &str = "web write=app/ read=flags/ password=old password=new\nviewer read password=view";
@@ -56,7 +58,7 @@ fn programs_see_other_databases_and_database_0_does_not() {
         &mut local,
         &[("DBSIZE", ":0"), ("RANDOMKEY", "$-1"), ("DEL __redis__/db/1/k", "-ERR"), ("FLUSHDB", "+OK")],
     );
-    assert!(local.store.view().get(b"__redis__/db/1/k").is_some());
+    assert!(local.store.view().find(b"__redis__/db/1/k").is_some());
 }
 
 #[test]

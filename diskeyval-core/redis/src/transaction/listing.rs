@@ -1,14 +1,15 @@
 //! Counts and lists the keys of a transaction.
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use diskeyval_proto::KeyRange;
 use diskeyval_proto::internal::{Change, KeyRangeExt, ViewExt};
 
 use super::{Keyspace, Transaction, locate};
 
 /// Returns the name of a key of the store in its database.
-fn name(key: &Bytes) -> Bytes {
-    key.slice_ref(locate(key).map_or(key, |(_, name)| name))
+fn name(mut key: Bytes) -> Bytes {
+    key.advance(locate(&key).map_or(0, |(_, name)| key.len() - name.len()));
+    key
 }
 
 impl Transaction<'_> {
@@ -19,7 +20,7 @@ impl Transaction<'_> {
             let changed = self.set.write_set().filter(|key| range.contains(key));
             changed.fold(self.view.count(range), |count, key| {
                 let is_set = matches!(self.change_of(key), Some(Change::Set(..)));
-                count + usize::from(is_set) - usize::from(self.view.get(key).is_some())
+                count + usize::from(is_set) - usize::from(self.view.find(key).is_some())
             })
         };
         keyspace.ranges(b"", false).iter().map(count).sum()
@@ -30,7 +31,9 @@ impl Transaction<'_> {
         let mut place = random.checked_rem(self.count(keyspace))?;
         for range in keyspace.ranges(b"", false) {
             match self.view.nth(&range, place) {
-                Some(key) if !matches!(self.change_of(key), Some(Change::Deleted)) => return Some(name(key)),
+                Some(key) if !matches!(self.change_of(&key), Some(Change::Deleted)) => {
+                    return Some(name(key));
+                }
                 Some(_) => break,
                 None => place -= self.view.count(&range),
             }
@@ -45,7 +48,7 @@ impl Transaction<'_> {
         keyspace: &Keyspace,
         prefix: &[u8],
         after: Option<Bytes>,
-    ) -> impl Iterator<Item = (Bytes, &Bytes)> {
+    ) -> impl Iterator<Item = (Bytes, &[u8])> {
         self.listings += 1;
         let (this, after) = (&*self, after.map(|after| keyspace.stored(&after)));
         let ranges = keyspace.ranges(prefix, false).into_iter().filter_map(move |range| match &after {
@@ -56,11 +59,11 @@ impl Transaction<'_> {
     }
 
     /// Returns the keys of a range of the store, sorted, with their values.
-    pub(crate) fn range(&self, range: KeyRange) -> impl Iterator<Item = (&Bytes, &Bytes)> {
-        let stored = self.view.range(&range).map(|(key, found)| (key, &found.value));
+    pub(crate) fn range(&self, range: KeyRange) -> impl Iterator<Item = (Bytes, &[u8])> {
+        let stored = self.view.pairs(&range).map(|(key, found)| (key.to_bytes(), found.value));
         let mut stored = stored.filter(|(key, _)| self.change_of(key).is_none()).peekable();
         let set = self.set.entries.iter().filter_map(move |(key, entry)| match &entry.access.change {
-            Some(Change::Set(value, _)) if range.contains(key) => Some((key, value)),
+            Some(Change::Set(value, _)) if range.contains(key) => Some((key.clone(), &value[..])),
             _ => None,
         });
         let mut set = set.peekable();

@@ -1,7 +1,8 @@
 //! Reads and follows who holds a lock.
 
 use bytes::Bytes;
-use diskeyval_proto::{Error, IntoBytes, KeyRange, Read, Request, Versioned};
+use diskeyval_proto::internal::{Found, ViewExt};
+use diskeyval_proto::{Error, IntoBytes, KeyRange, Read, Request};
 
 use super::{Handle, Mirror, MirrorView, answered};
 use crate::api::lock_queue::queue_prefix;
@@ -20,9 +21,9 @@ pub struct Holder {
 }
 
 /// Returns the first process of a queue.
-fn first_of<'q>(queue: impl Iterator<Item = &'q Versioned>) -> Option<Holder> {
+fn first_of<'q>(queue: impl Iterator<Item = Found<'q>>) -> Option<Holder> {
     let first = queue.min_by_key(|found| found.revision)?;
-    Some(Holder { name: String::from_utf8_lossy(&first.value).into_owned(), token: first.revision })
+    Some(Holder { name: String::from_utf8_lossy(first.value).into_owned(), token: first.revision })
 }
 
 impl Handle {
@@ -31,7 +32,7 @@ impl Handle {
         let range = KeyRange::prefix(queue_prefix(&name.into_bytes()));
         let request = Request::ViewOf { range: range.clone(), read: Read::Linearizable };
         let view = self.ask(request, answered!(Viewed)).await?;
-        Ok(first_of(view.range(&range).map(|(_, found)| found)))
+        Ok(first_of(view.pairs(&range).map(|(_, found)| found)))
     }
 
     /// Follows who holds a lock.
@@ -43,7 +44,7 @@ impl Handle {
 }
 
 fn holder_in(queue: &MirrorView<Bytes>) -> Option<Holder> {
-    first_of(queue.stored())
+    first_of(queue.stored().map(Found::from))
 }
 
 /// Follows who holds a lock.

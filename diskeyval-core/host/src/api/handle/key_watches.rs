@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::ViewExt;
 use diskeyval_proto::{Answer, Error, KeyRange, Position, Read, Request, Update, View, Watched};
 use event_listener::Event;
 
@@ -195,7 +196,7 @@ impl State {
     }
 
     fn apply_view(&mut self, scope: &Scope, view: &View, actions: &mut Actions) {
-        self.end_if(scope, actions, |(key, revision)| match view.get(key) {
+        self.end_if(scope, actions, |(key, revision)| match view.find(key) {
             _ if view.revision() < *revision => None,
             Some(found) => (found.revision != *revision).then_some(KeyChange::Overwritten),
             None => Some(KeyChange::Deleted),

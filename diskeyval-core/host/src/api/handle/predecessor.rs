@@ -7,7 +7,7 @@
 //! 3. No key can enter ahead of that key. So a range without a predecessor is never read again.
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{KeyRangeExt, Mutant, is};
+use diskeyval_proto::internal::{KeyRangeExt, Mutant, ViewExt, is};
 use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan};
 
 use super::{Handle, answered};
@@ -98,12 +98,12 @@ impl Search<'_> {
     async fn read(&mut self, handle: &Handle, range: KeyRange) -> Result<Option<Predecessor>, Error> {
         let request = Request::ViewOf { range: range.clone(), read: Read::Local };
         let view = handle.ask(request, answered!(Viewed)).await?;
-        let before = || view.range(&range).filter(|(_, found)| found.revision < self.revision);
+        let before = || view.pairs(&range).filter(|(_, found)| found.revision < self.revision);
         let Some((key, nearest)) = before().max_by_key(|(_, found)| found.revision) else { return Ok(None) };
-        let last = before().next_back().map_or(key, |(last, _)| last);
+        let last = before().next_back().map_or(key, |(last, _)| last).to_bytes();
         self.remaining = KeyRange::between(self.remaining.start().clone(), [&last[..], &[0]].concat());
         // A copy, since the key shares its memory with the value.
-        let key = Bytes::copy_from_slice(key);
+        let key = Bytes::copy_from_slice(&key.to_bytes());
         Ok(Some(Predecessor { key, revision: nearest.revision, seen: view.position() }))
     }
 }

@@ -10,6 +10,7 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Wake, Waker};
 
+use diskeyval_proto::internal::{ViewExt, owned};
 use diskeyval_proto::{Effect, Engine, Input, KeyRange, MemberChange, Seed, Ticket, Watched};
 
 use super::*;
@@ -204,7 +205,7 @@ impl World {
             Effect::Answer { ticket, mut answer } => {
                 let (promise, range) = self.open.remove(&ticket).expect("it was asked");
                 if let (Answer::Viewed(Ok(view)), Some(range)) = (&mut answer, range) {
-                    let pairs = view.range(&range).map(|(key, found)| (key.clone(), found.clone()));
+                    let pairs = view.pairs(&range).map(|(key, found)| owned(key, found));
                     *view = diskeyval_proto::internal::fixtures::view_of(pairs, view.position());
                 }
                 self.cost.keys += match &answer {

@@ -77,7 +77,7 @@ impl Undo<'_> {
             let keys = Vec::from_iter(pairs.iter().map(|(key, ..)| &key[..]));
             let deletions = view.count_deletions(&keys, revision.saturating_sub(is_open.into()));
             for ((key, offset, lifetime), deletions) in pairs.into_iter().zip(deletions) {
-                let found = view.get(&key);
+                let found = view.find(&key);
                 if !key.starts_with(&self.prefix) || saved_again.contains(&key) || seen.contains(&key) {
                     continue;
                 } else if revision <= self.after {

@@ -80,7 +80,7 @@ impl Undo<'_> {
         let note = |batches: &mut BTreeMap<u64, Vec<Bytes>>, update: Update| {
             if update.revision <= self.after
                 && update.cause == Cause::Deleted
-                && view.get(&update.key).is_none()
+                && view.find(&update.key).is_none()
             {
                 batches.entry(update.revision).or_default().push(update.key);
             }
@@ -109,7 +109,10 @@ impl Undo<'_> {
             return Ok(());
         }
         let copy = Writer::create(
-            &safety_copy::find_room(&self.status, pairs(plan).map(|(key, value, _)| (key, value)))?,
+            &safety_copy::find_room(
+                &self.status,
+                pairs(plan).map(|(key, value, _)| (Bytes::copy_from_slice(key), value)),
+            )?,
             &self.status,
             &self.prefix,
             self.after,
@@ -126,5 +129,5 @@ impl Undo<'_> {
 fn pairs(plan: &[Step]) -> impl Iterator<Item = Pair<'_>> {
     let restored =
         plan.iter().filter(|step| matches!(step.lifetime, Lifetime::Unlimited | Lifetime::Left(_)));
-    restored.filter_map(|step| Some((&step.key, step.value.as_ref()?, step.lifetime)))
+    restored.filter_map(|step| Some((&step.key[..], step.value.as_deref()?, step.lifetime)))
 }

@@ -7,6 +7,7 @@
 //! 3. A turn ends once it has touched a number of bytes. That bounds its time and its events, also in the replay after a restart and when
 //!    masses of keys expire. Followers acknowledge before they apply, so the entries of one turn add to the allowance of the next.
 //!    Otherwise reading would outrun applying.
+//! 4. A turn ends at the entry after which this voter's snapshot is due. Otherwise a burst would bring the snapshots of all voters together.
 //!
 //! This only delays applying, as a slow processor may. No rule of safety depends on it. It needs a driver that keeps every deadline.
 //! A program that drives an engine by hand may stop when no message is left, so adapters have to ask for it.
@@ -27,6 +28,8 @@ pub(in crate::engine) struct Applying {
     allowance: (u64, u64),
     /// The [`Machine::touched`] at which this turn ends.
     ends_at: u64,
+    /// The total size of the applied entries at which it ends, too.
+    snapshot_at: u64,
     /// The weight of the log when the turn began.
     weight: u64,
     /// The last entry of the log, and the last applied one, when the turn began.
@@ -47,6 +50,7 @@ impl Applying {
             may_wait,
             allowance: (least, most),
             ends_at: least,
+            snapshot_at: u64::MAX,
             // The log that a node has read from its directory is not new.
             weight: u64::MAX,
             began_with: Default::default(),
@@ -55,7 +59,9 @@ impl Applying {
         }
     }
 
-    pub(in crate::engine) fn begin_turn(&mut self, raft: &Raft, kv: &Machine) {
+    pub(in crate::engine) fn begin_turn(&mut self, raft: &Raft, kv: &Machine, snapshot_at: Option<u64>) {
+        let is_ahead = |at: &u64| self.may_wait && *at > raft.log().total_taken_bytes();
+        self.snapshot_at = snapshot_at.filter(is_ahead).unwrap_or(u64::MAX);
         self.began_with = (raft.log().last().index, kv.applied());
         let (weight, (least, most)) = (raft.log().total_weight(), self.allowance);
         let new = weight.saturating_sub(core::mem::replace(&mut self.weight, weight));
@@ -85,8 +91,9 @@ impl Applying {
     /// Returns `true` if this turn may apply another entry.
     #[inline]
     pub(in crate::engine) fn has_budget(&mut self, raft: &Raft, kv: &Machine) -> bool {
-        let is_spent =
-            kv.touched() >= self.ends_at && kv.applied() < raft.commit() && !is(Mutant::TurnUnbounded);
+        let is_spent = (kv.touched() >= self.ends_at || raft.log().total_taken_bytes() >= self.snapshot_at)
+            && kv.applied() < raft.commit()
+            && !is(Mutant::TurnUnbounded);
         self.is_due |= is_spent;
         !is_spent
     }

@@ -49,7 +49,7 @@ impl Memory {
         let is_first = self.usage.replace(usage).is_none();
         self.usual_excess = if is_first { excess } else { self.usual_excess.min(excess) };
         self.allowance = usage.available_bytes.saturating_sub(limit / 32) / 2;
-        let worth = LEAST_EXCESS.min(limit / 16).max(kv.bytes() / 2);
+        let worth = LEAST_EXCESS.min(limit / 16).max(kv.memory_bytes() / 2);
         // Copying slows writes, which a process far below its limit need not pay for.
         let has_grown = excess - self.usual_excess > worth && usage.resident_bytes > limit / 4;
         let is_wasteful = has_grown || usage.available_bytes < limit / 4;

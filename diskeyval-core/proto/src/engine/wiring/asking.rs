@@ -149,7 +149,7 @@ impl Engine {
     fn find(&self, what: Wanted) -> Answer {
         let state = &self.state;
         match what {
-            Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).cloned())),
+            Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).map(|found| found.to_versioned()))),
             Wanted::Keys(keys) => Answer::LookedUp(Ok(state.kv.look_up(&keys))),
             Wanted::View => Answer::Viewed(Ok(self.local_view())),
             Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_some(&scan)))),

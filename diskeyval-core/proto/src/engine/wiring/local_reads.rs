@@ -32,7 +32,7 @@ impl Reader {
             }
             Read::Linearizable => false,
         };
-        (is_allowed && key.len() <= self.max_key).then(|| self.keys.get(key).cloned())
+        (is_allowed && key.len() <= self.max_key).then(|| self.keys.get(key).map(|pair| pair.value()))
     }
 }
 
@@ -55,7 +55,7 @@ impl LocalState {
             }
             Request::Get { key, read: Read::Local } => Answer::Read(view.and_then(|view| {
                 check_part("key", key.len(), self.max_key)?;
-                Ok(view.get(key).cloned())
+                Ok(view.find(key).map(|found| found.to_versioned()))
             })),
             _ => return None,
         })

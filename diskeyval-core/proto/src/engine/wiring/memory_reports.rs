@@ -14,7 +14,7 @@ impl Engine {
 
     /// Returns the memory that keys, log and history should take. They share some of it.
     pub(in crate::engine) fn model_bytes(&self) -> usize {
-        self.state.kv.bytes() + self.raft.log().bytes() + self.state.watches.history.bytes()
+        self.state.kv.memory_bytes() + self.raft.log().bytes() + self.state.watches.history.bytes()
     }
 
     #[cold]

@@ -150,10 +150,10 @@ impl Machine {
         };
         if let [_, OpResult::Matched] = batch.results[..]
             && let Some(Op { key, action: Action::Check, condition: None, .. }) = operations.iter().last()
-            && let Some(Versioned { value, revision }) = self.map.get(&key)
+            && let Some(found) = self.map.find(&key)
         {
-            batch.value =
-                (*revision == batch.revision && value.len() <= MOST_READ_BACK).then(|| value.clone());
+            let is_wanted = found.revision == batch.revision && found.value.len() <= MOST_READ_BACK;
+            batch.value = is_wanted.then(|| found.to_bytes());
         }
         // An operation of a batch without effect may have found what an earlier one had set. No key ever has that revision.
         if !batch.applied && !operations.independent {
@@ -164,7 +164,7 @@ impl Machine {
                 {
                     *actual = match op.action {
                         Action::CheckNone => self.first_with(&op.key),
-                        _ => self.map.get(&op.key).map(|found| found.revision),
+                        _ => self.map.find(&op.key).map(|found| found.revision),
                     };
                 }
             }
@@ -174,13 +174,12 @@ impl Machine {
 
     /// Returns the revision of the first key with a prefix.
     fn first_with(&self, prefix: &[u8]) -> Option<u64> {
-        let (key, found) = self.map.range_from(prefix).next()?;
-        key.starts_with(prefix).then_some(found.revision)
+        self.map.with_prefix(prefix).next().map(|pair| pair.found().revision)
     }
 
     /// Carries out a batch. Returns its result, and an update for each key that it has changed.
     fn execute_batch(&mut self, revision: u64, operations: &Operations) -> (BatchResult, Vec<Update>) {
-        let sums = (self.map_hash, self.pair_bytes, self.lock_bytes);
+        let sums = (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes);
         let client = operations.client.as_ref().map(|write| write.client.0);
         let mut changes = Changes {
             updates: Vec::with_capacity(operations.len()),
@@ -211,7 +210,7 @@ impl Machine {
             if let Some(leases) = leases {
                 self.expiries = leases;
             }
-            (self.map_hash, self.pair_bytes, self.lock_bytes) = sums;
+            (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes) = sums;
             changes = Changes::default();
             results
                 .iter_mut()
@@ -230,7 +229,7 @@ impl Machine {
     fn execute_op(&mut self, revision: u64, op: &Op, changes: &mut Changes) -> OpResult {
         let Op { key, action, condition, .. } = op;
         let is_plain = condition.is_none() && matches!(action, Action::Set(..) | Action::Delete);
-        let current = if is_plain { None } else { self.map.get(key) };
+        let current = if is_plain { None } else { self.map.find(key) };
         let mismatch = || OpResult::Mismatch { actual: current.map(|current| current.revision) };
         match condition {
             Some(condition) if !condition.fits(current) => return mismatch(),
@@ -260,18 +259,18 @@ impl Machine {
                 return OpResult::Deleted { found };
             }
             Action::Set(value, expiry) => (value.clone(), *expiry, OpResult::Set, Cause::Set),
-            Action::Patch(patch, expiry) => match current.and_then(|current| patch.apply(&current.value)) {
+            Action::Patch(patch, expiry) => match current.and_then(|current| patch.apply(current.value)) {
                 Some(value) => (value.into(), *expiry, OpResult::Set, Cause::Set),
                 None => return mismatch(),
             },
             Action::Expire(expiry) => match current {
                 Some(current) => {
-                    (current.value.clone(), *expiry, OpResult::Expires { found: true }, Cause::Expiry)
+                    (current.to_bytes(), *expiry, OpResult::Expires { found: true }, Cause::Expiry)
                 }
                 None => return OpResult::Expires { found: false },
             },
             Action::Add { by, within } => {
-                let Some(value) = current.map_or(Some(0), |current| counter(&current.value)) else {
+                let Some(value) = current.map_or(Some(0), |current| counter(current.value)) else {
                     return OpResult::NotANumber;
                 };
                 let (least, most) = within.unwrap_or((i64::MIN, i64::MAX));
@@ -287,11 +286,7 @@ impl Machine {
         // A copy: the memory of the batch would be held as long as one of its keys.
         let (key, value) =
             if matches!(action, Action::Set(..)) { apart(key, &value) } else { beside(key, value) };
-        let previous = self.put(&key, value.clone(), revision);
-        changes.note(
-            Update { key, value: Some(value), revision, previous, cause, previous_end: end.into() },
-            end,
-        );
+        changes.note(self.put(key, value, revision, cause, end.into()), end);
         result
     }
 
@@ -360,7 +355,7 @@ impl Machine {
                 Some(previous) => {
                     // Otherwise the key would hold the memory of the value that is given up.
                     let (key, value) = beside(key, previous.value.clone());
-                    self.map.insert(key, Versioned { value, revision: previous.revision });
+                    self.map.set(&key, &Versioned { value, revision: previous.revision });
                 }
                 None => _ = self.map.remove(key),
             }
@@ -383,9 +378,10 @@ mod tests {
         }
     }
 
-    fn keys(machine: &Machine) -> Vec<(&str, &str, u64)> {
-        let text = |bytes| core::str::from_utf8(bytes).expect("text");
-        machine.map().iter().map(|(key, found)| (text(key), text(&found.value), found.revision)).collect()
+    fn keys(machine: &Machine) -> Vec<(&'static str, &'static str, u64)> {
+        let text = |bytes: &[u8]| &*alloc::string::String::from_utf8(bytes.to_vec()).expect("text").leak();
+        let pairs = machine.map().iter().map(|pair| pair.to_owned());
+        pairs.map(|(key, found)| (text(&key), text(&found.value), found.revision)).collect()
     }
 
     #[test]
@@ -527,13 +523,16 @@ mod tests {
     fn kept_data_does_not_hold_the_memory_of_the_batch() {
         let mut machine = founded();
         run(&mut machine, 1, Command::Set { key: bytes("old"), value: bytes("1") });
-        let operations =
-            Batch::from([Op::set("k", "v"), Op::set("old", "2"), Op::check("k", Expect::Absent)]);
+        let operations = Batch::from([
+            Op::set("k", [b'v'; 300].to_vec()),
+            Op::set("old", "2"),
+            Op::check("k", Expect::Absent),
+        ]);
         let operations = operations.independent().into_operations().expect("no mistake");
         let memory = operations.bytes.as_ptr_range();
         run(&mut machine, 2, Content::Batch(operations.clone()));
         run(&mut machine, 3, Content::Batch(Operations { independent: false, ..operations.clone() }));
-        for (key, found) in machine.map().iter() {
+        for (key, found) in machine.map().iter().map(|pair| pair.to_owned()) {
             assert!(!memory.contains(&key.as_ptr()) && !memory.contains(&found.value.as_ptr()));
         }
     }

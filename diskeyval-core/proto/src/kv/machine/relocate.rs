@@ -5,21 +5,29 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::{Machine, apart};
+use crate::kv::map::Slot;
 use crate::types::{Versioned, compact, state_bytes};
 
 impl Machine {
     /// Copies about `most` bytes, from a key on. Returns the bytes, and the next key if there is one.
     pub(crate) fn relocate(&mut self, from: &[u8], most: usize) -> (usize, Option<Bytes>) {
-        let (mut pairs, mut copies, mut bytes) = (self.map.range_from(from), Vec::new(), 0);
+        let (mut pairs, mut copies, mut bytes, mut last) = (self.map.range(from, None), Vec::new(), 0, None);
         while bytes < most
-            && let Some((key, found)) = pairs.next()
+            && let Some(pair) = pairs.next()
         {
-            bytes += state_bytes::of_pair(key.len(), found.value.len());
-            copies.push((apart(key, &found.value), found.revision));
+            bytes += state_bytes::of_pair(pair.key().len(), pair.found().value.len());
+            if let Slot::Loose { key, value } = pair.slot() {
+                copies.push((apart(key, &value.value), value.revision));
+            }
+            last = Some(pair.key());
         }
-        let next = pairs.next().map(|(key, _)| compact(&[key]));
+        let next = pairs.next().map(|pair| compact(&pair.key().parts()));
+        if let Some(last) = last.map(|key| key.to_bytes()) {
+            self.map.copy_leaves(from, &last);
+            self.expiries_mut().copy_leaves(from, &last);
+        }
         for ((key, value), revision) in copies {
-            self.map.insert(key, Versioned { value, revision });
+            self.map.set(&key, &Versioned { value, revision });
         }
         self.replaced += bytes as u64;
         (bytes, next)

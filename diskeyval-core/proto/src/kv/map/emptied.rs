@@ -6,9 +6,7 @@
 use alloc::sync::Arc;
 use alloc::vec::{self, Vec};
 
-use bytes::Bytes;
-
-use super::{INNER_WIDTH, LEAF_WIDTH, Leaf, Map, Node, Versioned};
+use super::{INNER_WIDTH, Kind, LEAF_WIDTH, Leaf, Map, Node, Pair, Value, Versioned};
 
 /// What is left of a map.
 #[derive(Clone)]
@@ -16,33 +14,34 @@ pub(crate) struct Emptied<V = Versioned, const LEAF: usize = LEAF_WIDTH, const I
     /// For each inner node on the way to the leaf, the children that are still to come.
     ahead: Vec<vec::IntoIter<Node<V, LEAF, INNER>>>,
     leaf: Arc<Leaf<V, LEAF>>,
-    /// How many entries of the leaf were read.
+    /// How many pairs of the leaf were read.
     read: usize,
 }
 
-impl<V: Clone, const LEAF: usize, const INNER: usize> Emptied<V, LEAF, INNER> {
+impl<V: Value, const LEAF: usize, const INNER: usize> Emptied<V, LEAF, INNER> {
     pub(crate) fn new(map: Map<V, LEAF, INNER>) -> Self {
         let ahead = alloc::vec![alloc::vec![map.root].into_iter()];
         Self { ahead, leaf: Arc::default(), read: 0 }
     }
 
-    /// Returns the next entry in the order of the keys.
-    pub(crate) fn next(&mut self) -> Option<(&Bytes, &V)> {
-        while self.read == self.leaf.items().len() {
+    /// Returns the next pair in the order of the keys.
+    pub(crate) fn next(&mut self) -> Option<Pair<'_, V, LEAF>> {
+        while self.read == self.leaf.len() {
             self.next_leaf()?;
         }
         self.read += 1;
-        self.leaf.items().get(self.read - 1).map(|(key, versioned)| (key, versioned))
+        Some(self.leaf.pair(self.read - 1))
     }
 
-    fn next_leaf(&mut self) -> Option<()> {
+    /// Lets go of the present leaf. Returns `None` if it is the last one.
+    pub(crate) fn next_leaf(&mut self) -> Option<()> {
         loop {
-            match self.ahead.last_mut()?.next() {
-                Some(Node::Leaf(leaf)) => {
+            match self.ahead.last_mut()?.next().map(|node| node.kind) {
+                Some(Kind::Leaf(leaf)) => {
                     (self.leaf, self.read) = (leaf, 0);
                     return Some(());
                 }
-                Some(Node::Inner(inner)) => self.ahead.push(Arc::unwrap_or_clone(inner.children).into_iter()),
+                Some(Kind::Inner(inner)) => self.ahead.push(Arc::unwrap_or_clone(inner.children).into_iter()),
                 None => _ = self.ahead.pop(),
             }
         }

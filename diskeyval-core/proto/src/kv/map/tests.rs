@@ -1,7 +1,10 @@
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::mem;
 
+use bytes::Bytes;
 use proptest::prelude::*;
 
 use super::*;
@@ -9,66 +12,34 @@ use super::*;
 /// As small as nodes may be, so that a few hundred keys make several levels.
 type Small = Map<Versioned, 8, 8>;
 
-impl<V: Clone, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
-    /// Checks the invariants of the type; the numbers are those of its documentation.
-    fn check(&self) {
-        if let Node::Inner(root) = &self.root {
-            assert!(root.children.len() >= 2, "4: a root with an only child");
-        }
-        self.root.check(None, None);
-        assert_eq!(self.iter().count(), self.len, "5");
-        assert_eq!(self.is_empty(), self.iter().next().is_none(), "5");
+impl<const LEAF: usize, const INNER: usize> Map<Versioned, LEAF, INNER> {
+    /// Packs a small pair, unless its revision is a multiple of five.
+    fn put(&mut self, key: Bytes, value: Versioned) -> Option<Versioned> {
+        self.insert(&key, slot(&key, &value))
     }
 
-    /// How many nodes there are from the root to a leaf, both counted.
-    fn height(&self) -> usize {
-        let mut height = 1;
-        let mut node = &self.root;
-        while let Node::Inner(inner) = node {
-            height += 1;
-            node = &inner.children[0];
-        }
-        height
+    fn value(&self, key: &[u8]) -> Option<Versioned> {
+        self.get(key).map(Pair::value)
+    }
+
+    fn pairs(&self) -> impl DoubleEndedIterator<Item = (Bytes, Versioned)> {
+        self.iter().map(Pair::to_owned)
     }
 }
 
-impl<V: Clone, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
-    /// Checks the node and all below it, whose keys must be `from <= key < below`; returns its height.
-    fn check(&self, from: Option<&[u8]>, below: Option<&[u8]>) -> usize {
-        match self {
-            Node::Leaf(leaf) => {
-                leaf.check();
-                assert!(!leaf.is_full(), "4: {LEAF} entries");
-                if let (Some((first, _)), Some((last, _))) = (leaf.items().first(), leaf.items().last()) {
-                    assert!(from.is_none_or(|from| from <= &first[..]), "2: {first:?} is left of {from:?}");
-                    assert!(below.is_none_or(|below| &last[..] < below), "2: {last:?} is right of {below:?}");
-                }
-                1
-            }
-            Node::Inner(inner) => {
-                inner.separators.check();
-                assert!(!inner.separators.is_full(), "4: {INNER} separators");
-                let separators = inner.separators.items();
-                assert_eq!(separators.len() + 1, inner.children.len(), "2");
-                assert_eq!(inner.len, inner.children.iter().map(Node::len).sum::<usize>(), "5");
-                let separators = || separators.iter().map(|separator| Some(&separator[..]));
-                let bounds = core::iter::once(from).chain(separators()).zip(separators().chain([below]));
-                let mut heights = inner.children.iter().zip(bounds).map(|(child, (from, below))| {
-                    assert!(!child.has_too_few(), "4: too few items");
-                    child.check(from, below)
-                });
-                let height = heights.next().expect("2: a child");
-                assert!(heights.all(|other| other == height), "3");
-                height + 1
-            }
-        }
+fn slot<'a>(key: &'a Bytes, value: &'a Versioned) -> Slot<'a, Versioned> {
+    match is_small(key.len(), value.value.len()) && !value.revision.is_multiple_of(5) {
+        true => Slot::Packed { number: value.revision, bytes: &value.value },
+        false => Slot::Loose { key, value },
     }
+}
 
+impl<V, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     /// Adds the addresses of this node and of all below it.
     fn addresses(&self, into: &mut Vec<*const ()>) {
-        match self {
-            Node::Leaf(leaf) => into.push(Arc::as_ptr(leaf).cast()),
-            Node::Inner(inner) => {
+        match &self.kind {
+            Kind::Leaf(leaf) => into.push(Arc::as_ptr(leaf).cast()),
+            Kind::Inner(inner) => {
                 into.push(Arc::as_ptr(&inner.children).cast());
                 inner.children.iter().for_each(|child| child.addresses(into));
             }
@@ -77,7 +48,11 @@ impl<V: Clone, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
 }
 
 fn value(revision: u64) -> Versioned {
-    Versioned { value: Bytes::copy_from_slice(&revision.to_le_bytes()), revision }
+    value_of_length(revision, 8)
+}
+
+fn value_of_length(revision: u64, len: usize) -> Versioned {
+    Versioned { value: revision.to_le_bytes().into_iter().cycle().take(len).collect(), revision }
 }
 
 fn number(key: u32) -> Bytes {
@@ -89,7 +64,7 @@ fn filled<const LEAF: usize, const INNER: usize>(
 ) -> Map<Versioned, LEAF, INNER> {
     let mut map = Map::default();
     for key in keys {
-        assert_eq!(map.insert(number(key), value(key.into())), None);
+        assert_eq!(map.put(number(key), value(key.into())), None);
     }
     map.check();
     map
@@ -105,20 +80,19 @@ fn an_empty_map_has_nothing() {
     let mut map = Small::default();
     map.check();
     assert!(map.is_empty());
-    assert_eq!(map.get(b""), None);
+    assert_eq!(map.value(b""), None);
     assert_eq!(map.remove(b"key"), None);
-    assert_eq!(map.pop_first(), None);
-    assert_eq!(map.iter().next(), None);
-    assert_eq!(map.range_from(b"key").next(), None);
+    assert_eq!(map.pairs().next(), None);
+    assert!(map.range(b"key", None).next().is_none());
 }
 
 #[test]
 fn the_empty_key_is_a_key() {
     let mut map = filled::<8, 8>(0..100);
-    assert_eq!(map.insert(Bytes::new(), value(7)), None);
+    assert_eq!(map.put(Bytes::new(), value(7)), None);
     map.check();
-    assert_eq!(map.get(b""), Some(&value(7)));
-    assert_eq!(map.iter().next(), Some((&Bytes::new(), &value(7))));
+    assert_eq!(map.value(b""), Some(value(7)));
+    assert_eq!(map.pairs().next(), Some((Bytes::new(), value(7))));
     assert_eq!(map.remove(b""), Some(value(7)));
     map.check();
 }
@@ -128,9 +102,9 @@ fn keys_come_in_the_order_of_their_bytes() {
     let keys: [&[u8]; 7] = [b"", b"\0", b"\0\0", b"a", b"a\0", b"aa", b"\xff"];
     let mut map = Small::default();
     for key in keys.iter().rev() {
-        map.insert(Bytes::from_static(key), value(0));
+        map.put(Bytes::from_static(key), value(0));
     }
-    assert!(map.iter().map(|(key, _)| &key[..]).eq(keys));
+    assert!(map.pairs().map(|(key, _)| key).eq(keys));
 }
 
 /// All of them have equal heads.
@@ -139,12 +113,12 @@ fn keys_that_differ_late_are_told_apart() {
     let keys: Vec<Bytes> = (0..64 * 1024).step_by(1000).map(|len| Bytes::from(vec![0; len])).collect();
     let mut map = Small::default();
     for (revision, key) in (0..).zip(&keys) {
-        map.insert(key.clone(), value(revision));
+        map.put(key.clone(), value(revision));
         map.check();
     }
-    assert!(map.iter().map(|(key, _)| key).eq(&keys));
+    assert!(map.pairs().map(|(key, _)| key).eq(keys.iter().cloned()));
     for (revision, key) in (0..).zip(&keys) {
-        assert_eq!(map.get(&[&key[..], b"\0"].concat()), None);
+        assert_eq!(map.value(&[&key[..], b"\0"].concat()), None);
         assert_eq!(map.remove(key), Some(value(revision)));
         map.check();
     }
@@ -155,12 +129,12 @@ fn a_range_ends_before_its_upper_bound() {
     let map = filled::<8, 8>(0..1000);
     let range = |lower, upper| map.range(&number(lower), Some(&number(upper)));
     let revisions =
-        |range: Range<'_, Versioned, 8, 8>| range.map(|(_, found)| found.revision).collect::<Vec<_>>();
+        |range: Range<'_, Versioned, 8, 8>| range.map(|pair| pair.found().revision).collect::<Vec<_>>();
     assert_eq!(revisions(range(10, 13)), [10, 11, 12]);
-    assert!(range(100, 900).rev().map(|(_, found)| found.revision).eq((100..900).rev()));
+    assert!(range(100, 900).rev().map(|pair| pair.found().revision).eq((100..900).rev()));
     assert!(revisions(range(10, 10)).is_empty());
     assert!(revisions(range(900, 10)).is_empty(), "the bounds are the wrong way round");
-    assert_eq!(range(900, 10).next_back(), None);
+    assert!(range(900, 10).next_back().is_none());
 }
 
 #[test]
@@ -171,7 +145,7 @@ fn grows_and_shrinks_in_any_order() {
     for inserted in &orders {
         for removed in &orders {
             let mut map = filled::<8, 8>(inserted.iter().copied());
-            assert!(map.height() >= 4);
+            assert!(map.check() >= 4);
             for (count, &key) in removed.iter().enumerate() {
                 assert_eq!(map.remove(&key.to_be_bytes()), Some(value(key.into())));
                 if count % 64 == 0 || map.len() < 64 {
@@ -179,7 +153,7 @@ fn grows_and_shrinks_in_any_order() {
                 }
             }
             assert!(map.is_empty());
-            assert_eq!(map.height(), 1);
+            assert_eq!(map.check(), 1);
         }
     }
 }
@@ -193,13 +167,13 @@ fn ascending_keys_fill_the_nodes() {
 }
 
 #[test]
-fn an_overwrite_takes_the_new_key() {
+fn an_overwrite_by_a_loose_pair_takes_the_new_key() {
     let mut map = filled::<8, 8>(0..100);
     let both = Bytes::from_static(b"\0\0\0\x2anew value");
     let new = Versioned { value: both.slice(4..), revision: 1000 };
-    assert_eq!(map.insert(both.slice(..4), new.clone()), Some(value(42)));
-    let (key, found) = map.range_from(&both[..4]).next().expect("the key");
-    assert_eq!(found, &new);
+    assert_eq!(map.put(both.slice(..4), new.clone()), Some(value(42)));
+    let (key, found) = map.get(&both[..4]).expect("the key").to_owned();
+    assert_eq!(found, new);
     assert_eq!(key.as_ptr(), both.as_ptr());
     assert_eq!(map.len(), 100);
 }
@@ -209,13 +183,13 @@ fn nothing_holds_the_memory_of_a_key_that_is_gone() {
     let keys: Vec<Bytes> = (0..1000).map(number).collect();
     let mut map = Small::default();
     for key in &keys {
-        map.insert(key.clone(), value(0));
+        map.put(key.clone(), value(0));
     }
     assert!(keys.iter().all(|key| !key.is_unique()));
     // Half of them are overwritten with an equal key, half are removed.
     for (i, key) in keys.iter().enumerate() {
         if i % 2 == 0 {
-            map.insert(Bytes::copy_from_slice(key), value(1));
+            map.put(Bytes::copy_from_slice(key), value(1));
         } else {
             map.remove(key);
         }
@@ -236,19 +210,20 @@ fn a_change_copies_one_path_and_no_more() {
     assert_eq!(fresh(&map, &clone), 0);
     assert_eq!(map.remove(b"no such key"), None);
     assert_eq!(fresh(&map, &clone), 0);
-    map.insert(number(500), value(1));
-    assert_eq!(fresh(&map, &clone), map.height());
+    map.put(number(500), value(1));
+    assert_eq!(fresh(&map, &clone), map.check());
     // What is no longer shared is changed in place.
-    map.insert(number(500), value(2));
-    assert_eq!(fresh(&map, &clone), map.height());
-    assert_eq!(clone.get(&500_u32.to_be_bytes()), Some(&value(500)));
+    map.put(number(500), value(2));
+    assert_eq!(fresh(&map, &clone), map.check());
+    assert_eq!(clone.value(&500_u32.to_be_bytes()), Some(value(500)));
 }
 
 #[derive(Clone, Debug)]
 enum Step {
-    Insert(Bytes),
+    /// With the bytes of key and value together.
+    Insert(Bytes, usize),
     Remove(Bytes),
-    PopFirst,
+    CopyLeaves(Bytes, Bytes),
     /// Removes so many keys from the first one on that is not less: empties whole nodes.
     Cut(Bytes, usize),
     Get(Bytes),
@@ -263,7 +238,7 @@ enum Step {
 /// only after more bytes than a head has.
 fn key() -> impl Strategy<Value = Bytes> {
     let few = || prop::collection::vec(prop::sample::select(vec![0, 1, b'a', 0xff]), 0..6);
-    let long = (prop::sample::select(vec![0, b'a']), 6..20_usize, few());
+    let long = (prop::sample::select(vec![0, b'a']), prop_oneof![6..30_usize, 245..260_usize], few());
     prop_oneof![
         2 => few().prop_map(Bytes::from),
         2 => (0..600_u32).prop_map(number),
@@ -273,9 +248,9 @@ fn key() -> impl Strategy<Value = Bytes> {
 
 fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
-        60 => key().prop_map(Step::Insert),
+        60 => (key(), prop_oneof![0..40_usize, 250..260_usize, 0..300_usize]).prop_map(|(key, len)| Step::Insert(key, len)),
         20 => key().prop_map(Step::Remove),
-        5 => Just(Step::PopFirst),
+        1 => (key(), key()).prop_map(|(one, other)| Step::CopyLeaves(one.clone().min(other.clone()), one.max(other))),
         2 => (key(), 0..150_usize).prop_map(|(from, count)| Step::Cut(from, count)),
         5 => key().prop_map(Step::Get),
         5 => (key(), prop::option::of(key()), any::<u64>())
@@ -290,8 +265,8 @@ type Oracle = BTreeMap<Bytes, Versioned>;
 fn same<const LEAF: usize, const INNER: usize>(map: &Map<Versioned, LEAF, INNER>, oracle: &Oracle) {
     map.check();
     assert_eq!(map.len(), oracle.len());
-    assert!(map.iter().eq(oracle.iter()));
-    assert!(map.iter().rev().eq(oracle.iter().rev()));
+    assert!(map.pairs().eq(oracle.clone()));
+    assert!(map.pairs().rev().eq(oracle.clone().into_iter().rev()));
 }
 
 fn same_range<const LEAF: usize, const INNER: usize>(
@@ -311,12 +286,13 @@ fn same_range<const LEAF: usize, const INNER: usize>(
         } else {
             (range.next_back(), expected.next_back())
         };
-        assert_eq!(found, expected);
+        let found = found.map(Pair::to_owned);
+        assert_eq!(found.as_ref().map(|(key, value)| (key, value)), expected);
         if found.is_none() {
             break;
         }
     }
-    assert_eq!((range.next(), range.next_back()), (None, None), "and so it stays");
+    assert!(range.next().is_none() && range.next_back().is_none(), "and so it stays");
 }
 
 /// Does the same to a map and to the oracle, and compares all that comes of it.
@@ -326,19 +302,19 @@ fn run<const LEAF: usize, const INNER: usize>(steps: Vec<Step>) {
     let mut clones = vec![(map.clone(), oracle.clone())];
     for (revision, step) in (1..).zip(steps) {
         match step {
-            Step::Insert(key) => {
-                let before = oracle.insert(key.clone(), value(revision));
-                assert_eq!(map.insert(key, value(revision)), before);
+            Step::Insert(key, len) => {
+                let value = value_of_length(revision, len.saturating_sub(key.len()));
+                assert_eq!(map.put(key.clone(), value.clone()), oracle.insert(key, value));
             }
             Step::Remove(key) => assert_eq!(map.remove(&key), oracle.remove(&key)),
-            Step::PopFirst => assert_eq!(map.pop_first(), oracle.pop_first()),
+            Step::CopyLeaves(first, last) => map.copy_leaves(&first, &last),
             Step::Cut(from, count) => {
                 let keys: Vec<Bytes> = oracle.range(from..).take(count).map(|(key, _)| key.clone()).collect();
                 for key in keys {
                     assert_eq!(map.remove(&key), oracle.remove(&key));
                 }
             }
-            Step::Get(key) => assert_eq!(map.get(&key), oracle.get(&key)),
+            Step::Get(key) => assert_eq!(map.value(&key).as_ref(), oracle.get(&key)),
             Step::Range(lower, upper, turns) => same_range(&map, &oracle, &lower, upper.as_deref(), turns),
             Step::Clone => clones.push((map.clone(), oracle.clone())),
             Step::GoBack(which) => {
@@ -373,11 +349,11 @@ fn run<const LEAF: usize, const INNER: usize>(steps: Vec<Step>) {
 /// Reads a map to its end while it is let go.
 fn same_emptied<const LEAF: usize, const INNER: usize>(map: Map<Versioned, LEAF, INNER>, oracle: &Oracle) {
     let mut left = Emptied::new(map);
-    for expected in oracle {
-        assert_eq!(left.next(), Some(expected));
+    for expected in oracle.clone() {
+        assert_eq!(left.next().map(Pair::to_owned), Some(expected));
     }
-    assert_eq!(left.next(), None);
-    assert_eq!(left.next(), None, "and so it stays");
+    assert!(left.next().is_none());
+    assert!(left.next().is_none(), "and so it stays");
 }
 
 proptest! {
@@ -402,13 +378,14 @@ fn a_map_that_is_built_in_order_is_the_same_map() {
     for count in (0..300).chain([1_000, 5_000]) {
         let mut ascending = Ascending::<Versioned, 8, 8>::default();
         for key in 0..count {
-            assert!(ascending.push(number(key), value(key.into())));
-            assert!(!ascending.push(number(key), value(0)), "equal keys do not ascend");
+            let (key, value) = (number(key), value(key.into()));
+            assert!(ascending.push(&key, slot(&key, &value)));
+            assert!(!ascending.push(&key, slot(&key, &value)), "equal keys do not ascend");
         }
         let mut map = ascending.finish();
         map.check();
-        assert!(map.iter().eq(filled::<8, 8>(0..count).iter()));
-        map.insert(number(count), value(1));
+        assert!(map.pairs().eq(filled::<8, 8>(0..count).pairs()));
+        map.put(number(count), value(1));
         map.remove(&number(0));
         map.check();
     }
@@ -417,27 +394,26 @@ fn a_map_that_is_built_in_order_is_the_same_map() {
 #[test]
 fn what_was_read_of_a_map_that_is_let_go_is_held_no_more() {
     let map = filled::<8, 8>(0..1_000);
-    let first = map.get(&number(0)).expect("a key").value.clone();
     let mut left = Emptied::new(map.clone());
     let mut node = &map.root;
     let leaf = loop {
-        match node {
-            Node::Inner(inner) => node = &inner.children[0],
-            Node::Leaf(leaf) => break leaf,
+        match &node.kind {
+            Kind::Inner(inner) => node = &inner.children[0],
+            Kind::Leaf(leaf) => break leaf,
         }
     };
     left.next();
     assert_eq!(Arc::strong_count(leaf), 2, "it is being read");
     (0..8).for_each(|_| _ = left.next());
     assert_eq!(Arc::strong_count(leaf), 1, "only by the map");
-    assert_eq!(map.get(&number(0)).map(|versioned| &versioned.value), Some(&first));
+    assert_eq!(map.value(&number(0)), Some(value(0)));
 }
 
 #[test]
 fn keys_are_counted_and_found_by_their_place() {
     let key = |number: usize| Bytes::from(alloc::format!("{number:04}"));
-    let mut map = Map::<(), 8, 8>::default();
-    (0..3000).for_each(|number| _ = map.insert(key(number * 7 % 3000), ()));
+    let mut map = Small::default();
+    (0..3000).for_each(|number| _ = map.put(key(number * 7 % 3000), value(1)));
     (0..3000).step_by(3).for_each(|number| _ = map.remove(&key(number)));
     for (lower, upper) in [(0, 3000), (1, 2), (3, 4), (700, 2222), (9, 5)] {
         assert_eq!(
@@ -445,5 +421,28 @@ fn keys_are_counted_and_found_by_their_place() {
             map.range(&key(lower), Some(&key(upper))).count()
         );
     }
-    assert!((0..).map_while(|place| map.nth(place)).eq(map.iter().map(|(key, ())| key)));
+    assert!((0..).map_while(|place| map.nth(place)).map(Pair::to_owned).eq(map.pairs()));
+}
+
+#[test]
+fn a_prefix_has_its_keys_and_no_others() {
+    let keys: [&[u8]; 7] = [b"", b"a", b"a\xff", b"a\xff\xff", b"b", b"\xff", b"\xff\xff"];
+    let mut map = Small::default();
+    keys.iter().for_each(|key| _ = map.put(Bytes::from_static(key), value(1)));
+    for prefix in keys {
+        let found = map.with_prefix(prefix).map(|pair| pair.key().to_bytes());
+        assert!(found.eq(keys.into_iter().filter(|key| key.starts_with(prefix))), "{prefix:?}");
+    }
+}
+
+/// Otherwise the survivors of a deletion would pin the pages of the allocator.
+#[test]
+fn copied_leaves_have_new_memory() {
+    let mut map = filled::<8, 8>(0..1_000);
+    let address = |map: &Small, key| map.get(&number(key)).expect("a key").found().value.as_ptr();
+    let before = [11, 301, 601, 901].map(|key| (key, address(&map, key)));
+    let frozen = map.clone();
+    map.copy_leaves(&number(301), &number(601));
+    assert_eq!(before.map(|(key, before)| address(&map, key) != before), [false, true, true, false]);
+    assert!(map.pairs().eq(frozen.pairs()));
 }

@@ -69,7 +69,7 @@ fn assert_same(left: &Snapshot, right: &Snapshot) {
     );
     let (left, right) = (&left.machine, &right.machine);
     assert_eq!((left.applied(), left.hash(), left.keys()), (right.applied(), right.hash(), right.keys()));
-    assert!(left.map().iter().eq(right.map().iter()));
+    assert!(left.map().iter().map(|pair| pair.to_owned()).eq(right.map().iter().map(|pair| pair.to_owned())));
     assert_eq!(left.members(), right.members());
     assert_eq!(left.sessions().owner(2), right.sessions().owner(2));
 }
@@ -126,7 +126,7 @@ fn sessions_and_their_answers_survive() {
     assert!(left.sessions().answer(2, 1).is_some());
     set(&mut left, 1, b"k", b"again");
     set(right, 1, b"k", b"again");
-    assert_eq!(right.get(b"k").map(|found| &found.value[..]), Some(&b"v"[..]));
+    assert_eq!(right.get(b"k").map(|found| found.value), Some(&b"v"[..]));
     assert_eq!(left.hash(), right.hash());
 }
 
@@ -137,7 +137,7 @@ fn a_corrupted_state_is_not_written_to_a_snapshot() {
     let wrong = machine.map_hash().wrapping_add(1);
     let rotten = Machine::restored(
         (Index(3), Level::One),
-        (machine.map().clone(), wrong, machine.bytes()),
+        (machine.map().clone(), wrong, machine.bytes(), 0),
         (machine.expiries().clone(), machine.deletions().clone()),
         (sessions, machine.clients().clone()),
         ClusterId(7),

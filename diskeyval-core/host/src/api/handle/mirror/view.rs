@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use diskeyval_proto::internal::SharedMap;
+use diskeyval_proto::internal::{SharedMap, ViewExt, owned};
 use diskeyval_proto::{Error, KeyRange, Position, Update, Versioned, View};
 
 use crate::api::typed::Decoder;
@@ -29,7 +29,9 @@ struct Entry<T> {
 impl<T> MirrorView<T> {
     pub(super) fn of(view: &View, range: &KeyRange, decode: Decoder<T>) -> MirrorView<T> {
         let mut copy = MirrorView { entries: SharedMap::default(), position: view.position(), decode };
-        view.range(range).for_each(|(key, found)| copy.insert(key.clone(), found.clone()));
+        for (key, found) in view.pairs(range).map(|(key, found)| owned(key, found)) {
+            copy.insert(key, found);
+        }
         copy
     }
 

@@ -10,8 +10,9 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::owned;
 use diskeyval_proto::internal::{TTLS, ViewExt};
-use diskeyval_proto::{Doubt, Error, Refusal, View};
+use diskeyval_proto::{Doubt, Error, KeyRange, Refusal, View};
 
 use crate::{Commit, Handle, Pending};
 
@@ -30,8 +31,8 @@ const OVERLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// Writes the keys of a view, whose times to live count from now on. Returns how many were written.
 pub(super) async fn write_keys(handle: &Handle, view: View) -> Result<usize, Error> {
     let began = handle.now();
-    let mut keys =
-        view.iter().filter(|(key, _)| !view.has_lease(key)).map(|(key, found)| (key, &found.value));
+    let pairs = view.pairs(&KeyRange::all()).map(|(key, found)| owned(key, found));
+    let mut keys = pairs.filter(|(key, _)| !view.has_lease(key)).map(|(key, found)| (key, found.value));
     let mut failed = VecDeque::new();
     let (mut written, mut written_at, mut window) = (0, began, MAX_WRITES);
     loop {
@@ -40,8 +41,8 @@ pub(super) async fn write_keys(handle: &Handle, view: View) -> Result<usize, Err
             && bytes < MAX_BYTES
             && let Some((key, value)) = failed.pop_front().or_else(|| keys.next())
         {
-            let left = view.expires_in(key).map(|left| left.saturating_sub(handle.now().since(began)));
-            if let Some(write) = send(handle, key, value, left) {
+            let left = view.expires_in(&key).map(|left| left.saturating_sub(handle.now().since(began)));
+            if let Some(write) = send(handle, &key, &value, left) {
                 bytes += key.len() + value.len();
                 round.push(((key, value), write));
             }

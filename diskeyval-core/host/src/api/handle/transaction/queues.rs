@@ -84,6 +84,7 @@ struct Link {
 }
 
 /// The turn of a caller.
+#[expect(clippy::large_enum_variant, reason = "it is returned once, and never stored")]
 pub(super) enum Turn {
     /// No other caller is before it.
     First,

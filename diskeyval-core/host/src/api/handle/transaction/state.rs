@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Change, Lookup, Mutant, is};
+use diskeyval_proto::internal::{Change, Found, Lookup, Mutant, ViewExt, is};
 use diskeyval_proto::{Error, Instant, KeyRange, Read, Refusal, Request, Versioned, View};
 
 use super::Accesses;
@@ -54,11 +54,11 @@ impl State {
         }
     }
 
-    pub(super) fn get(&self, key: &[u8]) -> Option<&Versioned> {
+    pub(super) fn get(&self, key: &[u8]) -> Option<Found<'_>> {
         match (self.sent.get(key), &self.stored) {
-            (Some((sent, _)), _) => sent.as_ref(),
-            (None, Stored::All(view)) => view.get(key),
-            (None, Stored::Some(fetched)) => fetched.keys.get(key)?.as_ref(),
+            (Some((sent, _)), _) => sent.as_ref().map(Found::from),
+            (None, Stored::All(view)) => view.find(key),
+            (None, Stored::Some(fetched)) => fetched.keys.get(key)?.as_ref().map(Found::from),
         }
     }
 
@@ -215,7 +215,7 @@ async fn fetch_each(handle: &Handle, keys: &[Bytes], read: Read, fetched: &mut F
     let answers: Vec<_> = keys.iter().map(ask).collect();
     for (key, answer) in keys.iter().zip(answers) {
         let view = answer.await?;
-        fetched.add(key.clone(), view.get(key).cloned(), view.revision());
+        fetched.add(key.clone(), view.find(key).map(Found::to_versioned), view.revision());
     }
     Ok(())
 }

@@ -1,0 +1,153 @@
+//! The index of a node: the common prefix of its keys, and the next few bytes of each key.
+
+use super::prefix::Prefix;
+
+/// The first bytes of a byte string, as a number that is ordered as they are.
+pub(super) trait Head: Copy + Ord {
+    const MAX: Self;
+
+    fn of(bytes: u64) -> Self;
+}
+
+impl Head for u64 {
+    const MAX: u64 = u64::MAX;
+
+    fn of(bytes: u64) -> u64 {
+        bytes
+    }
+}
+
+impl Head for u32 {
+    const MAX: u32 = u32::MAX;
+
+    fn of(bytes: u64) -> u32 {
+        (bytes >> 32) as u32
+    }
+}
+
+/// The heads of at most `N` keys that ascend strictly.
+///
+/// A search compares the heads, which lie side by side. It reads a key only where the heads are equal, since keys are seldom in a
+/// cache.
+///
+/// Invariants, checked by `check`:
+///
+/// 1. All keys start with `prefix`. They may have more in common.
+/// 2. `heads[i]` is the head of what follows the prefix in key `i`. The rest of `heads` is `H::MAX`.
+#[derive(Clone, Hash)]
+pub(super) struct Heads<H, const N: usize> {
+    prefix: Prefix,
+    heads: [H; N],
+}
+
+impl<H: Head, const N: usize> Heads<H, N> {
+    pub(super) fn new(prefix: &[u8]) -> Self {
+        Self { prefix: prefix.into(), heads: [H::MAX; N] }
+    }
+
+    pub(super) fn prefix(&self) -> &[u8] {
+        &self.prefix
+    }
+
+    /// Returns where the key is among `len` keys, or else where it belongs. `suffix` returns a key without the prefix.
+    #[inline(always)]
+    pub(super) fn find<'k>(
+        &self,
+        key: &[u8],
+        len: usize,
+        suffix: impl Fn(usize) -> &'k [u8],
+    ) -> Result<usize, usize> {
+        let Some(common) = self.prefix.length_in(key) else {
+            return Err(if *key < *self.prefix { 0 } else { len });
+        };
+        let head = H::of(head(key, common));
+        let less = self.heads.partition_point(|other| *other < head);
+        if self.heads.get(less) == Some(&head) {
+            self.find_among_equals(&key[common..], less, len, suffix)
+        } else {
+            Err(less)
+        }
+    }
+
+    /// Continues a search at the first key with an equal head.
+    fn find_among_equals<'k>(
+        &self,
+        wanted: &[u8],
+        mut first: usize,
+        len: usize,
+        suffix: impl Fn(usize) -> &'k [u8],
+    ) -> Result<usize, usize> {
+        let head = self.heads[first];
+        let mut end = first + self.heads[first..len].iter().take_while(|other| **other == head).count();
+        // If the head is the whole suffix, the length tells the keys apart.
+        if end == first + 1 && wanted.len() <= size_of::<H>() && suffix(first).len() == wanted.len() {
+            return Ok(first);
+        }
+        while first < end {
+            let middle = first.midpoint(end);
+            match suffix(middle).cmp(wanted) {
+                core::cmp::Ordering::Less => first = middle + 1,
+                core::cmp::Ordering::Equal => return Ok(middle),
+                core::cmp::Ordering::Greater => end = middle,
+            }
+        }
+        Err(first)
+    }
+
+    /// Reads the prefix and some of the heads, so that all of them are loaded.
+    pub(super) fn touch(&self) -> usize {
+        let lines = self.heads.iter().step_by(64 / size_of::<H>()).chain(self.heads.last());
+        self.prefix.len() ^ lines.filter(|head| **head == H::MAX).count()
+    }
+
+    /// Returns where the key probably is, without a look at any key.
+    pub(super) fn guess(&self, key: &[u8]) -> usize {
+        let head = H::of(head(key, self.prefix.len().min(key.len())));
+        self.heads.partition_point(|other| *other < head)
+    }
+
+    /// Inserts the head of a key among `len` others, given the key without the prefix.
+    pub(super) fn insert(&mut self, at: usize, len: usize, suffix: &[u8]) {
+        if at < len {
+            self.heads.copy_within(at..len, at + 1);
+        }
+        self.heads[at] = H::of(head(suffix, 0));
+    }
+
+    /// Removes one of `len` heads.
+    pub(super) fn remove(&mut self, at: usize, len: usize) {
+        self.heads.copy_within(at + 1..len, at);
+        self.heads[len - 1] = H::MAX;
+    }
+
+    /// Checks the invariants of the type, given all keys.
+    #[cfg(any(test, feature = "inspect"))]
+    pub(super) fn check(&self, keys: &[impl AsRef<[u8]>]) {
+        assert!(keys.is_sorted_by(|left, right| left.as_ref() < right.as_ref()), "the keys ascend");
+        let (heads, rest) = self.heads.split_at(keys.len());
+        for (key, found) in keys.iter().zip(heads) {
+            assert!(key.as_ref().starts_with(&self.prefix), "1");
+            assert!(H::of(head(key.as_ref(), self.prefix.len())) == *found, "2");
+        }
+        assert!(rest.iter().all(|head| *head == H::MAX), "2");
+    }
+}
+
+/// Returns the eight bytes of a key from `from` on as a number that is ordered as they are. Missing bytes count as zeros, so
+/// different keys can have equal heads, and only their full keys tell them apart.
+fn head(key: &[u8], from: usize) -> u64 {
+    const HEAD: usize = 8;
+    let rest = &key[from..];
+    if let Some(bytes) = rest.first_chunk::<HEAD>() {
+        return u64::from_be_bytes(*bytes);
+    }
+    // All bytes at once, if there are as many with those before `from`.
+    let bytes = match key.last_chunk::<HEAD>() {
+        Some(bytes) => u64::from_be_bytes(*bytes),
+        None => rest.iter().fold(0, |bytes, byte| bytes << 8 | u64::from(*byte)),
+    };
+    match rest.len() {
+        0 => 0,
+        len => bytes << (8 * (HEAD - len)),
+    }
+}

@@ -1,0 +1,292 @@
+//! The nodes of the tree, and how they are split and joined.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::leaf::Leaf;
+use super::separators::{Separator, Separators, separator};
+use super::{Pair, Slot, Value};
+
+/// A node, with what its parent needs to know without a look at its memory.
+#[derive(Clone, Hash)]
+pub(super) struct Node<V, const LEAF: usize, const INNER: usize> {
+    pub(super) kind: Kind<V, LEAF, INNER>,
+    /// The number of pairs below the node.
+    pub(super) len: usize,
+    /// The earliest [`Value::time`] below the node, or `u64::MAX`.
+    pub(super) earliest: u64,
+}
+
+#[derive(Clone, Hash)]
+pub(super) enum Kind<V, const LEAF: usize, const INNER: usize> {
+    Leaf(Arc<Leaf<V, LEAF>>),
+    Inner(Inner<V, LEAF, INNER>),
+}
+
+/// Both parts are shared by themselves: only a split or a join of children changes the separators, so most writes
+/// after a clone need not copy them.
+#[derive(Clone, Hash)]
+pub(super) struct Inner<V, const LEAF: usize, const INNER: usize> {
+    pub(super) separators: Arc<Separators<INNER>>,
+    pub(super) children: Arc<Vec<Node<V, LEAF, INNER>>>,
+}
+
+/// The right part of a node that had too many items.
+pub(super) struct Split<V, const LEAF: usize, const INNER: usize> {
+    pub(super) separator: Separator,
+    pub(super) right: Node<V, LEAF, INNER>,
+}
+
+/// The children on the way from the root to a leaf. The bits suffice for more pairs than any memory holds.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Path {
+    children: u64,
+    bits: u32,
+}
+
+impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
+    /// The bits of a path for each level.
+    const BITS: u32 = INNER.next_power_of_two().ilog2();
+
+    pub(super) fn leaf(leaf: Leaf<V, LEAF>) -> Self {
+        Self::new(leaf.len(), Kind::Leaf(Arc::new(leaf)))
+    }
+
+    pub(super) fn inner(separators: Vec<Separator>, mut children: Vec<Self>) -> Self {
+        children.shrink_to_fit();
+        let len = children.iter().map(|child| child.len).sum();
+        let (separators, children) = (Arc::new(Separators::new(separators)), Arc::new(children));
+        Self::new(len, Kind::Inner(Inner { separators, children }))
+    }
+
+    fn new(len: usize, kind: Kind<V, LEAF, INNER>) -> Self {
+        Node { len, earliest: kind.earliest(), kind }
+    }
+
+    /// Returns the leaf in which the key is or belongs.
+    #[inline(always)]
+    pub(super) fn leaf_for(&self, key: &[u8]) -> &Leaf<V, LEAF> {
+        let mut node = self;
+        loop {
+            match &node.kind {
+                Kind::Inner(inner) => node = &inner.children[inner.separators.child_for(key)],
+                Kind::Leaf(leaf) => return leaf,
+            }
+        }
+    }
+
+    /// Returns the same to change it, and the path to it.
+    #[inline(always)]
+    pub(super) fn leaf_mut(&mut self, key: &[u8]) -> (&mut Leaf<V, LEAF>, Path) {
+        let (mut node, mut path) = (self, Path::default());
+        loop {
+            match &mut node.kind {
+                Kind::Inner(inner) => {
+                    let at = inner.separators.child_for(key);
+                    path = Path {
+                        children: path.children << Self::BITS | at as u64,
+                        bits: path.bits + Self::BITS,
+                    };
+                    node = &mut Arc::make_mut(&mut inner.children)[at];
+                }
+                Kind::Leaf(leaf) => return (Arc::make_mut(leaf), path),
+            }
+        }
+    }
+
+    /// Notes along a path that its leaf has got a pair, or another value. Splits the nodes that are full now, and returns what was
+    /// split off this one. `at` is the place of the pair in its leaf.
+    pub(super) fn note_insertion(
+        &mut self,
+        path: Path,
+        at: usize,
+        former: Option<&V>,
+        time: Option<u64>,
+    ) -> Option<Split<V, LEAF, INNER>> {
+        self.len += usize::from(former.is_none());
+        match &mut self.kind {
+            Kind::Leaf(leaf) if self.len == LEAF => {
+                let (left, split) = Self::of_pairs(&leaf.pairs().collect::<Vec<_>>(), kept(at, LEAF));
+                *self = left;
+                return split;
+            }
+            Kind::Leaf(_) => {}
+            Kind::Inner(inner) => {
+                let path = Path { bits: path.bits - Self::BITS, ..path };
+                let child = usize::try_from(path.children >> path.bits & ((1 << Self::BITS) - 1)).ok()?;
+                let children = Arc::make_mut(&mut inner.children);
+                if let Some(split) = children[child].note_insertion(path, at, former, time) {
+                    inner.insert_child(child, split);
+                }
+                if inner.children.len() > INNER {
+                    let (separators, children) = (inner.separators.keys().to_vec(), inner.children.to_vec());
+                    let (left, split) = Self::of_children(separators, children, kept(child, INNER));
+                    *self = left;
+                    return split;
+                }
+            }
+        }
+        self.note_times(former.and_then(V::time), time);
+        None
+    }
+
+    /// Notes that one time below this node has gone, and that another one has come.
+    #[inline(always)]
+    fn note_times(&mut self, gone: Option<u64>, new: Option<u64>) {
+        match new {
+            Some(new) if new <= self.earliest => self.earliest = new,
+            _ if gone == Some(self.earliest) => self.earliest = self.kind.earliest(),
+            _ => {}
+        }
+    }
+
+    /// Removes a key. Returns its value, and the memory of its leaf.
+    pub(super) fn remove(&mut self, key: &[u8]) -> Option<(V, usize)> {
+        let removed = match &mut self.kind {
+            Kind::Leaf(leaf) => {
+                let (at, memory) = (leaf.find(key).ok()?, leaf.memory());
+                (Arc::make_mut(leaf).remove(at), memory)
+            }
+            Kind::Inner(inner) => {
+                let at = inner.separators.child_for(key);
+                // A key that is not there must not cost the copy of a path that a clone holds.
+                if Arc::strong_count(&inner.children) > 1 {
+                    inner.children[at].leaf_for(key).find(key).ok()?;
+                }
+                let child = &mut Arc::make_mut(&mut inner.children)[at];
+                let removed = child.remove(key)?;
+                if child.has_too_few() {
+                    inner.refill(at);
+                }
+                removed
+            }
+        };
+        self.len -= 1;
+        self.note_times(removed.0.time(), None);
+        Some(removed)
+    }
+
+    /// Returns the first pair with this time, which is the earliest one below the node.
+    pub(super) fn first_at(&self, time: u64) -> Option<Pair<'_, V, LEAF>> {
+        match &self.kind {
+            Kind::Leaf(leaf) => leaf.pairs().find(|pair| pair.slot().time() == Some(time)),
+            Kind::Inner(inner) => inner
+                .children
+                .iter()
+                .filter(|child| child.earliest == time)
+                .find_map(|child| child.first_at(time)),
+        }
+    }
+
+    /// Copies the leaves of the keys from `first` to `last` to new memory.
+    pub(super) fn copy_leaves(&mut self, first: &[u8], last: &[u8]) {
+        match &mut self.kind {
+            Kind::Leaf(leaf) => *leaf = Arc::new(Leaf::clone(leaf)),
+            Kind::Inner(Inner { separators, children }) => {
+                for child in
+                    &mut Arc::make_mut(children)[separators.child_for(first)..=separators.child_for(last)]
+                {
+                    child.copy_leaves(first, last);
+                }
+            }
+        }
+    }
+
+    /// Returns `true` if a node other than the root has fewer items than it may.
+    ///
+    /// The limit is a quarter and not a half: two halves that were just split need not be merged again by the
+    /// next few removals, and a node that grows at its end can be split unevenly.
+    pub(super) fn has_too_few(&self) -> bool {
+        match &self.kind {
+            Kind::Leaf(_) => self.len < min(LEAF),
+            Kind::Inner(inner) => inner.children.len() < min(INNER),
+        }
+    }
+
+    /// Adds all items of the next node to this one. If they are too many, returns half of them.
+    pub(super) fn join(&mut self, between: Separator, next: &Self) -> Option<Split<V, LEAF, INNER>> {
+        let (joined, split) = match (&self.kind, &next.kind) {
+            (Kind::Leaf(left), Kind::Leaf(right)) => {
+                let pairs: Vec<_> = left.pairs().chain(right.pairs()).collect();
+                Self::of_pairs(&pairs, if pairs.len() < LEAF { pairs.len() } else { pairs.len() / 2 })
+            }
+            (Kind::Inner(left), Kind::Inner(right)) => {
+                let separators = [left.separators.keys(), &[between], right.separators.keys()].concat();
+                let children = [&left.children[..], &right.children[..]].concat();
+                let kept = if children.len() <= INNER { children.len() } else { children.len() / 2 };
+                Self::of_children(separators, children, kept)
+            }
+            _ => unreachable!("neighbours are equally deep"),
+        };
+        *self = joined;
+        split
+    }
+
+    /// Makes a leaf of the first `kept` pairs, and one of the others if there are any.
+    fn of_pairs(pairs: &[Pair<'_, V, LEAF>], kept: usize) -> (Self, Option<Split<V, LEAF, INNER>>) {
+        let (left, right) = pairs.split_at(kept);
+        let split = left.last().zip(right.first()).map(|(before, after)| Split {
+            separator: separator(before.key(), after.key()),
+            right: Node::leaf(Leaf::of(right)),
+        });
+        (Node::leaf(Leaf::of(left)), split)
+    }
+
+    /// Makes an inner node of the first `kept` children, and one of the others if there are any.
+    fn of_children(
+        mut separators: Vec<Separator>,
+        mut children: Vec<Self>,
+        kept: usize,
+    ) -> (Self, Option<Split<V, LEAF, INNER>>) {
+        let split = (kept < children.len()).then(|| {
+            let right = Node::inner(separators.split_off(kept), children.split_off(kept));
+            Split { separator: separators.remove(kept - 1), right }
+        });
+        (Node::inner(separators, children), split)
+    }
+}
+
+impl<V: Value, const LEAF: usize, const INNER: usize> Kind<V, LEAF, INNER> {
+    /// Finds the earliest time below the node.
+    pub(super) fn earliest(&self) -> u64 {
+        match self {
+            _ if !V::HAS_TIME => u64::MAX,
+            Kind::Leaf(leaf) => leaf.pairs().map(Pair::slot).filter_map(Slot::time).fold(u64::MAX, u64::min),
+            Kind::Inner(inner) => inner.children.iter().map(|child| child.earliest).fold(u64::MAX, u64::min),
+        }
+    }
+}
+
+impl<V: Value, const LEAF: usize, const INNER: usize> Inner<V, LEAF, INNER> {
+    /// Inserts what was split off the child at `at`.
+    fn insert_child(&mut self, at: usize, Split { separator, right }: Split<V, LEAF, INNER>) {
+        Arc::make_mut(&mut self.separators).insert(at, separator);
+        Arc::make_mut(&mut self.children).insert(at + 1, right);
+    }
+
+    /// Joins the child at `at`, which has too few items, with a neighbour. If they have too many for one node,
+    /// both get half of them.
+    fn refill(&mut self, at: usize) {
+        let left = at.saturating_sub(1);
+        let between = Arc::make_mut(&mut self.separators).remove(left);
+        let children = Arc::make_mut(&mut self.children);
+        let right = children.remove(left + 1);
+        if let Some(split) = children[left].join(between, &right) {
+            self.insert_child(left, split);
+        }
+    }
+}
+
+/// Returns the fewest items of a node other than the root, if `full` are too many. At least two, for an inner
+/// node.
+pub(super) const fn min(full: usize) -> usize {
+    assert!(full >= 8);
+    full / 4
+}
+
+/// Returns how many items a full node keeps when it is split because one was inserted at `at`.
+///
+/// Half of them; but keys that come in ascending order only ever go to the end, and would leave all nodes half empty.
+const fn kept(at: usize, full: usize) -> usize {
+    if at + 1 == full { full - min(full) } else { full / 2 }
+}

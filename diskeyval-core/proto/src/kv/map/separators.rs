@@ -1,0 +1,71 @@
+//! The keys that stand between the children of an inner node.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::Key;
+use super::heads::Heads;
+
+/// As much of a key as tells two neighbours apart: a copy, never a slice of the key, which would keep the key's
+/// allocation, and the value in it, alive after the pair is gone.
+pub(super) type Separator = Arc<[u8]>;
+
+/// Returns the shortest key that is greater than `before` and not greater than `after`.
+pub(super) fn separator(before: Key<'_>, after: Key<'_>) -> Separator {
+    after.bytes().take(before.common(after) + 1).collect()
+}
+
+/// At most `N` separators that ascend strictly.
+#[derive(Clone, Hash)]
+pub(super) struct Separators<const N: usize> {
+    pub(super) heads: Heads<u64, N>,
+    keys: Vec<Separator>,
+}
+
+impl<const N: usize> Separators<N> {
+    /// For how many more separators memory is reserved at once. Doubling it would leave a third of it unused.
+    const ROOM: usize = 4;
+
+    pub(super) fn new(mut keys: Vec<Separator>) -> Self {
+        keys.shrink_to_fit();
+        let prefix = match (keys.first(), keys.last()) {
+            (Some(first), Some(last)) => &first[..Key::from(&first[..]).common(last[..].into())],
+            _ => &[],
+        };
+        let mut heads = Heads::new(prefix);
+        for (at, key) in keys.iter().enumerate() {
+            heads.insert(at, at, &key[prefix.len()..]);
+        }
+        Self { heads, keys }
+    }
+
+    pub(super) fn keys(&self) -> &[Separator] {
+        &self.keys
+    }
+
+    /// Returns the child below which the key is or would be.
+    #[inline(always)]
+    pub(super) fn child_for(&self, key: &[u8]) -> usize {
+        match self.heads.find(key, self.keys.len(), |at| &self.keys[at][self.heads.prefix().len()..]) {
+            Ok(at) => at + 1,
+            Err(at) => at,
+        }
+    }
+
+    pub(super) fn insert(&mut self, at: usize, key: Separator) {
+        let len = self.keys.len();
+        if len == self.keys.capacity() {
+            self.keys.reserve_exact(Self::ROOM);
+        }
+        self.keys.insert(at, key);
+        match self.keys[at].strip_prefix(self.heads.prefix()) {
+            Some(suffix) => self.heads.insert(at, len, suffix),
+            None => *self = Self::new(core::mem::take(&mut self.keys)),
+        }
+    }
+
+    pub(super) fn remove(&mut self, at: usize) -> Separator {
+        self.heads.remove(at, self.keys.len());
+        self.keys.remove(at)
+    }
+}

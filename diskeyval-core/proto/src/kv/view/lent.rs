@@ -1,0 +1,77 @@
+//! The copies of packed pairs that a view has lent to a program. They are freed with the view.
+
+use alloc::boxed::Box;
+use core::fmt;
+use core::hash::{Hash, Hasher};
+
+use bytes::Bytes;
+use once_cell::race::OnceBox;
+
+use crate::kv::map::{LEAF_WIDTH, Pair, Slot};
+use crate::types::Versioned;
+
+/// A level of the trie takes so many bits of the hash of a leaf.
+const BITS: u32 = 3;
+
+/// A trie of the leaves from which a pair was lent. It only grows, so threads share it without a lock, and its size does not depend
+/// on that of the store.
+#[derive(Default)]
+pub(in crate::kv) struct Lent(OnceBox<OfLeaf>);
+
+#[derive(Default)]
+struct OfLeaf {
+    leaf: usize,
+    pairs: [OnceBox<(Bytes, Versioned)>; LEAF_WIDTH],
+    below: [Lent; 1 << BITS],
+}
+
+impl Lent {
+    /// Returns references to a pair of the view's map.
+    #[inline]
+    pub(super) fn lend<'a>(&'a self, pair: Pair<'a, Versioned>) -> (&'a Bytes, &'a Versioned) {
+        match pair.slot() {
+            Slot::Loose { key, value } => (key, value),
+            Slot::Packed { .. } => {
+                let (leaf, at) = pair.place();
+                let (key, value) = self.of_leaf(leaf).pairs[at].get_or_init(|| Box::new(pair.to_owned()));
+                (key, value)
+            }
+        }
+    }
+
+    #[cfg(test)]
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.get().is_none()
+    }
+
+    fn of_leaf(&self, leaf: usize) -> &OfLeaf {
+        // An odd factor gives different leaves different hashes.
+        let (mut cell, mut hash) = (self, (leaf as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        loop {
+            let found = cell.0.get_or_init(|| Box::new(OfLeaf { leaf, ..OfLeaf::default() }));
+            if found.leaf == leaf {
+                return found;
+            }
+            hash = hash.rotate_left(BITS);
+            cell = &found.below[usize::from(hash.to_le_bytes()[0]) % (1 << BITS)];
+        }
+    }
+}
+
+/// A clone of a view has lent nothing.
+impl Clone for Lent {
+    fn clone(&self) -> Lent {
+        Lent::default()
+    }
+}
+
+/// The copies are no part of what a view shows.
+impl Hash for Lent {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+impl fmt::Debug for Lent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Lent").finish_non_exhaustive()
+    }
+}
