@@ -230,20 +230,6 @@ impl Node {
         self.handle.leader_id()
     }
 
-    /// Returns the counters of this node since its start. Does not wait.
-    #[doc(alias = "getMetrics")]
-    pub fn metrics(&self) -> Metrics {
-        self.handle.metrics()
-    }
-
-    /// Returns the state of this node, and what it knows about its peers. Does not ask other nodes.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] if the node has stopped.
-    pub fn status(&self) -> Result<Status, Error> {
-        wait(self.handle.status())
-    }
-
     /// Returns `true` if this node is an admitted member (voter or learner) and knows of no membership change in
     /// progress. Does not wait.
     ///

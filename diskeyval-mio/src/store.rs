@@ -266,7 +266,8 @@ impl<K> Store<K> {
         self.pending(self.handle.get_with(key, read))
     }
 
-    /// Returns all keys and values as this node has applied them, frozen at one revision. No data is copied. Like
+    /// Returns all keys and values as this node has applied them, frozen at one revision. A node copies no data,
+    /// but a client downloads all keys. Like
     /// [`Read::Local`], the view can be stale, and may lack any key before `wait_serving` has returned.
     ///
     /// # Errors

@@ -25,6 +25,7 @@ mod queries;
 mod recoveries;
 mod replicas;
 mod reserve;
+mod service_clients;
 mod services;
 mod steps;
 mod turn;
@@ -52,8 +53,8 @@ use crate::workload::program::Wish;
 use crate::workload::tasks::Conditions;
 use aims::Aim;
 use byzantine::ByzantinePeer;
-pub(crate) use clients::CLIENTS_OF_TESTS;
 use clients::Client;
+pub(crate) use clients::{CLIENTS_OF_TESTS, REPLICA_CLIENTS};
 use cue::Cue;
 use events::{Due, Undo};
 pub(crate) use guests::{Guests, Watchers};
@@ -185,7 +186,7 @@ impl<'w> World<'w> {
             let options = options::of_member(&self.setting, &self.variants, node, &hosts);
             self.add_node(node_id(self.setting.namesake(node)), options, host.clone());
         }
-        self.variants.outside_clients.clone().into_iter().for_each(|client| self.add_client(client));
+        self.variants.outside_clients.clone().into_iter().for_each(|client| self.add_client(client, None));
         if fixed > 0 {
             self.begin_steps();
         }

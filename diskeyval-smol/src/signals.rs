@@ -45,6 +45,7 @@ impl<K> Store<K> {
     /// 1. All locks and leases count as lost, and campaigns and waits for locks end. Reads and writes go on.
     /// 2. Each lock passes on when the program drops it. The node waits for that for a quarter of
     ///    [`handover`](crate::Discovery::handover), 2.5 s by default. **A lock that is never dropped passes on after its time to live.**
+    ///    The same holds for a lease whose [`remaining`](crate::Lease::remaining) the program has read. Other leases end at once.
     /// 3. The node refuses further calls and hands its role over. Then the process dies of the signal, as it would without a handler.
     ///
     /// A node that runs alone waits for no lock. A second Ctrl-C ends the process at once, with the exit code 130; a second SIGTERM

@@ -8,10 +8,12 @@
 
 mod connection;
 mod nodes;
+mod pages;
 mod questions;
 mod uplink;
 
 use alloc::collections::VecDeque;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
@@ -21,11 +23,11 @@ use crate::kv::CLIENT_WINDOW;
 use crate::prng::{Prng, Seed};
 use crate::requests::{FOR_LEASES, PendingRequests};
 use crate::transport::ClientMessage;
-use crate::transport::client_wire::{CLIENT_VERSIONS, INSTANCES};
+use crate::transport::client_wire::{CLIENT_VERSIONS, INSTANCES, PROCESSES};
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, ClientKey, ClientSettings, CloseReason, ClusterId, ConnId, Deadline, Instant, Limits, Metrics,
-    Refusal, Ticket, Timer,
+    Asker, ClientKey, ClientSettings, CloseReason, ClusterId, ConnId, Deadline, Description, Instant, Limits,
+    Metrics, Refusal, Ticket, Timer,
 };
 pub(crate) use connection::Waiting;
 use questions::Questions;
@@ -49,6 +51,8 @@ pub struct ClientEngine {
     key: ClientKey,
     /// Its key names an instance. A node of an earlier release does not know what that means.
     is_instance: bool,
+    /// What operators know its process by.
+    process: Option<String>,
     /// Writes and leases.
     requests: PendingRequests,
     /// Reads, scans and watches.
@@ -74,6 +78,7 @@ impl ClientEngine {
         ClientEngine {
             key,
             is_instance: settings.instance.is_some(),
+            process: settings.process,
             requests: PendingRequests::with(limits(), PAUSE, settings.name),
             questions: Questions::new(key),
             uplink: Uplink::new(settings.nodes, 0, settings.session_ttl, prng),
@@ -121,7 +126,8 @@ impl ClientEngine {
 
     /// Returns the counters.
     pub fn metrics(&self) -> Metrics {
-        self.requests.metrics
+        let links_up = self.uplink.connections;
+        Metrics { links_up, links_down: links_up - u64::from(self.is_connected()), ..self.requests.metrics }
     }
 
     /// Returns what it expects from its node.
@@ -205,6 +211,10 @@ impl ClientEngine {
                 }
                 self.enter(cluster)?;
                 self.uplink.connected(conn, members, &mut self.requests);
+                if self.process.is_some() && version >= PROCESSES {
+                    let described = Description { host_name: self.process.clone(), ..Description::default() };
+                    self.uplink.send(ClientMessage::Describe(described.into()));
+                }
                 self.questions.repeat_all(version);
             }
             ClientMessage::Answer { question, applied, answer } if is_up => {

@@ -42,9 +42,9 @@ pub use crate::types::{
     key_in_queue, millis, revision_ceiling, whole,
 };
 use crate::types::{
-    Address, Batch, BatchResult, Cause, ClusterId, Config, ConfigError, Error, Instant, IntoBytes, KeyRange,
-    LeaseAction, LeaseId, Limits, Op, Placeholder, Position, Redis, Refusal, Settings, Status, Update,
-    Versioned,
+    Address, Batch, BatchResult, Cause, ClientAccess, ClientSettings, ClusterId, Config, ConfigError, Error,
+    Instant, IntoBytes, KeyRange, LeaseAction, LeaseId, Limits, Op, Placeholder, Position, Redis, Refusal,
+    Settings, Status, Update, Versioned,
 };
 
 #[cfg(feature = "tls")]
@@ -109,6 +109,10 @@ extend!(BatchResultExt for BatchResult {
     fn value_mut(&mut self) -> &mut Option<Bytes> { &mut self.value }
 });
 
+extend!(ClientSettingsExt for ClientSettings {
+    fn describe_process(&mut self, host: Option<&str>, id: u32) { self.describe_process(host, id) }
+});
+
 extend!(ConfigExt for Config {
     fn warnings_mut(&mut self) -> &mut Vec<alloc::string::String> { &mut self.warnings }
     fn variables(&self) -> &options::variables::Variables { &self.variables }
@@ -123,6 +127,7 @@ extend!(EngineExt for Engine {
     fn patience(&self) -> Duration { self.patience() }
     fn touched(&self) -> u64 { self.touched() }
     fn memory_bytes(&self) -> Option<usize> { self.memory_bytes() }
+    fn allow_client(&mut self, access: ClientAccess) { self.allow_client(access) }
     fn local_state(&self) -> LocalState { self.local_state() }
 });
 

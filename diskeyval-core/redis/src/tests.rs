@@ -25,7 +25,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use bytes::{Bytes, BytesMut};
-use diskeyval_proto::internal::{ViewExt};
+use diskeyval_proto::internal::ViewExt;
 use diskeyval_proto::{Instant, Op, Read, Refusal};
 
 use super::commands::{Run, SMALL_REPLY, table};
@@ -221,7 +221,7 @@ fn a_command_does_the_same_in_a_transaction() {
             let view = local.store.view();
             let expiry = |key: &Bytes| view.expires_in(key).map(|left| left.as_secs());
             let pairs = view.pairs(&diskeyval_proto::KeyRange::all());
- pairs.map(|(key, found)| (key.to_bytes(), found.to_bytes(), expiry(&key.to_bytes()))).collect()
+            pairs.map(|(key, found)| (key.to_bytes(), found.to_bytes(), expiry(&key.to_bytes()))).collect()
         };
         assert_eq!(keys(&plain), keys(&queued), "{line}");
         compared += 1;

@@ -9,7 +9,8 @@ use crate::watcher::Watcher;
 
 /// # Scans, watches and mirrors
 impl<K> Store<K> {
-    /// Returns all keys and values with the consistency of `read`, frozen at one revision. No data is copied.
+    /// Returns all keys and values with the consistency of `read`, frozen at one revision. A node copies no data, but a client
+    /// downloads all keys.
     ///
     /// ```no_run
     /// use diskeyval_mio::{KeyRange, Read};

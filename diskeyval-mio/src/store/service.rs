@@ -2,10 +2,10 @@
 
 use std::time::{Duration, SystemTime};
 
-use diskeyval_core::{Error, Fault, IntoBytes};
+use diskeyval_core::{Error, Fault, IntoBytes, Metrics, Status};
 use diskeyval_host::wait;
 
-use super::{Node, Store};
+use super::Store;
 
 /// # Services
 impl<K> Store<K> {
@@ -16,9 +16,10 @@ impl<K> Store<K> {
     /// the other takes over when that one ends.
     ///
     /// ```no_run
-    /// # fn example(node: diskeyval_mio::Node) {
-    /// let (key, ttl) = (format!("replicas/{}", node.id()), std::time::Duration::from_secs(10));
-    /// std::thread::spawn(move || node.register(key, "10.0.0.7:80", ttl));
+    /// # fn example(store: diskeyval_mio::AnyStore) {
+    /// // Each replica needs its own key. All clients of one name have the same `id()`.
+    /// let (address, ttl) = ("10.0.0.7:80", std::time::Duration::from_secs(10));
+    /// std::thread::spawn(move || store.register(format!("replicas/{address}"), address, ttl));
     /// # }
     /// ```
     ///
@@ -52,9 +53,9 @@ impl<K> Store<K> {
 }
 
 /// # Probes and metrics for a router of your own
-impl Node {
+impl<K> Store<K> {
     /// Answers a readiness probe, as `/ready` of the monitor does. It waits for 1 s, or for 5 s if a replica has been ready before, so
-    /// that an election does not make it unready.
+    /// that an election does not make it unready. A client is ready if its node reaches a quorum, and waits for 5 s if it is connected.
     ///
     /// # Errors
     /// Why the replica should get no traffic, and a rollout must wait.
@@ -64,9 +65,26 @@ impl Node {
 
     /// Returns status and counters in the text format of Prometheus (`text/plain`). Your own metrics may come before or after them.
     ///
+    /// A client has only its own counters, and `diskeyval_client_connected`.
+    ///
     /// # Errors
     /// The node has ended.
     pub fn prometheus(&self) -> Result<String, Error> {
         wait(self.handle.prometheus())
+    }
+
+    /// Returns the counters of this node or client since its start. Does not wait.
+    #[doc(alias = "getMetrics")]
+    pub fn metrics(&self) -> Metrics {
+        self.handle.metrics()
+    }
+
+    /// Returns the state of this node, and what it knows about its peers. Does not ask other nodes. A client returns the status of the
+    /// node that serves it.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if the node has stopped, or no node answers the client.
+    pub fn status(&self) -> Result<Status, Error> {
+        wait(self.handle.status())
     }
 }

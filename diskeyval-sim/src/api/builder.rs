@@ -123,6 +123,8 @@ pub struct Sim {
     patience: (u32, u32),
     /// Whether the invariants of the store are checked.
     checks_store: bool,
+    /// The story is that of a plan that is being shrunk, so the failure needs its faults.
+    marks_causes: bool,
 }
 
 /// Configures a [`Sim`]. Each seed draws what is not set.
@@ -315,6 +317,7 @@ impl Sim {
                 full_quota: false,
                 patience: PATIENCE,
                 checks_store: true,
+                marks_causes: false,
             },
         }
     }
@@ -450,9 +453,10 @@ impl Sim {
     /// Returns `None` if the plan does not fail. The progress goes to the standard error stream.
     pub fn shrink<P: Program>(&self, plan: &Plan, mut fresh: impl FnMut() -> P) -> Option<Shrunk> {
         plan.check().ok()?;
-        let first = self.ran(plan, &mut fresh(), Vec::new(), None);
+        let marking = Sim { marks_causes: true, ..self.clone() };
+        let first = marking.ran(plan, &mut fresh(), Vec::new(), None);
         let violation = first.violation.as_ref()?;
-        let sim = self.to_repeat(violation, &first.coverage.calls);
+        let sim = marking.to_repeat(violation, &first.coverage.calls);
         causes::shrink(plan, first, self.tries, |plan| sim.ran(plan, &mut fresh(), Vec::new(), None))
     }
 
@@ -472,7 +476,7 @@ impl Sim {
                 let Some(violation) = failure.violation.as_ref().filter(|it| is_of_faults(it)) else {
                     panic!("{failure}")
                 };
-                progress::show(failure.to_string().lines().next().unwrap_or_default());
+                progress::show(&failure.to_string());
                 let sim = self.to_repeat(violation, failure.calls());
                 let simpler = sim.simpler_failure(&failure, &mut fresh);
                 let Some(Shrunk { violation, plan, tried }) =
@@ -542,7 +546,8 @@ impl Sim {
         if let Some(panic) = violation.as_mut().filter(|violation| violation.what.contains("Tokio 1.x")) {
             panic.what += &format!("\n{TOKIO_REMEDY}");
         }
-        ran.violation = violation.map(|violation| story.explain(violation, Time(0) + ran.simulated));
+        ran.violation =
+            violation.map(|violation| story.explain(violation, Time(0) + ran.simulated, self.marks_causes));
         ran
     }
 }

@@ -47,8 +47,8 @@ pub struct Test {
     body: JoinHandle<()>,
     /// The version of the services in the process of each node that is up.
     versions: SmallMap<usize, usize>,
-    /// What runs in the process of each remote client.
-    clients: SmallMap<u64, Service>,
+    /// What runs in the process of each remote client, in one version or two, and the version of its present process.
+    clients: SmallMap<u64, (Vec<Service>, usize)>,
     /// A call waits for a leader, and its timer is set.
     is_looking: bool,
     sleeps: Sleeps,
@@ -91,9 +91,9 @@ impl Test {
             hands.wishes.push(Wish::HasVersions);
         }
         let clients = core::mem::take(&mut self.shared.asked.borrow_mut().new_clients);
-        for (number, service) in clients {
-            hands.wishes.push(Wish::AddClient(number));
-            self.clients.insert(number, service);
+        for (number, access, versions) in clients {
+            hands.wishes.push(Wish::AddClient(number, access));
+            self.clients.insert(number, (versions, 0));
             // The client exists by then.
             hands.wake_in(Duration::ZERO, number);
         }
@@ -113,10 +113,10 @@ impl Test {
                 asked.calls.drain(..).for_each(|call| process.start(call(process.handle.clone())));
             }
         }
-        for (number, service) in &self.clients {
+        for (number, (versions, version)) in &self.clients {
             if let Some(process) = self.processes.get(Place::Client(*number)).filter(|it| it.services == 0) {
                 process.services = 1;
-                process.start(service(process.handle.clone()));
+                process.start(versions[*version](process.handle.clone()));
             }
         }
         if !asked.calls.is_empty() && !core::mem::replace(&mut self.is_looking, true) {
@@ -126,7 +126,10 @@ impl Test {
 
     fn begin_client(&mut self, hands: &Hands<'_, '_>, number: u64) {
         let place = Place::Client(number);
-        if let Some(context) = hands.machines.context(place).filter(|_| self.clients.contains_key(&number)) {
+        if let Some((context, (_, version))) =
+            hands.machines.context(place).zip(self.clients.get_mut(&number))
+        {
+            *version = hands.conditions.deployed_clients.contains(&number).into();
             self.processes.begin(place, context);
         }
     }

@@ -8,11 +8,14 @@ use diskeyval_core::host::NodeInfo;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
     Address, Answer, ClientAccess, ClientConfig, ClientEngine, DialError, DialId, Effect, Event, Input,
-    Instant, Limits, NodeId, Request, Seed, Ticket,
+    Instant, Limits, Request, Seed, Ticket,
 };
 use diskeyval_host::Driven;
 use diskeyval_host::simulation::{Driver, Output};
+use diskeyval_proto::internal::ClientSettingsExt;
 
+use super::service_clients::LateWrite;
+use super::services::{AFTER_END, RESTART};
 use super::{Due, Time, World};
 use crate::env::clock::Clock;
 use crate::env::network::{End, Mark, Party};
@@ -29,12 +32,19 @@ const SESSION_TTL: Duration = Duration::from_secs(3);
 /// The numbers of the clients that a test can start. All nodes allow them.
 pub(crate) const CLIENTS_OF_TESTS: Range<u64> = 2001..2017;
 
+/// The numbers of the clients that are replicas of a service. They have the defaults of production: one name, no instance, and sessions
+/// of a minute.
+pub(crate) const REPLICA_CLIENTS: Range<u64> = 2101..2117;
+
 /// A client.
 #[derive(Clone, Hash)]
 pub(super) struct Client {
     pub(super) number: u64,
     /// How many processes it has had before.
-    ended: u32,
+    pub(super) ended: u32,
+    /// The name of a replica.
+    pub(super) shared_name: Option<String>,
+    pub(super) late_write: Option<LateWrite>,
     pub(super) driver: Driver,
     clock: Clock,
     pub(super) inbox: Vec<Input>,
@@ -57,6 +67,12 @@ pub(super) enum ClientDue {
     Resume,
     /// It loses its connection, and is paused.
     Silence(Duration),
+    /// A rollout has come to it.
+    Deploy,
+    /// This process has had its time after SIGTERM.
+    Exit(u32),
+    /// Its late write goes on.
+    Deliver,
 }
 
 fn name_of(number: u64) -> String {
@@ -69,17 +85,27 @@ pub(super) fn access(number: u64) -> ClientAccess {
 }
 
 /// Starts the process of a client that has had `ended` others.
-fn open(number: u64, ended: u32, hosts: &[String], setting: &Setting, noise: &mut Choices<'_>) -> Driver {
-    let config = ClientConfig::new(&name_of(number)).expect("a good name");
+fn open(
+    number: u64,
+    shared_name: Option<&str>,
+    ended: u32,
+    hosts: &[String],
+    setting: &Setting,
+    noise: &mut Choices<'_>,
+) -> Driver {
+    let mut config = ClientConfig::new(shared_name.unwrap_or(&name_of(number))).expect("a good name");
     // The next process settles what this one has sent.
-    let mut config = config.instance("one").expect("a good name");
+    config.instance = shared_name.is_none().then(|| "one".into());
     // While it is paused, all initial members may be replaced.
     for host in hosts {
         config = config.node(host, 1).expect("an address");
     }
     let mut settings = config.validate().expect("a good configuration");
-    settings.set_session_ttl(SESSION_TTL);
-    let about = NodeInfo::client(NodeId::new(&name_of(number)).expect("a good name"));
+    match shared_name {
+        Some(_) => settings.describe_process(Some(&name_of(number)), ended),
+        None => settings.set_session_ttl(SESSION_TTL),
+    }
+    let about = NodeInfo::client(settings.name().clone());
     let seed = if setting.is_exact() { number << 32 | u64::from(ended) } else { noise.below(u64::MAX) };
     let mut engine = ClientEngine::open(settings, Seed::from_u64(seed));
     if setting.is_exact() {
@@ -90,11 +116,19 @@ fn open(number: u64, ended: u32, hosts: &[String], setting: &Setting, noise: &mu
 }
 
 impl Client {
-    pub(super) fn new(number: u64, hosts: &[String], setting: &Setting, noise: &mut Choices<'_>) -> Client {
+    pub(super) fn new(
+        number: u64,
+        shared_name: Option<String>,
+        hosts: &[String],
+        setting: &Setting,
+        noise: &mut Choices<'_>,
+    ) -> Client {
         Client {
             number,
             ended: 0,
-            driver: open(number, 0, hosts, setting, noise),
+            driver: open(number, shared_name.as_deref(), 0, hosts, setting, noise),
+            shared_name,
+            late_write: None,
             clock: Clock::new(noise.below(1 << 42)),
             inbox: Vec::new(),
             is_ready: true,
@@ -106,7 +140,12 @@ impl Client {
     }
 
     pub(super) fn name(&self) -> String {
-        name_of(self.number)
+        self.shared_name.clone().unwrap_or_else(|| name_of(self.number))
+    }
+
+    /// Returns `true` for a replica, and for a process that has called `end_on_signals`.
+    pub(super) fn takes_signals(&self) -> bool {
+        self.shared_name.is_some() || self.driver.context().handles_signals()
     }
 
     fn engine(&self) -> &ClientEngine {
@@ -156,7 +195,11 @@ impl World<'_> {
                     self.hash.update(&bytes);
                     let end = End::of(conn.0);
                     let marks = self.hear_of_client(client, end, &bytes);
-                    self.with_network(|network, now, noise| network.send(now, end, bytes, marks, noise));
+                    match &mut self.clients[client].late_write {
+                        Some(late) => late.sent.push((end, bytes, marks)),
+                        None => self
+                            .with_network(|network, now, noise| network.send(now, end, bytes, marks, noise)),
+                    }
                 }
                 Effect::Dial { dial, address, within, .. } => self.dial_from(client, dial, &address, within),
                 Effect::Close { conn, why } => self.close(End::of(conn.0), &why),
@@ -179,6 +222,10 @@ impl World<'_> {
             let valid_until = valid_until.map(|at| Duration::from_nanos(at.as_nanos()));
             self.with_program(|program, hands| program.client_lease(hands, number, handle, valid_until));
         }
+        if end.is_some() && self.conditions.signalled.contains(&place) {
+            self.schedule_in(AFTER_END, Due::Client(client, ClientDue::Exit(self.clients[client].ended)));
+        }
+        self.hold_late_writer(client);
         self.wake_tasks(place);
         self.set_client_alarm(client);
     }
@@ -206,9 +253,16 @@ impl World<'_> {
                 self.judge(checked);
             }
             ClientDue::Wake => {}
+            ClientDue::Deploy => self.deploy_client(client),
+            ClientDue::Exit(process) if process == this.ended && !self.program_has_ended => {
+                self.restart_client(client as u64, RESTART);
+            }
+            ClientDue::Exit(_) => {}
+            ClientDue::Deliver => self.deliver_late_write(client),
             ClientDue::Resume => {
                 this.is_paused = false;
                 this.is_ready = true;
+                self.deliver_late_write(client);
             }
             ClientDue::Dialled(process, dial, to) if process == this.ended => {
                 self.client_dialled(client, dial, to);
@@ -310,10 +364,12 @@ impl World<'_> {
 
     /// Ends the process of a client. The next one knows these nodes, and waits until it is resumed.
     fn end_client(&mut self, client: usize, hosts: &[String]) {
+        self.deliver_late_write(client);
         self.with_network(|network, now, _| network.drop_all(now, Party::Client(client), false));
         let this = &mut self.clients[client];
         this.ended += 1;
-        this.driver = open(this.number, this.ended, hosts, &self.setting, &mut self.noise);
+        this.driver =
+            open(this.number, this.shared_name.as_deref(), this.ended, hosts, &self.setting, &mut self.noise);
         this.clock.begin();
         this.inbox.clear();
         (this.is_paused, this.wakes_at) = (true, None);
@@ -348,8 +404,8 @@ impl World<'_> {
     }
 
     /// Starts a client, which knows the addresses of all nodes.
-    pub(super) fn add_client(&mut self, number: u64) {
-        let client = Client::new(number, &self.hosts(), &self.setting, &mut self.noise);
+    pub(super) fn add_client(&mut self, number: u64, shared_name: Option<String>) {
+        let client = Client::new(number, shared_name, &self.hosts(), &self.setting, &mut self.noise);
         self.clients.push(client);
     }
 

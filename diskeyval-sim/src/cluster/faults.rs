@@ -66,7 +66,7 @@ impl World<'_> {
 
     fn inject(&mut self, Injection { name: kind, action, one, other, group, lasting }: Injection) {
         let places = self.places();
-        if places.is_empty() {
+        if places.is_empty() || matches!(action, Action::OfClients(_)) && !self.has_service_clients() {
             return;
         }
         let (one, other) = (self.resolve(one, &places), self.resolve(other, &places));
@@ -172,6 +172,7 @@ impl World<'_> {
             Action::Terminate => self.terminate(one, lasting),
             Action::WrongTime { seconds } => self.set_time_of_day(one, seconds, lasting),
             Action::Deploy => self.deploy(one, lasting),
+            Action::OfClients(fault) => self.disturb_clients(fault, lasting),
             Action::Hang => self.hang(Place::Node(one), lasting),
             Action::Rare(rare) => _ = self.conditions.rare.insert(rare, self.end_of_fault(lasting)),
         }

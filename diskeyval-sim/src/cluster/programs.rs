@@ -67,7 +67,8 @@ impl World<'_> {
                     self.schedule_in(after, Due::ProgramOf { node, life, tag });
                 }
                 Wish::Say { node, text } => self.note(What::Event { node, text }),
-                Wish::AddClient(client) => self.add_client(client),
+                Wish::AddClient(client, access) if access.is_empty() => self.add_client(client, None),
+                Wish::AddClient(client, access) => self.add_replica_client(client, access),
                 Wish::Narrate(place, what) => {
                     let now = self.now;
                     self.guests.story().into_iter().for_each(|story| story.note(now, place, &what));
@@ -197,6 +198,9 @@ impl World<'_> {
         if self.kinds_of_keys.is_some() && !self.own_answers.contains_key(&ticket) {
             self.aim_at_writer(place, ticket, request);
         }
+        if is_write(request) && !self.variants.client_access.is_empty() {
+            self.aim_late_write(place, ticket, request);
+        }
         if matches!(request, Request::Lease { .. } | Request::Lock(_)) {
             self.count_during_change([
                 Some("during a founding: a program asks for a lock or lease"),
@@ -250,6 +254,7 @@ impl World<'_> {
     pub(super) fn see_answer(&mut self, ticket: Ticket, answer: &Answer) {
         self.coverage.calls.count(answer);
         self.follow_write(ticket, answer);
+        self.follow_late_writes(ticket, answer);
     }
 
     /// Lets the tasks of a process go on, if its driver has woken any.

@@ -12,13 +12,13 @@ use crate::trace::notes::name;
 use crate::workload::tasks::{Place, RESTART_DELAY};
 
 /// How long a program may take after SIGTERM before its node is stopped.
-const GRACE: Duration = Duration::from_secs(10);
+pub(super) const GRACE: Duration = Duration::from_secs(10);
 
 /// A node that its program has stopped starts again after this time.
-const RESTART: Duration = Duration::from_millis(200);
+pub(super) const RESTART: Duration = Duration::from_millis(200);
 
 /// How long the `main` of a program may go on after it has ended its node.
-const AFTER_END: Duration = Duration::from_secs(1);
+pub(super) const AFTER_END: Duration = Duration::from_secs(1);
 
 impl World<'_> {
     pub(super) fn end_of_fault(&self, lasting: Duration) -> Time {
@@ -39,16 +39,22 @@ impl World<'_> {
         self.conditions.hangs.insert(place, end);
     }
 
+    /// Returns `true` during the fault phase.
+    pub(super) fn has_faults(&self) -> bool {
+        self.phase == 0 && matches!(self.cue, Cue::Given { .. }) && self.now < Time(0) + self.setting.hostile
+    }
+
     /// Ends a process whose `main` has returned. A node runs on if the cluster has to keep it, and only its program starts again.
     pub(super) fn exit(&mut self, place: Place, waits_for_node: bool) {
-        let has_faults = self.phase == 0
-            && matches!(self.cue, Cue::Given { .. })
-            && self.now < Time(0) + self.setting.hostile;
+        let has_faults = self.has_faults();
         match place {
             Place::Node(node) if self.nodes[node].driver.as_ref().is_some_and(|it| it.has_ended()) => {
                 self.end(node, Death::Process, RESTART)
             }
             _ if waits_for_node => {}
+            Place::Client(number) if self.conditions.signalled.contains(&place) => {
+                self.kill_client(number, RESTART)
+            }
             Place::Node(node) if has_faults && (!self.stops_for_good() || self.can_lose_state(node)) => {
                 self.see_fault();
                 self.end(node, Death::Process, RESTART_DELAY);

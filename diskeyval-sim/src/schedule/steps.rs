@@ -149,6 +149,7 @@ pub(crate) enum Action {
         seconds: i64,
     },
     Deploy,
+    OfClients(OfClients),
     Hang,
     Rare(Rare),
 }
@@ -175,6 +176,14 @@ pub(crate) enum Change {
     Promote,
     Remove,
     AddVoter,
+}
+
+/// A fault of the remote clients of a service. A run without such clients does not notice it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum OfClients {
+    Terminate { client: u32 },
+    Deploy,
+    LateWrite { writes: u32 },
 }
 
 /// A fault that waits for a step of a program.
@@ -339,6 +348,9 @@ fn extra_action(fault: ExtraFault) -> Action {
             Action::WrongTime { seconds: i64::from(seconds) * if ahead { 1 } else { -1 } }
         }
         ExtraFault::Deploy {} => Action::Deploy,
+        ExtraFault::TerminateClient { client } => Action::OfClients(OfClients::Terminate { client }),
+        ExtraFault::DeployClients {} => Action::OfClients(OfClients::Deploy),
+        ExtraFault::LateWrite { writes } => Action::OfClients(OfClients::LateWrite { writes }),
         ExtraFault::Hang {} => Action::Hang,
         ExtraFault::HangHolder { steps } => {
             Action::Aimed(Aimed::Holder { by: Holdup::Hang, steps, within: Duration::from_secs(1) })
@@ -412,6 +424,8 @@ pub(crate) struct Variants {
     pub(crate) is_disaster: bool,
     /// The numbers of the clients outside the cluster.
     pub(crate) outside_clients: Vec<u64>,
+    /// The rules for the replicas of a service, which a test adds while it runs.
+    pub(crate) client_access: Vec<diskeyval_core::ClientAccess>,
     /// Clients may get answers from two clusters.
     pub(crate) may_have_two_clusters: bool,
     /// Nodes leave entries for their next turn, as adapters do. A program that drives an engine by hand does not.
@@ -431,6 +445,7 @@ impl Variants {
             extras: ExtraSetting::all_of(&plan.deeds).collect(),
             discovery: Discovery::of(plan),
             is_disaster: super::disasters::is_disaster(plan),
+            client_access: Vec::new(),
             outside_clients: Plan::outside_clients(&plan.deeds),
             may_have_two_clusters: plan.parts(),
             applies_later: !variant.is_multiple_of(7)

@@ -25,7 +25,7 @@ pub fn shrink(plan: &Plan, off: &[&str], go_on: &mut dyn FnMut(u64) -> bool) -> 
     let shrunk = shrink_by(plan, &mut |plan| run_without(plan, Wanted::default(), off), go_on)?;
     let (mut rules, mut story) = (invariants(&shrunk.plan).without(off), Story::default());
     let ran = run_watched(&shrunk.plan, vec![&mut rules, &mut story], Wanted::default());
-    Some(Shrunk { violation: story.explain(shrunk.violation, Time(0) + ran.simulated), ..shrunk })
+    Some(Shrunk { violation: story.explain(shrunk.violation, Time(0) + ran.simulated, true), ..shrunk })
 }
 
 /// Shrinks a plan that fails when `run` runs it; `None` if it does not fail.

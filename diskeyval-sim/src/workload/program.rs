@@ -240,8 +240,8 @@ pub(crate) enum Wish {
         request: Request,
         answer: Answer,
     },
-    /// Starts a client outside the cluster.
-    AddClient(u64),
+    /// Starts a client outside the cluster. A replica has its own rules.
+    AddClient(u64, Vec<diskeyval_core::ClientAccess>),
     /// The program has a second version, which may be deployed.
     HasVersions,
     /// Stops a node gracefully. A `main` that asks for this goes on afterwards.

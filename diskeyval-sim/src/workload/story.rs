@@ -77,20 +77,34 @@ pub(crate) fn failed_call(request: &Request, error: &Error) -> String {
 }
 
 impl Story {
-    /// Adds the story to the description of a violation at this time.
-    pub(crate) fn explain(mut self, mut violation: Violation, now: Time) -> Violation {
+    /// Adds the story to the description of a violation at this time. With `marks_causes`, shrinking has left only the faults that the
+    /// violation needs.
+    pub(crate) fn explain(mut self, mut violation: Violation, now: Time, marks_causes: bool) -> Violation {
         for (at, place, loss) in self.locks.expire(now) {
             self.losses.add(at, format!("{place} {loss}, and has not noticed yet"));
         }
         let state = [self.locks.describe(now), self.describe_waits()];
         let (mut lines, text) = (Vec::new(), &mut violation.what);
-        let kinds = [self.faults, self.deaths, self.losses, self.outcomes, self.refusals];
-        let left_out: usize = kinds.into_iter().map(|kind| kind.choose(text, &mut lines)).sum();
-        lines.small_sort_by_key(|(at, _)| *at);
+        let mut choose = |kind: Lines, is_fault: bool| kind.choose(text, is_fault, &mut lines);
+        let left_out = choose(self.faults, true)
+            + choose(self.deaths, true)
+            + choose(self.losses, false)
+            + choose(self.outcomes, false)
+            + choose(self.refusals, false);
+        lines.small_sort_by_key(|(at, ..)| *at);
         if !lines.is_empty() {
             *text += &format!("\nThat was at {}. Before that:", seconds(now));
         }
-        lines.iter().for_each(|(at, line)| *text += &format!("\n{:>11}  {line}", seconds(*at)));
+        for (at, line, is_cause) in &lines {
+            *text += &format!(
+                "\n{}{:>10}  {line}",
+                if marks_causes && *is_cause { '*' } else { ' ' },
+                seconds(*at)
+            );
+        }
+        if marks_causes && lines.iter().any(|(.., is_cause)| *is_cause) {
+            *text += "\n  (*: a fault that shrinking has left, or an event of a key that the failure names)";
+        }
         if left_out > 0 {
             *text += &format!("\n  ({left_out} lines in between are left out)");
         }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use diskeyval_core::{Error, Fault, Metrics, NodeId, Peer, Status, StorageFault};
+use diskeyval_core::{Error, Fault, NodeId, Peer, StorageFault};
 use diskeyval_host::command::Operate;
 use diskeyval_host::{Monitor, NodeState, RedisPort};
 
@@ -53,23 +53,6 @@ impl Node {
     #[doc(alias = "leaderId")]
     pub fn leader_id(&self) -> Option<NodeId> {
         self.handle.leader_id()
-    }
-
-    /// Returns the counters of this node since its start. Does not wait.
-    #[doc(alias = "getMetrics")]
-    pub fn metrics(&self) -> Metrics {
-        self.handle.metrics()
-    }
-
-    /// Returns the state of this node, and what it knows about its peers. Does not ask other nodes.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] if the node has stopped.
-    ///
-    /// # Cancellation
-    /// Dropping the future changes nothing.
-    pub async fn status(&self) -> Result<Status, Error> {
-        self.handle.status().await
     }
 
     /// Returns `true` if this node is an admitted member (voter or learner) and knows of no membership change in

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, SystemTime};
 
-use diskeyval_core::{Error, Fault, IntoBytes};
+use diskeyval_core::{Error, Fault, IntoBytes, Metrics, Status};
 
-use super::{Node, Store};
+use super::Store;
 
 /// # Services
 impl<K> Store<K> {
@@ -15,9 +15,10 @@ impl<K> Store<K> {
     /// the other takes over when that one ends.
     ///
     /// ```no_run
-    /// # fn example(node: diskeyval_smol::Node) {
-    /// let (key, ttl) = (format!("replicas/{}", node.id()), std::time::Duration::from_secs(10));
-    /// tokio::spawn(async move { node.register(key, "10.0.0.7:80", ttl).await });
+    /// # fn example(store: diskeyval_smol::AnyStore) {
+    /// // Each replica needs its own key. All clients of one name have the same `id()`.
+    /// let (address, ttl) = ("10.0.0.7:80", std::time::Duration::from_secs(10));
+    /// tokio::spawn(async move { store.register(format!("replicas/{address}"), address, ttl).await });
     /// # }
     /// ```
     ///
@@ -62,9 +63,9 @@ impl<K> Store<K> {
 }
 
 /// # Probes and metrics for a router of your own
-impl Node {
+impl<K> Store<K> {
     /// Answers a readiness probe, as `/ready` of the monitor does. It waits for 1 s, or for 5 s if a replica has been ready before, so
-    /// that an election does not make it unready.
+    /// that an election does not make it unready. A client is ready if its node reaches a quorum, and waits for 5 s if it is connected.
     ///
     /// # Errors
     /// Why the replica should get no traffic, and a rollout must wait.
@@ -77,6 +78,8 @@ impl Node {
 
     /// Returns status and counters in the text format of Prometheus (`text/plain`). Your own metrics may come before or after them.
     ///
+    /// A client has only its own counters, and `diskeyval_client_connected`.
+    ///
     /// # Errors
     /// The node has ended.
     ///
@@ -84,5 +87,23 @@ impl Node {
     /// Dropping the future changes nothing.
     pub async fn prometheus(&self) -> Result<String, Error> {
         self.handle.prometheus().await
+    }
+
+    /// Returns the counters of this node or client since its start. Does not wait.
+    #[doc(alias = "getMetrics")]
+    pub fn metrics(&self) -> Metrics {
+        self.handle.metrics()
+    }
+
+    /// Returns the state of this node, and what it knows about its peers. Does not ask other nodes. A client returns the status of the
+    /// node that serves it.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if the node has stopped, or no node answers the client.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
+    pub async fn status(&self) -> Result<Status, Error> {
+        self.handle.status().await
     }
 }

@@ -67,12 +67,18 @@ impl Process {
             name: text::name(&place.found.value).into_owned(),
             token: place.found.revision,
             age_seconds: age.map(seconds),
-            host: hosts.get(&text::name(&place.found.value)).map(String::from),
+            host: host_of(place, status, hosts),
             held_seconds: held.map(seconds),
             is_held_longer: matches!(held, Some(Age::Over(_))),
             is_older: matches!(age, Some(Age::Over(_))),
         }
     }
+}
+
+/// Returns the process of a remote client of this node, or the host of a replica.
+fn host_of(place: &Place, status: Option<&Status>, hosts: &Hosts) -> Option<String> {
+    let process = status.and_then(|status| status.activity().processes.get(&place.lease.0));
+    process.map(String::as_str).or_else(|| hosts.get(&text::name(&place.found.value))).map(String::from)
 }
 
 pub(super) fn list(node: &dyn Operate) -> Result<Response, Error> {

@@ -4,7 +4,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 
-use diskeyval_proto::internal::{AddressExt, ConfigExt, SettingsExt, pem};
+use diskeyval_proto::internal::{AddressExt, ClientSettingsExt, ConfigExt, SettingsExt, pem};
 #[cfg(unix)]
 use std::time::Duration;
 
@@ -76,7 +76,8 @@ pub struct PreparedClient {
 pub fn prepare_client(config: &ClientConfig) -> Result<PreparedClient, StartError> {
     let mut repeated = config.clone();
     repeated.nodes = with_repeated_names(&config.nodes);
-    let settings = repeated.validate()?;
+    let mut settings = repeated.validate()?;
+    settings.describe_process(host_name().as_deref(), std::process::id());
     let (renewal, policy) = Renewal::load_for_client(config)?;
     Ok(PreparedClient { settings, policy, renewal, seed: seed()? })
 }

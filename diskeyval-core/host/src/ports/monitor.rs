@@ -21,13 +21,13 @@ use crate::driver::start::listen;
 use crate::ports::connections::{Connection, Connections};
 use crate::sync::lock;
 use crate::{AcceptErrors, Clock, StartError, resolve, wait};
-pub(crate) use answers::readiness;
 #[cfg(feature = "inspect")]
 pub(crate) use answers::ready;
 use answers::{Blocking, respond};
+pub(crate) use answers::{readiness, readiness_timeout};
 use http::{Answer, Request};
 pub use openmetrics::openmetrics;
-pub(crate) use openmetrics::prometheus;
+pub(crate) use openmetrics::{prometheus, prometheus_of_client};
 
 /// A node that can be monitored. The methods correspond to those of an adapter's `Node`.
 pub trait Observe {

@@ -88,6 +88,11 @@ impl Context {
         Signalled::Program
     }
 
+    /// Returns `true` if the program has called `end_on_signals`.
+    pub fn handles_signals(&self) -> bool {
+        self.system().signals.is_some()
+    }
+
     /// Takes the task by which the library ends the node, if one is due.
     pub fn take_ending(&self) -> Option<impl Future<Output = ()> + use<>> {
         let (ending, link) = (self.system().ending.take()?, self.handle.link().clone());
@@ -195,6 +200,13 @@ impl Context {
         let mut held = link.held_leases.numbers();
         held.retain(|number| link.published.read(|state| !state.lease_left(*number).is_zero()));
         held
+    }
+
+    /// Returns the leases whose time the program may count on until its node stops, each with the time for which it is valid.
+    pub fn spared_leases(&self) -> Vec<(u64, Duration)> {
+        let link = self.handle.link();
+        let spared = link.held_leases.spared().into_iter().filter(|_| !link.inbox.is_stopping());
+        spared.map(|number| (number, link.published.read(|state| state.lease_left(number)))).collect()
     }
 
     /// Returns the keys of the locks that the program has neither dropped nor ended with its node, each with its `remaining()`.

@@ -160,7 +160,8 @@ impl Open {
         self.was_waiting = is_waiting;
         let Timers { ping, silent, unserved } = self.timers(waiting, election_timeout);
         if unserved.is_some_and(|at| at <= now) {
-            return Err(CloseReason::NotServing);
+            let is_silent = self.unserved_since.is_some_and(|since| self.last_received <= since);
+            return Err(if is_silent { CloseReason::Silent } else { CloseReason::NotServing });
         }
         if silent <= now {
             return Err(CloseReason::Silent);

@@ -13,6 +13,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::pages::{Nth, Pages};
 use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Connection, NextPage, Page, Scan, View, scan_is_over};
 use crate::mutants::{Mutant, is, is_armed};
@@ -45,6 +46,7 @@ pub(super) struct Questions {
     reads: usize,
     last: u64,
     to_send: VecDeque<u64>,
+    pages: Pages,
     /// What the node could not answer. It is asked again after a pause.
     rejected: Vec<u64>,
     again_at: Option<Instant>,
@@ -55,6 +57,8 @@ pub(super) struct Questions {
 struct Question {
     ticket: Ticket,
     deadline: Instant,
+    /// When one of its pages was first held back.
+    held_since: Option<Instant>,
     what: What,
 }
 
@@ -167,6 +171,15 @@ impl What {
         !matches!(self, What::Watch(_))
     }
 
+    /// Returns `true` for a linearizable read and for a lease read.
+    fn needs_quorum(&self) -> bool {
+        match self {
+            What::Get(_, read) | What::Keys(_, read) | What::Page(_, read) => *read != Read::Local,
+            What::Count(pages) | What::View(pages) => pages.read != Read::Local,
+            What::Watch(_) | What::Gap(..) | What::Status => false,
+        }
+    }
+
     /// Returns the kind of answer that an error belongs to.
     fn failed(&self) -> fn(Error) -> Answer {
         match self {
@@ -273,6 +286,7 @@ impl Questions {
             reads: 0,
             last: 0,
             to_send: VecDeque::new(),
+            pages: Pages::default(),
             rejected: Vec::new(),
             again_at: None,
             deadlines: BTreeSet::new(),
@@ -325,9 +339,29 @@ impl Questions {
                 keys.truncate(fitting.count().max(1));
                 What::Keys(keys, read)
             }
-            other => return Err(other),
+            Request::Write(_)
+            | Request::Batch(_)
+            | Request::Lease { .. }
+            | Request::EndLease { .. }
+            | Request::Lock(_)
+            | Request::Unlock(..)
+            | Request::SpareLeases(_)
+            | Request::RenewLinks
+            | Request::Stop
+            | Request::Leave
+            | Request::View
+            | Request::Backup { .. }
+            | Request::Restore { .. }
+            | Request::Snapshot
+            | Request::TransferLeadership { .. }
+            | Request::ChangeMembers { .. }
+            | Request::Recover
+            | Request::Journal(_)
+            | Request::Discovered { .. }
+            | Request::OwnAddress(_) => return Err(request),
         };
-        self.insert(Question { ticket, deadline, what });
+        requests.metrics.read_barriers_requested += u64::from(what.needs_quorum());
+        self.insert(Question { ticket, deadline, held_since: None, what });
         Ok(())
     }
 
@@ -346,6 +380,7 @@ impl Questions {
     fn take(&mut self, number: u64) -> Option<Question> {
         let question = self.open.remove(&number)?;
         self.deadlines.remove(&(question.deadline, number));
+        self.pages.remove(number);
         self.reads -= usize::from(question.what.is_read());
         Some(question)
     }
@@ -355,6 +390,7 @@ impl Questions {
         self.version = version;
         self.connection = self.connection.next();
         self.rejected.clear();
+        self.pages = Pages::default();
         self.again_at = None;
         self.to_send = self.open.keys().copied().collect();
     }
@@ -365,7 +401,7 @@ impl Questions {
         requests: &mut PendingRequests,
     ) -> Option<(u64, u64, ClientQuestion)> {
         loop {
-            let number = self.to_send.pop_front()?;
+            let number = self.pages.release().or_else(|| self.to_send.pop_front())?;
             let Some(question) = self.open.get_mut(&number) else { continue };
             if let Some(refusal) = question.what.refusal_in(self.version) {
                 requests.answer(question.ticket, question.what.failed()(refusal.into()));
@@ -373,6 +409,15 @@ impl Questions {
                 continue;
             }
             if let Some(what) = question.what.to_ask(self.connection) {
+                let nth = match what {
+                    ClientQuestion::Scan { .. } => Some(Nth::First),
+                    ClientQuestion::NextPage(_) => Some(Nth::Next),
+                    _ => None,
+                };
+                if nth.is_some_and(|nth| !self.pages.admit(number, nth)) {
+                    question.held_since.get_or_insert(self.now);
+                    continue;
+                }
                 let left = question.deadline.since(self.now);
                 // The answer to a watch without updates has to arrive in time, too: it moves the position on.
                 let early = if question.what.is_read() { Duration::ZERO } else { (left / 2).min(WAY_BACK) };
@@ -394,7 +439,10 @@ impl Questions {
         again_at: Instant,
         requests: &mut PendingRequests,
     ) {
-        let Some(Question { ticket, mut deadline, mut what }) = self.take(number) else { return };
+        if let Ok(ClientReply::Page { .. }) = answer {
+            self.pages.arrived_at = Some(self.now);
+        }
+        let Some(Question { ticket, mut deadline, held_since, mut what }) = self.take(number) else { return };
         let failed = what.failed();
         let next = match answer {
             Ok(reply) => what.go_on(reply, self.connection, cluster).unwrap_or_else(|| {
@@ -403,10 +451,11 @@ impl Questions {
             }),
             Err(Failure::Refused(..)) if what.begins_again() => Continue(what),
             Err(Failure::Refused(why, is_temporary)) => {
+                requests.metrics.read_barriers_failed += u64::from(what.needs_quorum());
                 Break(failed(Refusal::ByNode { why, is_temporary }.into()))
             }
             Err(Failure::Unknown | Failure::Unable(_)) => {
-                self.put(number, Question { ticket, deadline, what });
+                self.put(number, Question { ticket, deadline, held_since, what });
                 self.rejected.push(number);
                 self.again_at.get_or_insert(again_at);
                 return;
@@ -418,7 +467,7 @@ impl Questions {
                 if matches!(what, What::Gap(..)) && !is_armed(Mutant::GapEndsTheWatch) {
                     deadline = deadline.max(self.now + PAGE_WITHIN);
                 }
-                self.insert(Question { ticket, deadline, what });
+                self.insert(Question { ticket, deadline, held_since, what });
             }
         }
     }
@@ -443,6 +492,12 @@ impl Questions {
         while self.has_expired()
             && let Some(question) = self.deadlines.pop_first().and_then(|(_, number)| self.take(number))
         {
+            // The node was still sending pages in the second half of the wait, so the wait has taken the time.
+            let is_overloaded = (question.held_since.zip(self.pages.arrived_at))
+                .is_some_and(|(held, arrived)| self.now.since(arrived) * 2 < self.now.since(held));
+            let refusal =
+                if is_overloaded { &Refusal::Overloaded { limit: "pages at once" } } else { refusal };
+            requests.metrics.read_barriers_failed += u64::from(question.what.needs_quorum());
             requests.answer(question.ticket, question.what.expired(refusal));
         }
     }
@@ -452,6 +507,6 @@ impl Questions {
         for question in mem::take(&mut self.open).into_values() {
             requests.answer(question.ticket, question.what.failed()(Refusal::Stopped.into()));
         }
-        (self.reads, self.deadlines) = Default::default();
+        (self.reads, self.deadlines, self.pages) = Default::default();
     }
 }

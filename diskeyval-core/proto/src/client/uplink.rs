@@ -32,8 +32,8 @@ pub(crate) struct Uplink {
     pub(super) prng: Prng,
     pub(super) nodes: Nodes,
     connection: Connection,
-    /// The number of the next connection.
-    connections: u64,
+    /// How many nodes have said welcome.
+    pub(super) connections: u64,
     /// The election timeout of an observer. A client knows none, and has fixed time limits.
     election_timeout: Option<Duration>,
     pub(super) session_ttl: Duration,

@@ -20,7 +20,7 @@ use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::{Mutant, is};
 use crate::requests::{PendingRequests, Watches};
-use crate::transport::client_wire::Rejection;
+use crate::transport::client_wire::{MOST_PAGES, Rejection};
 use crate::transport::{
     ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport, WriteRejection,
 };
@@ -42,10 +42,6 @@ const SESSION_WITHIN: Duration = Duration::from_secs(2);
 
 /// The most requests of one client at once, and besides them the most watches. Others, and the program of this node, need some of its limits.
 const MOST_ASKED: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")];
-
-/// The most first pages, and the most next pages, that one client can wait for. All may be found in one turn, and a next page
-/// cannot be refused once it is found.
-const MOST_PAGES: [usize; 2] = [256, 16];
 
 /// A session can always keep so many bytes of results.
 const FEW_RESULTS: usize = 64 << 10;

@@ -362,8 +362,8 @@ impl Expiries {
         self.leases.iter().map(lease_of).collect()
     }
 
-    /// Returns the owners of the leases of clients, for a snapshot.
-    pub(super) fn owners(&self) -> Vec<(LeaseId, u128)> {
+    /// Returns the owners of the leases of clients.
+    pub(crate) fn owners(&self) -> Vec<(LeaseId, u128)> {
         let owners = self.leases().into_iter().map(|(id, lease)| (id, lease.owner));
         owners.filter(|(_, owner)| *owner != 0).collect()
     }

@@ -19,9 +19,9 @@ use crate::types::{
     StoredStatus, Term, Update, Versioned,
 };
 
-/// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, 0.1.3 version 4, and
-/// 0.1.4 version 5.
-pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 6);
+/// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, 0.1.3 version 4,
+/// 0.1.4 version 5, and 0.1.5 version 6.
+pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 7);
 
 /// From this version on, a new session ends that of the former process with the same instance.
 pub(crate) const INSTANCES: u16 = 2;
@@ -44,6 +44,9 @@ pub(crate) const FULL_STATUS: u16 = 5;
 /// From this version on, that answer is a `StatusWithReplicas`, and an observer describes itself.
 pub(crate) const REPLICAS: u16 = 6;
 
+/// From this version on, a client describes its process.
+pub(crate) const PROCESSES: u16 = 7;
+
 /// From this version on, a node serves observers, and an observer names the members to a client.
 pub(crate) const OBSERVERS: u16 = 5;
 
@@ -53,6 +56,10 @@ pub(crate) const LOOKUPS: u16 = 5;
 /// The most keys of that question, and their bytes with three more for each. Every node takes a message of this size.
 pub(crate) const MOST_LOOKED_UP: usize = 1 << 14;
 pub(crate) const MOST_LOOKED_UP_BYTES: usize = 1 << 20;
+
+/// The most first pages, and the most next pages, that one client can wait for. All may be found in one turn, and a next page
+/// cannot be refused once it is found.
+pub(crate) const MOST_PAGES: [usize; 2] = [256, 16];
 
 /// A message. Those of the client come first, then those of the node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

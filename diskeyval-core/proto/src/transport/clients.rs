@@ -13,7 +13,7 @@ use core::time::Duration;
 use bytes::{Bytes, BytesMut};
 
 use super::client_wire::{
-    CLIENT_VERSIONS, ClientMessage, MEMBERS, MOST_LOOKED_UP_BYTES, OBSERVERS, QUOTAS, READ_BACK,
+    CLIENT_VERSIONS, ClientMessage, MEMBERS, MOST_LOOKED_UP_BYTES, OBSERVERS, PROCESSES, QUOTAS, READ_BACK,
 };
 use super::frame::{FrameDecoder, TooLarge};
 use super::link::take_bytes;
@@ -22,6 +22,7 @@ use super::{Delivery, Transport};
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::{Mutant, is};
+use crate::small::SmallMap;
 use crate::types::{
     ClientAccess, ClientKey, CloseReason, ConnId, Description, Index, Instant, Member, Membership,
 };
@@ -63,6 +64,8 @@ struct ClientLink {
     /// `None` before its hello.
     key: Option<ClientKey>,
     version: u16,
+    /// What operators know its process by, in its own words.
+    process: Option<String>,
     /// The entry of the members that it knows.
     members: Index,
     decoder: FrameDecoder,
@@ -87,6 +90,7 @@ impl ClientLink {
             name: name.to_string(),
             key: None,
             version: 0,
+            process: None,
             members: Index(0),
             decoder: FrameDecoder::new(MAX_HELLO),
             answers: VecDeque::new(),
@@ -146,6 +150,16 @@ impl ClientLinks {
     pub(crate) fn client(&self, conn: ConnId) -> Option<(&str, ClientKey)> {
         let link = self.links.get(&conn)?;
         Some((&link.name, link.key?))
+    }
+
+    /// Returns the processes that have described themselves, by their keys.
+    pub(crate) fn processes(&self) -> SmallMap<u128, &str> {
+        self.links.values().filter_map(|link| Some((link.key?.0, link.process.as_deref()?))).collect()
+    }
+
+    /// Adds a rule.
+    pub(crate) fn allow(&mut self, access: ClientAccess) {
+        self.access.push(access);
     }
 
     /// Returns what clients with this name may do.
@@ -316,6 +330,10 @@ impl Transport {
             }
             Frame::Client(ClientMessage::Describe(description)) if let Some(feed) = &mut link.feed => {
                 feed.description = Some(*description).filter(Description::is_valid).unwrap_or_default();
+            }
+            Frame::Client(ClientMessage::Describe(description)) if link.version >= PROCESSES => {
+                link.process =
+                    Some(*description).filter(Description::is_valid).and_then(|valid| valid.host_name);
             }
             Frame::Client(message) if link.key.is_some() => {
                 self.delivered.push_back(Delivery::Client(conn, message));

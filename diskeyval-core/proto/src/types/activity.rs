@@ -14,6 +14,8 @@ pub struct Activity {
     pub longest_held: [Option<u64>; 2],
     /// For the token of each holder that has waited, the revision at which its turn came.
     pub(crate) handovers: BTreeMap<u64, u64>,
+    /// The processes of this node's remote clients, by their leases. Only an answer to the program has them.
+    pub processes: BTreeMap<u64, String>,
     /// The latest locks that remote clients have taken from their holders: the revision, the client, and the key of the holder.
     pub forced_releases: VecDeque<(u64, String, String)>,
     /// The watches that wait at this node.

@@ -96,7 +96,8 @@ pub enum Refusal {
     /// Too many requests are pending. Slow down and try again.
     Overloaded {
         /// Name of the exceeded limit in the configuration (see [`Limits`](crate::Limits)), for example
-        /// `maxWrites`. `proposalTimeoutMs`: the writes before this one take too long for its time limit.
+        /// `maxWrites`. `proposalTimeoutMs`: the writes before this one take too long for its time limit. `pages at once`: so
+        /// do the pages of a client's other scans.
         limit: &'static str,
     },
     /// A key, a value or a batch is longer than allowed.

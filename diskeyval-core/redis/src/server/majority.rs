@@ -35,6 +35,12 @@ impl Majority {
 }
 
 impl Server {
+    /// Returns `true` if this process has just been paused for so long that clients have given their requests up. The port then has to
+    /// [disconnect](Server::disconnect) the clients that have left, before any [`work`](Server::work).
+    pub fn was_paused(&self) -> bool {
+        self.majority.check_at.is_some_and(|due| self.now.since(due) >= CHECK_INTERVAL * MAX_FAILED_CHECKS)
+    }
+
     pub(super) fn majority_due_at(&self) -> Option<Instant> {
         self.majority.check_at
     }

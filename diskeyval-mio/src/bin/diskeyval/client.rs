@@ -66,7 +66,13 @@ fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
     }
     let named = |name: &str| ClientConfig::new(name).map_err(Failure::input);
     let with_files = |cert: &Path, key: &Path, ca: &Path| {
-        Ok::<_, Failure>(named(&read_name(cert)?)?.tls_files(&text_of(cert)?, &text_of(key)?, &text_of(ca)?))
+        let name = read_name(cert)?;
+        if let Some(other) = args.name.as_ref().filter(|given| **given != name && args.cert.is_some()) {
+            return Err(Failure::input(format!(
+                "--cert names the client {name}, and --name says {other}: leave out --name"
+            )));
+        }
+        Ok::<_, Failure>(named(&name)?.tls_files(&text_of(cert)?, &text_of(key)?, &text_of(ca)?))
     };
     let mut config =
         match (secret(&args.secret_file, &args.secret)?, &args.certs, &args.cert, &args.key, &args.ca) {

@@ -7,11 +7,12 @@ use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 use std::rc::Rc;
 
+use diskeyval_core::ClientAccess;
 use diskeyval_core::host::Handle;
 
 use super::calls::Calls;
 use crate::History;
-use crate::cluster::CLIENTS_OF_TESTS;
+use crate::cluster::{CLIENTS_OF_TESTS, REPLICA_CLIENTS};
 use crate::workload::tasks::{Executor, Role, Task};
 
 /// Makes the task that runs in a process.
@@ -53,8 +54,10 @@ pub(super) struct Asked {
     pub(super) services: Vec<Vec<Service>>,
     /// What waits for a leader, to run there once.
     pub(super) calls: Vec<Box<dyn FnOnce(Handle) -> Task>>,
-    pub(super) new_clients: Vec<(u64, Service)>,
+    /// Each with the rules of a replica, and one version of its service or two.
+    pub(super) new_clients: Vec<(u64, Vec<ClientAccess>, Vec<Service>)>,
     clients: u64,
+    replicas: u64,
 }
 
 impl Shared {
@@ -108,7 +111,8 @@ impl Cluster {
     }
 
     /// Returns the cluster as a platform runs it. The function of [`on_each_node`](Cluster::on_each_node),
-    /// [`roll_out`](Cluster::roll_out) or [`on_new_client`](Cluster::on_new_client) is then the `main` of its process:
+    /// [`roll_out`](Cluster::roll_out), [`on_new_client`](Cluster::on_new_client) or [`roll_out_clients`](Cluster::roll_out_clients) is
+    /// then the `main` of its process:
     ///
     /// - When the function returns, the process exits with all its tasks, and starts again within a second. If the cluster cannot do
     ///   without the node, or the faults are over, the node runs on meanwhile.
@@ -162,6 +166,9 @@ impl Cluster {
     /// Starts a remote client, and runs a function in its process. It is dropped when the process dies, and called again in the next
     /// one.
     ///
+    /// The client has a name of its own, an instance and all rights. It gets SIGTERM only if it has called `end_on_signals`. For the
+    /// replicas of a service, prefer [`roll_out_clients`](Cluster::roll_out_clients).
+    ///
     /// # Panics
     /// If the test has 16 clients already.
     pub fn on_new_client<C: From<Handle>, F: Future<Output = ()> + 'static>(
@@ -172,7 +179,58 @@ impl Cluster {
         let number = CLIENTS_OF_TESTS.start + asked.clients;
         assert!(CLIENTS_OF_TESTS.contains(&number), "a test can have {} remote clients", asked.clients);
         asked.clients += 1;
-        asked.new_clients.push((number, self.service(service)));
+        asked.new_clients.push((number, Vec::new(), vec![self.service(service)]));
+    }
+
+    /// Starts `count` replicas of a service, each with a remote client as production has it: all have the name of the rules in `access`
+    /// and only its rights, and none has an instance. They start with `old`. In most runs, a rollout gives each of them SIGTERM, and
+    /// starts it again with `new`. The write of a replica may arrive after its lock has passed on.
+    ///
+    /// ```
+    /// use diskeyval_core::ClientAccess;
+    /// use diskeyval_core::host::Handle;
+    ///
+    /// diskeyval_sim::test(7, |cluster| async move {
+    ///     let access = ClientAccess::to_write("web").unwrap().prefix("app/");
+    ///     let service = |client: Handle| async move { assert!(client.set("other", "key").await.is_err()) };
+    ///     cluster.roll_out_clients([access], 3, service, service);
+    ///     cluster.recovered().await;
+    ///     cluster.on_leader(|node: Handle| async move { node.set("other", "key").await }).await;
+    /// });
+    /// ```
+    ///
+    /// # Panics
+    /// If the rules are none, or have `*` or different names; or if the test would have more than 16 replicas.
+    pub fn roll_out_clients<
+        C: From<Handle>,
+        F: Future<Output = ()> + 'static,
+        G: Future<Output = ()> + 'static,
+    >(
+        &self,
+        access: impl IntoIterator<Item = ClientAccess>,
+        count: usize,
+        old: impl Fn(C) -> F + 'static,
+        new: impl Fn(C) -> G + 'static,
+    ) {
+        let access = Vec::from_iter(access);
+        let has_one_name = access
+            .first()
+            .is_some_and(|first| first.name != "*" && access.iter().all(|rule| rule.name == first.name));
+        assert!(has_one_name, "replicas need at least one rule, and all rules need the name of their client");
+        let (old, new, mut asked) = (Rc::new(old), Rc::new(new), self.shared.asked.borrow_mut());
+        for _ in 0..count {
+            let number = REPLICA_CLIENTS.start + asked.replicas;
+            assert!(
+                REPLICA_CLIENTS.contains(&number),
+                "a test can have {} replicas with clients",
+                asked.replicas
+            );
+            let (old, new) = (old.clone(), new.clone());
+            let versions =
+                vec![self.service(move |client| old(client)), self.service(move |client| new(client))];
+            asked.replicas += 1;
+            asked.new_clients.push((number, access.clone(), versions));
+        }
     }
 
     /// Runs a function in the process of the leader, as soon as there is one. Returns `None` if that process dies first.

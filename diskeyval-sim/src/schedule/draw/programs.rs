@@ -84,7 +84,31 @@ pub(crate) fn draw_for_program(
     for (_, fault) in rare.into_iter().filter(|(needs, _)| allows(wishes, *needs)) {
         add_rare_outcome(choices, &mut plan, fault, if is_calm { 3 } else { 1 });
     }
+    disturb_clients(&mut plan, wishes);
     plan
+}
+
+/// Adds the faults of remote clients. They have their own randomness, so that seeds keep all their other faults.
+fn disturb_clients(plan: &mut Plan, wishes: &Wishes) {
+    let choices = &mut Choices::from_seed(plan.setting.noise ^ 2);
+    let millis = u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX).max(1);
+    let mut add = |choices: &mut Choices<'_>, needs, fault: ExtraFault, lasting| {
+        let at = Duration::from_millis(choices.below(millis));
+        plan.deeds.extend(allows(wishes, needs).then(|| fault.deed(at, Target::Leader, lasting)));
+    };
+    if choices.chance(3, 5) {
+        let apart = Duration::from_millis(*choices.pick(&[0, 300, 1_500]));
+        add(choices, Fault::Stop, ExtraFault::DeployClients {}, apart);
+    }
+    for _ in 0..choices.below(3) {
+        let client = u32::try_from(choices.below(48)).expect("small");
+        add(choices, Fault::Stop, ExtraFault::TerminateClient { client }, Duration::ZERO);
+    }
+    if choices.chance(1, 2) {
+        let writes = *choices.pick(&[0, 0, 1, 2, 5]);
+        add(choices, Fault::Isolate, ExtraFault::LateWrite { writes }, Duration::from_secs(2));
+    }
+    plan.deeds.small_sort_by_key(|deed| deed.at);
 }
 
 /// Lets some runs have a time in which the quota is full.

@@ -71,6 +71,13 @@ kinds! {
         LoseEvents = "lose-events" {},
         /// Some transactions run their function again, or give up.
         Conflicts = "conflicts" {},
+        /// The remote client with this place among all gets SIGTERM, if it is a replica or handles signals.
+        TerminateClient = "terminate-client" { client: u32 },
+        /// The replicas among the remote clients get SIGTERM, the duration apart, and start again with the second version.
+        DeployClients = "deploy-clients" {},
+        /// After `writes` writes of replicas that hold a lock, the next one stays in the network until another process has written the
+        /// key. Its sender is paused for the duration longer than the lock lives.
+        LateWrite = "late-write" { writes: u32 },
     }
 }
 

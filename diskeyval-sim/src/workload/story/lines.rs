@@ -19,8 +19,13 @@ impl Lines {
         (*last, *count) = (at, *count + 1);
     }
 
-    /// Adds the lines that matter most to a list, and returns the number of the others.
-    pub(super) fn choose(self, failure: &str, chosen: &mut Vec<(Time, String)>) -> usize {
+    /// Adds the lines that matter most to a list, each with whether it is a likely cause. Returns the number of the others.
+    pub(super) fn choose(
+        self,
+        failure: &str,
+        are_faults: bool,
+        chosen: &mut Vec<(Time, String, bool)>,
+    ) -> usize {
         let words: Vec<&str> =
             failure.split(|letter: char| letter.is_whitespace() || "`\"',".contains(letter)).collect();
         let is_named = |text: &str| text.split('`').skip(1).step_by(2).any(|key| words.contains(&key));
@@ -30,10 +35,15 @@ impl Lines {
         listed.extend(lines.drain(..lines.len().min(LISTED)));
         lines.small_sort_by_key(|(_, (first, ..))| *first);
         listed.extend(lines.drain(..lines.len().min(LISTED)));
-        chosen.extend(listed.into_iter().map(|(text, (first, last, count))| match count {
-            1 => (first, text),
-            _ => (first, format!("{text} ({count} times until {})", super::seconds(last))),
-        }));
+        for (text, (first, last, count)) in listed {
+            let is_cause = are_faults || is_named(&text);
+            let text = if count == 1 {
+                text
+            } else {
+                format!("{text} ({count} times until {})", super::seconds(last))
+            };
+            chosen.push((first, text, is_cause));
+        }
         lines.len()
     }
 }

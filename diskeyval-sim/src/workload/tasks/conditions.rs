@@ -25,6 +25,10 @@ pub(crate) struct Conditions {
     pub(crate) has_versions: bool,
     /// The nodes that start with the second version of the program.
     pub(crate) deployed: SmallSet<usize>,
+    /// The same for remote clients.
+    pub(crate) deployed_clients: SmallSet<u64>,
+    /// After so many writes of holders, one arrives late. Its sender is paused for so much longer than its lock lives.
+    pub(crate) late_write: Option<(u32, Duration)>,
     pub(crate) hangs: SmallMap<Place, Time>,
     pub(crate) rare: SmallMap<Rare, Time>,
     /// The processes that outlive their nodes.

@@ -1,6 +1,7 @@
 //! H1: no process holds a lock while another one is within a time that `remaining()` has promised.
 //!
-//! A promise ends early only if the holder drops the lock, ends its node or dies, or if a program changes the key of the lock.
+//! A promise ends early only if the holder drops the lock, ends its node or dies, or if a program changes the key of the lock. Nor does a
+//! shutdown end a plain lease whose `remaining()` the program has read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +29,17 @@ fn queue_of(key: &[u8]) -> &[u8] {
 }
 
 impl Holders {
-    pub(super) fn see_request(&mut self, request: &Request) {
+    pub(super) fn see_request(&mut self, place: Place, context: &Context, request: &Request) {
+        if let Request::SpareLeases(spared) = request
+            && let Some((_, left)) = context
+                .spared_leases()
+                .into_iter()
+                .find(|(number, left)| !left.is_zero() && !spared.contains(number))
+        {
+            let what =
+                format!("{place} ends a lease at a signal, although it was promised for {left:.1?} more");
+            self.violation.get_or_insert(Violation::new("H1", what));
+        }
         self.broken
             .extend(changed_keys(request).into_iter().map(|(key, _)| key).filter(|key| is_lock_key(key)));
     }

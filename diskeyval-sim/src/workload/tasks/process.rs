@@ -350,7 +350,7 @@ impl Process {
         if let Some(log) = &self.executor.log {
             log.borrow_mut().asked(hands.now, place, ticket, &request);
         }
-        self.executor.holders.borrow_mut().see_request(&request);
+        self.executor.holders.borrow_mut().see_request(place, &self.context, &request);
         let (is_write, is_dropped) = (is_write(&request), call.is_dropped());
         hands.wishes.push(Wish::HasSent { place, ticket, request, budget: call.budget });
         if is_write && is_dropped {

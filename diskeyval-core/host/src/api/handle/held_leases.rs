@@ -16,7 +16,7 @@ pub(crate) struct HeldLeases {
     held: Mutex<Held>,
     /// The node is shutting down. This is set while `held` is locked.
     are_recalled: AtomicBool,
-    last_lock_released: Event,
+    last_spared_released: Event,
 }
 
 #[derive(Default)]
@@ -24,6 +24,8 @@ struct Held {
     plain: BTreeSet<u64>,
     /// With their keys in the queues.
     locks: BTreeMap<u64, Bytes>,
+    /// The leases that only the program may end: those of locks, and those whose remaining time it has read.
+    spared: BTreeSet<u64>,
 }
 
 impl HeldLeases {
@@ -32,10 +34,18 @@ impl HeldLeases {
         let mut held = lock(&self.held);
         match key {
             _ if self.are_recalled() => return Err(Refusal::Stopped),
-            Some(key) => _ = held.locks.insert(number, key),
+            Some(key) => _ = (held.locks.insert(number, key), held.spared.insert(number)),
             None => _ = held.plain.insert(number),
         }
         Ok(())
+    }
+
+    /// Notes that the program is about to learn how long a lease is valid at least. A shutdown has to keep that promise.
+    pub(super) fn promise(&self, number: u64) {
+        let mut held = lock(&self.held);
+        if held.plain.contains(&number) && !self.are_recalled() {
+            held.spared.insert(number);
+        }
     }
 
     pub(super) fn contains(&self, number: u64) -> bool {
@@ -46,9 +56,10 @@ impl HeldLeases {
     pub(super) fn remove(&self, number: u64) {
         let mut held = lock(&self.held);
         held.plain.remove(&number);
-        if held.locks.remove(&number).is_some() && held.locks.is_empty() && self.are_recalled() {
+        held.locks.remove(&number);
+        if held.spared.remove(&number) && held.spared.is_empty() && self.are_recalled() {
             drop(held);
-            self.last_lock_released.notify(usize::MAX);
+            self.last_spared_released.notify(usize::MAX);
         }
     }
 
@@ -62,7 +73,13 @@ impl HeldLeases {
         self.are_recalled.load(Ordering::Relaxed)
     }
 
+    /// Returns the leases that a shutdown does not end.
+    pub(crate) fn spared(&self) -> Vec<u64> {
+        lock(&self.held).spared.iter().copied().collect()
+    }
+
     /// Returns the locks, with their keys.
+    #[cfg(feature = "inspect")]
     pub(crate) fn locks(&self) -> BTreeMap<u64, Bytes> {
         lock(&self.held).locks.clone()
     }
@@ -73,10 +90,10 @@ impl HeldLeases {
         held.plain.iter().chain(held.locks.keys()).copied().collect()
     }
 
-    /// Waits until the program has released all locks that were recalled.
+    /// Waits until the program has released all leases that were spared.
     pub(super) async fn wait_released(&self) {
-        let released = self.last_lock_released.listen();
-        if !lock(&self.held).locks.is_empty() {
+        let released = self.last_spared_released.listen();
+        if !lock(&self.held).spared.is_empty() {
             released.await;
         }
     }

@@ -114,6 +114,14 @@ impl Lease {
 
     /// Returns how long the lease is valid at least, if it is not renewed any more. Does not wait.
     pub fn remaining(&self) -> Duration {
+        if self.key.is_none() {
+            self.guard.handle.link.held_leases.promise(self.guard.number);
+        }
+        self.time_left()
+    }
+
+    /// Returns the same, and promises nothing.
+    pub(super) fn time_left(&self) -> Duration {
         if self.is_withdrawn() {
             return Duration::ZERO;
         }
@@ -122,7 +130,7 @@ impl Lease {
 
     /// Returns `true` if the lease may have ended. Does not wait.
     pub fn is_lost(&self) -> bool {
-        self.remaining().is_zero()
+        self.time_left().is_zero()
     }
 
     /// Waits until the lease is lost, for `span` at most. Returns whether it is.
@@ -132,7 +140,7 @@ impl Lease {
         loop {
             // Listens before it reads, so that no change is missed.
             let lost = handle.link.published.listen_to_lease(self.guard.number);
-            let remaining = self.remaining();
+            let remaining = self.time_left();
             let left = end.since(handle.now());
             if remaining.is_zero() || left.is_zero() {
                 return remaining.is_zero();

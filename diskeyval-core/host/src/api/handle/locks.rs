@@ -155,7 +155,7 @@ impl Handle {
             if left.is_zero() || limit.has_left() {
                 return Ok(false);
             }
-            let remaining = match lease.remaining() {
+            let remaining = match lease.time_left() {
                 Duration::ZERO if is(Mutant::LossUnnoticed) => CALLER_POLL_INTERVAL,
                 Duration::ZERO => return Err(Refusal::LeaseEnded.into()),
                 remaining => remaining,

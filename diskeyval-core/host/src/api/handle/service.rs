@@ -2,7 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use diskeyval_proto::{Error, Fault};
+use diskeyval_proto::{Error, Fault, Refusal};
 
 use super::Handle;
 use crate::NodeState;
@@ -22,11 +22,21 @@ impl Handle {
 
     /// Answers a readiness probe, as `/ready` of the monitor does.
     pub async fn readiness(&self) -> Result<(), Error> {
-        monitor::readiness(self, &self.status().await?).await
+        match self.is_client() {
+            true => self.wait_serving(monitor::readiness_timeout(self.ready())).await,
+            false => monitor::readiness(self, &self.status().await?).await,
+        }
     }
 
-    /// Returns status and counters in the text format of Prometheus.
+    /// Returns status and counters in the text format of Prometheus. A client has only its own counters: otherwise all clients of the
+    /// leader would say that they lead.
     pub async fn prometheus(&self) -> Result<String, Error> {
+        if self.is_client() {
+            let is_running = self.link.published.read(|state| state.end.is_none());
+            return is_running
+                .then(|| monitor::prometheus_of_client(self.ready(), &self.metrics()))
+                .ok_or(Refusal::Stopped.into());
+        }
         Ok(monitor::prometheus(&self.status().await?, &self.metrics()))
     }
 

@@ -1,8 +1,9 @@
 //! Stops a node or client whose program has not asked for that: at a signal, or at the command of an operator.
 //!
-//! The program may still work under its locks, so only the program releases them.
+//! The program may still work under its locks, so only the program releases them. A plain lease counts as a lock once the program has
+//! read its remaining time.
 //!
-//! 1. All leases count as lost, and the program gets no new one. Plain leases and the places in queues end.
+//! 1. All leases count as lost, and the program gets no new one. Other leases and the places in queues end.
 //! 2. The node serves and renews on until the locks are dropped, for a quarter of the handover at most. A node that was removed
 //!    could release nothing.
 //! 3. The node stops. A lock that is not dropped by the end of the handover expires.
@@ -26,18 +27,17 @@ pub async fn shut_down(link: Arc<Link>) {
     // The node itself holds the locks of the command `lock`, until its end.
     let of_commands = mem::take(&mut *lock(&link.locks));
     drop(of_commands);
-    let spared =
-        handle.ask(Request::SpareLeases(held.locks().into_keys().collect()), answered!(LeasesSpared, Ok));
+    let spared = handle.ask(Request::SpareLeases(held.spared()), answered!(LeasesSpared, Ok));
     link.published.wake_all_leases();
     let released = async {
-        if !held.locks().is_empty() && spared.await == Ok(true) {
+        if !held.spared().is_empty() && spared.await == Ok(true) {
             held.wait_released().await;
         }
     };
     if handle.within(patience, released).await.is_none() {
         warn!(
-            target: log::HANDLE, node = %handle.id(), locks = held.locks().len(),
-            "the node stops while its program holds locks, so the next holders may wait for the TTL: drop a lock as soon as it is lost"
+            target: log::HANDLE, node = %handle.id(), locks = held.spared().len(),
+            "the node stops while its program holds locks, so the next holders may wait for the TTL: drop a lock or lease as soon as it is lost"
         );
     }
     link.stop();
@@ -47,7 +47,7 @@ pub async fn shut_down(link: Arc<Link>) {
 pub fn release_and_stop(handle: &Handle) {
     let held = &handle.link.held_leases;
     if held.are_recalled() {
-        for number in held.locks().into_keys() {
+        for number in held.spared() {
             drop(handle.end_lease(number));
             held.remove(number);
         }

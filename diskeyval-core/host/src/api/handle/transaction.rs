@@ -9,6 +9,7 @@
 mod pauses;
 mod queues;
 mod state;
+mod trips;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -48,6 +49,15 @@ impl Transaction {
     ///
     /// # Errors
     /// [`Refusal::NotFetched`], on a remote client only. Pass it on with `?`: the client fetches the key, and calls the function again.
+    /// Each such call takes a round trip. To fetch many keys in one, ask for all of them before the first `?`:
+    ///
+    /// ```
+    /// # fn example(tx: &mut diskeyval_host::Transaction) -> Result<(), diskeyval_proto::Error> {
+    /// let asked: Vec<_> = (0..100).map(|number| tx.get(format!("jobs/{number}"))).collect();
+    /// let jobs = asked.into_iter().collect::<Result<Vec<_>, _>>()?;
+    /// # Ok(())
+    /// # }
+    /// ```
     pub fn get(&mut self, key: impl IntoBytes) -> Result<Option<Bytes>, Error> {
         let key = key.into_bytes();
         let is_changed = self.accesses.get(&key).is_some_and(|access| access.change.is_some());
@@ -211,13 +221,17 @@ impl Handle {
         // A commit that begins later would too often end as unknown.
         let last_commit = self.now() + (self.budget - self.budget / 4);
         let (mut places, mut conflicts) = (None::<Places<'_>>, 0);
+        let mut trips = trips::Trips::default();
         let mut state = reader.read(self, BTreeSet::new, end).await?;
         loop {
             let attempt = attempt(state, self.expiry.unwrap_or(Expiry::Never), &mut body)?;
             match attempt {
                 Attempt::Done(value) => return Ok((value, 0)),
                 Attempt::Fetch(known, missing) => {
-                    state = reader.extend(self, known, missing, end).await?;
+                    let began = self.now();
+                    let extended = reader.extend(self, known, missing, end).await;
+                    trips.note(self, began);
+                    state = extended.map_err(|error| trips.explain(error, self, began))?;
                     continue;
                 }
                 Attempt::Repeat => {}
@@ -246,7 +260,7 @@ impl Handle {
                             {
                                 Failure::Refused
                             }
-                            Err(error) => return Err(error.into()),
+                            Err(error) => return Err(trips.explain(error, self, began).into()),
                         };
                         conflicts += u32::from(matches!(failure, Failure::Conflict(_)));
                         places.failed(failure);

@@ -72,12 +72,12 @@ pub(crate) async fn ready(node: &crate::Handle) -> Result<(), String> {
 
 /// Returns whether a node is ready for traffic, and a rollout may go on.
 pub(crate) async fn readiness(node: &impl Monitored, status: &Status) -> Result<(), Error> {
-    node.wait_serving(if status.discovery.is_some() && node.ready() {
-        FAILOVER_TIMEOUT
-    } else {
-        READ_TIMEOUT
-    })
-    .await
+    node.wait_serving(readiness_timeout(status.discovery.is_some() && node.ready())).await
+}
+
+/// Returns how long a probe waits for its read.
+pub(crate) fn readiness_timeout(was_ready: bool) -> Duration {
+    if was_ready { FAILOVER_TIMEOUT } else { READ_TIMEOUT }
 }
 
 pub(super) async fn respond(target: Target, node: Option<&impl Monitored>) -> Answer {

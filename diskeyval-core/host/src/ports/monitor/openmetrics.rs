@@ -20,6 +20,30 @@ pub(crate) fn prometheus(status: &Status, metrics: &Metrics) -> String {
     text(status, metrics, Format::Prometheus)
 }
 
+/// The counters that a remote client keeps.
+const OF_CLIENTS: [&str; 10] = [
+    "proposals_received",
+    "proposal_timeouts",
+    "proposals_committed",
+    "read_barriers_requested",
+    "read_barriers_failed",
+    "writes_refused",
+    "writes_unknown",
+    "write_retries",
+    "links_up",
+    "links_down",
+];
+
+/// Returns the counters of a remote client in that format.
+pub(crate) fn prometheus_of_client(is_connected: bool, metrics: &Metrics) -> String {
+    let mut text = Text { format: Format::Prometheus, written: String::new() };
+    for (name, help, value) in metrics.counters().filter(|(name, ..)| OF_CLIENTS.contains(name)) {
+        text.counter(name, help, value);
+    }
+    text.gauge("client_connected", "1 if a node serves this remote client.", [("", u8::from(is_connected))]);
+    text.written
+}
+
 /// A text format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {

@@ -39,6 +39,9 @@ const FIRST_CLIENT: u64 = 2;
 /// The largest number of clients, as in Redis.
 const MAX_CLIENTS: usize = 10_000;
 
+/// Enough for the events of all clients. Busy clients never run out of events.
+const MAX_POLLS_AFTER_PAUSE: usize = 32;
+
 /// How many bytes are read at once.
 const READ_BYTES: usize = 64 << 10;
 
@@ -206,16 +209,9 @@ impl Listener {
         }
         let now = self.clock.now();
         self.server.set_time(now, since_1970());
-        for event in &wait.events {
-            match event.token() {
-                LISTENER => self.accept_at = Some(now),
-                WAKER => {}
-                Token(id) => self.note_event(ClientId(id as u64), event),
-            }
-        }
-        if self.accept_at.is_some_and(|at| at <= now) {
-            self.accept_at = None;
-            (0..self.listeners.len()).for_each(|which| self.accept(which, wait.registry()));
+        self.note_events(wait, now);
+        if self.server.was_paused() {
+            self.drop_departed(wait, buffer, now);
         }
         wait.clients = self.readable.len();
         self.read(buffer);
@@ -233,6 +229,37 @@ impl Listener {
         }
         lock(&self.load).1 = self.clients.len();
         wait.timeout = self.timeout();
+    }
+
+    /// Notes the events of the last poll, and accepts new clients.
+    fn note_events(&mut self, wait: &PortWait, now: Instant) {
+        for event in &wait.events {
+            match event.token() {
+                LISTENER => self.accept_at = Some(now),
+                WAKER => {}
+                Token(id) => self.note_event(ClientId(id as u64), event),
+            }
+        }
+        if self.accept_at.is_some_and(|at| at <= now) {
+            self.accept_at = None;
+            (0..self.listeners.len()).for_each(|which| self.accept(which, wait.registry()));
+        }
+    }
+
+    /// After a long pause, drops the requests of the clients that have left. Those clients may have repeated them at another node.
+    ///
+    /// A poll that the pause has interrupted has no events, and only a later poll reports that an accepted client has left.
+    #[cold]
+    fn drop_departed(&mut self, wait: &mut PortWait, buffer: &mut [u8], now: Instant) {
+        for _ in 0..MAX_POLLS_AFTER_PAUSE {
+            if !wait.take_events().unwrap_or(false) {
+                break;
+            }
+            self.note_events(wait, now);
+        }
+        let departed: Vec<ClientId> =
+            self.clients.iter().filter(|(_, client)| client.is_finished).map(|(id, _)| *id).collect();
+        departed.into_iter().for_each(|id| self.close(id, buffer));
     }
 
     /// Returns how long the thread may wait for events.

@@ -1,6 +1,9 @@
 //! Takes the requests of the program and of clients, and answers reads.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::client::Uplink;
@@ -13,11 +16,27 @@ use crate::io::{Answer, Needs, Read, Request};
 use crate::kv::BackupStream;
 use crate::requests::{AdminAction, PendingWatch, Wanted, check_part};
 use crate::snapshot::freeze;
-use crate::types::{Asker, Error, Instant, Refusal};
+use crate::types::{Asker, ClientAccess, Error, Instant, Refusal};
 
 const FOR_MEMBERS: &str = "this replica is an observer, and only members can do this: `status` names them";
 
 impl Engine {
+    /// Lets a client in, for the simulator. A real node has its rules from the start.
+    pub(crate) fn allow_client(&mut self, access: ClientAccess) {
+        self.transport.clients.allow(access);
+    }
+
+    /// Returns the processes of the connected clients that have leases with keys.
+    fn processes_of_leases(&self) -> BTreeMap<u64, String> {
+        let (processes, expiries) = (self.transport.clients.processes(), self.state.kv.expiries());
+        let owners = if processes.is_empty() { Vec::new() } else { expiries.owners() };
+        let known = owners.into_iter().filter_map(|(lease, owner)| Some((lease, *processes.get(&owner)?)));
+        known
+            .filter(|(lease, _)| expiries.has_keys(*lease))
+            .map(|(lease, process)| (lease.0, process.into()))
+            .collect()
+    }
+
     pub(in crate::engine) fn ask(&mut self, ticket: Asker, request: Request, budget: Duration) {
         if let Err(why) = self.check_request(&request, matches!(ticket, Asker::Client(_))) {
             return self.requests.refuse(ticket, &request, why);
@@ -56,6 +75,7 @@ impl Engine {
                 let mut status = Box::new(self.status());
                 if let Asker::Program(_) = ticket {
                     crate::kv::count_locks(&self.state.kv, &mut status.activity);
+                    status.activity.processes = self.processes_of_leases();
                 }
                 self.requests.answer(ticket, Answer::Status(status));
             }

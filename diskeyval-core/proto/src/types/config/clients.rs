@@ -1,5 +1,6 @@
 //! Clients: programs that use a cluster and are no members of it. What they may do, and their own configuration.
 
+use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt;
@@ -230,6 +231,7 @@ impl ClientConfig {
         Ok(ClientSettings {
             name: NodeId::new(&self.name)?,
             instance: self.instance.clone(),
+            process: None,
             nodes: self.nodes.clone(),
             session_ttl,
         })
@@ -241,12 +243,21 @@ impl ClientConfig {
 pub struct ClientSettings {
     pub(crate) name: NodeId,
     pub(crate) instance: Option<String>,
+    /// What `locks` shows of the process.
+    pub(crate) process: Option<String>,
     pub(crate) nodes: Vec<Address>,
     /// How long the cluster remembers the writes of a client from which nothing is heard.
     pub(crate) session_ttl: Duration,
 }
 
 impl ClientSettings {
+    /// Lets nodes know this process by its instance, or else by its host and process id.
+    pub(crate) fn describe_process(&mut self, host: Option<&str>, id: u32) {
+        let host: String = host.unwrap_or_default().chars().take(48).collect();
+        let process = self.instance.clone().unwrap_or_else(|| format!("{host}.pid-{id}"));
+        self.process = Some(process.trim_start_matches('.').chars().take(63).collect());
+    }
+
     /// Returns the name. Names of clients have the form of node ids.
     pub fn name(&self) -> &NodeId {
         &self.name

@@ -1,5 +1,7 @@
 //! The named options of a node. Flags of the command, its variables and `Config::from_env` are all applied by [`apply`].
 
+#[cfg(feature = "paths")]
+mod of_clients;
 mod table;
 pub mod values;
 pub mod variables;

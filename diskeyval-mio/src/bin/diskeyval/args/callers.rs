@@ -58,7 +58,7 @@ pub(crate) struct ClientArgs {
     pub(crate) certs: Option<PathBuf>,
 
     /// The name of the client, as --allow-client has it [default: with a secret, admin; with --certs, the only one there]
-    #[arg(long, value_name = "NAME", conflicts_with = "cert")]
+    #[arg(long, value_name = "NAME")]
     pub(crate) name: Option<String>,
 
     /// The certificate of the client

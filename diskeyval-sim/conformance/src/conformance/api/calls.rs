@@ -174,6 +174,7 @@ const OF_OTHERS: &[&str] = &[
     "Node::with_driver",
     "Node::with_driver_on",
     "Node::typed",
+    "Client::typed",
     "Client::connect",
     "AnyStore::open",
     "AnyStore::node",

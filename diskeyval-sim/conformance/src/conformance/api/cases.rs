@@ -10,6 +10,7 @@ mod events;
 mod expiry;
 mod history;
 mod leaders;
+mod likeness;
 mod lives;
 mod members;
 mod ranges;
@@ -92,6 +93,11 @@ pub(super) const CASES: &[Case] = &[
         "a-client-outside",
         "A client that is no member reads, writes, watches, and keeps leases and locks, also after its node has ended.",
         clients::outside,
+    ),
+    case(
+        "clients-are-like-nodes",
+        "Each method gives the same result at a node, a client and a client with a prefix, except for the listed differences.",
+        likeness::clients_are_like_nodes,
     ),
     case(
         "transactions",

@@ -54,6 +54,10 @@ impl Clients {
         for (_, pending) in self.client_leaves(client) {
             self.outside.is_unknown(&pending);
         }
+        // Without an instance, the next process settles nothing.
+        if crate::cluster::REPLICA_CLIENTS.contains(&client) {
+            self.outside.unknown_outcomes.remove(&client);
+        }
     }
 
     /// A client goes on with another cluster, where nothing of this one holds. Returns its unanswered requests.

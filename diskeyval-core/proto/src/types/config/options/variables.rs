@@ -10,7 +10,7 @@ use crate::types::{Config, ConfigError, Discovery};
 
 const PREFIX: &str = "DISKEYVAL_";
 
-/// The options that only the command reads. A container has one environment for its node and for `ctl`.
+/// The options that only the command and clients read. A container has one environment for its node and for `ctl`.
 pub const OF_THE_COMMAND: [&str; 11] = [
     "config",
     "log",
@@ -132,6 +132,14 @@ fn distance(one: &str, other: &str) -> usize {
     row[other.len()]
 }
 
+/// Returns the variables of this process.
+#[cfg(feature = "paths")]
+pub(super) fn environment() -> impl Iterator<Item = (String, String)> {
+    extern crate std;
+    let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
+    std::env::vars_os().map(move |(name, value)| (text(name), text(value)))
+}
+
 impl Config {
     /// Reads the options of `diskeyval node` from variables: `DISKEYVAL_DISCOVER` for `--discover`, `DISKEYVAL_SECRET_FILE` for
     /// `--secret-file`, and so on. Sizes and times may have units, as `512Mi` and `10s`. Empty variables are ignored, and so are those
@@ -143,9 +151,7 @@ impl Config {
     /// [`ConfigError::BadVariable`], which names the variable.
     #[cfg(feature = "paths")]
     pub fn from_env() -> Result<Config, ConfigError> {
-        extern crate std;
-        let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
-        Config::from_variables(std::env::vars_os().map(|(name, value)| (text(name), text(value))))
+        Config::from_variables(environment())
     }
 
     /// Works like `from_env`, with these names and values.

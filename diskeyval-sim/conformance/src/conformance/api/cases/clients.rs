@@ -17,14 +17,14 @@ use super::batches;
 const LONG: Duration = Duration::from_secs(60);
 
 /// Three nodes and certificates for clients, from one authority.
-struct Cluster<'f> {
+pub(super) struct Cluster<'f> {
     fixture: &'f Fixture<'f>,
     authority: Authority,
-    nodes: Vec<Node>,
+    pub(super) nodes: Vec<Node>,
 }
 
 impl<'f> Cluster<'f> {
-    fn new(fixture: &'f Fixture<'f>, access: &[ClientAccess]) -> Cluster<'f> {
+    pub(super) fn new(fixture: &'f Fixture<'f>, access: &[ClientAccess]) -> Cluster<'f> {
         let authority = Authority::new("clients").expect("an authority");
         let nodes = fixture.found_with(&NAMES, |config| {
             let issued = authority.issue_node(&config.node_id).expect("a certificate");
@@ -37,7 +37,7 @@ impl<'f> Cluster<'f> {
         Cluster { fixture, authority, nodes }
     }
 
-    fn client(&self, name: &str) -> Client {
+    pub(super) fn client(&self, name: &str) -> Client {
         let mut config = ClientConfig::new(name).expect("a good name").timeout(AGES);
         for node in &self.nodes {
             config = config.node("127.0.0.1", node.local_addr().port()).expect("an address");
@@ -71,6 +71,7 @@ pub(super) fn outside(fixture: &Fixture<'_>) {
     assert!(client.expire("b", Expiry::Never).expect("written"));
     assert!(client.get_and_expire("b", Expiry::Never).expect("written").is_some());
     assert!(client.delete("b").expect("written").found);
+    called("Client::typed");
     client.typed_set("typed", Parcel::default()).expect("written");
     assert!(matches!(client.submit(set("c", "1")).wait(), Ok(Outcome::Set { .. })));
     assert!(client.submit_batch(Batch::from(Op::add("n", 1))).wait().expect("written").applied);
