@@ -7,7 +7,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
 use diskeyval_core::record::FlightRecording;
-use diskeyval_core::{BackupStream, Config, Error, Fault, Metrics, NodeId, Peer, Read, Status, StorageFault};
+use diskeyval_core::{BackupStream, Config, Error, Fault, NodeId, Peer, Read, StorageFault};
 use diskeyval_host::command::Operate;
 use diskeyval_host::{
     Backlog, Monitor, NodeState, Notice, RedisPort, StartError, TooManyWatchers, bind, wait,

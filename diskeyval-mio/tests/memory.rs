@@ -95,6 +95,15 @@ impl Nodes {
         }
         let used = self.cluster.node(0).status().expect("it runs").state_bytes;
         assert!((QUOTA - 2 * MAX_VALUE..=QUOTA).contains(&used), "{used} bytes of values of {size}");
+        // A program holds all pairs of a view, while each is overwritten.
+        let view = self.cluster.node(0).view().expect("it runs");
+        let lent = view.iter().count();
+        for batch in 0..batches {
+            assert!(self.write(&keys(batch).map(|key| Op::set(key, value.clone())).collect::<Vec<_>>()));
+            self.check(QUOTA);
+        }
+        assert!(lent >= batches * each);
+        drop(view);
         let all: Vec<Op> = (0..batches).flat_map(keys).map(Op::delete).collect();
         assert!(all.chunks(1000).all(|ops| self.write(ops)), "deletions go on");
         drop(all);

@@ -12,6 +12,7 @@ use std::thread;
 use std::time::Instant;
 
 use common::*;
+use diskeyval_mio::{Client, ClientConfig, Error, KeyRange, Op, Read, Scan};
 use diskeyval_sim::history::{Action, Operation, Outcome, Record};
 use diskeyval_sim::{History, check};
 
@@ -29,6 +30,8 @@ struct Cluster {
     old: String,
     /// Whether the old program knows batches and clients from outside.
     has_batches: bool,
+    /// Further options of the nodes.
+    more: &'static [&'static str],
     began: Instant,
     /// Nodes that were upgraded. A client locks it while it upgrades one.
     upgraded: Mutex<Vec<usize>>,
@@ -36,10 +39,10 @@ struct Cluster {
 
 impl Cluster {
     fn new(has_batches: bool) -> Cluster {
-        let dir = Scratch::with_certs(&[&NAMES[..], &["--client", "web"]].concat());
+        let dir = Scratch::with_certs(&[&NAMES[..], &["--client", "web", "--client", "app"]].concat());
         let old = std::env::var("DISKEYVAL_RELEASED").expect("DISKEYVAL_RELEASED names the released program");
         let (ports, began) = (ports(), Instant::now());
-        Cluster { dir, ports, old, has_batches, began, upgraded: Mutex::default() }
+        Cluster { dir, ports, old, has_batches, more: &[], began, upgraded: Mutex::default() }
     }
 
     /// Runs clients at all nodes and upgrades these meanwhile. The answers must be those of one store.
@@ -85,8 +88,9 @@ impl Cluster {
         let mut command = Command::new(program);
         command.args(["node", "--id", NAMES[which], "--certs", self.dir.path(), "--data", &self.data(which)]);
         command.args(["--listen", &format!("127.0.0.1:{}", self.ports[which])]);
+        command.args(self.more);
         if self.has_batches {
-            command.args(["--allow-client", "web"]);
+            command.args(["--allow-client", "web", "--allow-client", "app=app/"]);
         }
         command
     }
@@ -321,6 +325,74 @@ fn from_0_1_4_thirteen_replicas_are_upgraded_under_load_and_go_back() {
         let answer = node(which).ask("get batches");
         let count = answer.strip_prefix("value ").and_then(|count| count.parse().ok()).expect(&answer);
         assert!((applied..=applied + unknown).contains(&count), "{count} after {applied} writes");
+    }
+}
+
+#[test]
+fn from_0_1_4_nodes_serve_a_new_client_with_a_prefix() {
+    serve_a_new_client();
+}
+
+#[test]
+fn from_0_1_5_nodes_serve_a_new_client_with_a_prefix() {
+    serve_a_new_client();
+}
+
+fn serve_a_new_client() {
+    let cluster = Cluster::new(true);
+    let _old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));
+    let [cert, key, ca] =
+        ["client-app.pem", "client-app-key.pem", "ca.pem"].map(|name| cluster.dir.file(name));
+    let config = ClientConfig::new("app")
+        .and_then(|config| config.node("127.0.0.1", cluster.ports[0]))
+        .expect("a name");
+    let client = Client::connect(config.tls_files(&cert, &key, &ca).timeout(PATIENCE)).expect("it starts");
+    assert_eq!((client.wait_serving(PATIENCE), client.readiness()), (Ok(()), Ok(())));
+    let keys = || (0..300).map(|number| format!("app/{number:03}"));
+    until("the keys are set", || client.batch(Vec::from_iter(keys().map(|key| Op::set(key, "1")))).is_ok());
+
+    let page = |scan| client.scan(scan, Read::Linearizable).expect("a page");
+    let list = || {
+        std::iter::successors(Some(page(Scan::from(KeyRange::prefix("app/")).limit(100))), |last| {
+            last.next.clone().map(page)
+        })
+    };
+    thread::scope(|scope| (0..300).for_each(|_| _ = scope.spawn(|| assert_eq!(list().count(), 3))));
+
+    let counted = client.transaction(|tx| {
+        let found = keys().map(|key| tx.get(key)).collect::<Result<Vec<_>, Error>>()?;
+        tx.set("app/count", "300");
+        Ok::<_, Error>(found.iter().flatten().count())
+    });
+    assert_eq!(counted, Ok(300));
+}
+
+/// Only the new code packs its keys. Both count the same bytes for the quota, so a full store fits after a rollback, too.
+#[test]
+fn from_0_1_5_a_full_store_has_the_same_state_before_and_after_a_rollback() {
+    let cluster = Cluster { more: &["--state-bytes", "2Mi"], ..Cluster::new(true) };
+    let programs = [NEW, &cluster.old, NEW].map(Path::new);
+    let mut nodes = [0, 1, 2].map(|which| cluster.start(programs[which], which));
+    until("a batch is applied", || nodes[0].ask(ADD).contains(r#""applied":true"#));
+    // Values on both sides of the limit of packing; each fifth key expires meanwhile.
+    let write = |node: &mut Node, number: usize| {
+        let (seconds, value) = ([1, 3600, 3600, 3600, 3600][number % 5], "v".repeat(200 + number % 100));
+        node.ask(format!("setex {seconds} key/{number} {value}"))
+    };
+    let count = (0..).take_while(|number| !write(&mut nodes[number % 3], *number).contains("quota")).count();
+    assert!(count > 2000, "{count} keys");
+    for (which, program) in [(1, NEW), (0, &cluster.old), (1, &cluster.old), (2, &cluster.old)] {
+        assert!(nodes[which].ask("snapshot").starts_with("ok "));
+        nodes[which].quits();
+        nodes[which] = cluster.start(Path::new(program), which);
+        until("it takes a write", || write(&mut nodes[which], 1).starts_with("ok "));
+        until("all have one state", || {
+            let states = nodes.each_mut().map(|node| node.json("status"));
+            let same = |field| {
+                states.iter().all(|state| !state[field].is_null() && state[field] == states[0][field])
+            };
+            ["lastApplied", "stateHash", "stateBytes"].into_iter().all(same)
+        });
     }
 }
 

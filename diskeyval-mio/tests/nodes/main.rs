@@ -32,6 +32,8 @@ mod redis;
 mod released;
 #[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
 mod repeats;
+#[cfg(unix)]
+mod replica_clients;
 mod restore;
 mod rotation;
 mod service_calls;

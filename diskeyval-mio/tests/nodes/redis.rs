@@ -211,3 +211,25 @@ fn tls_1_2_is_an_option_of_the_port() {
         assert!(ping(own).is_err(), "nodes use TLS 1.3");
     }
 }
+
+/// The pause is the fault here: no condition can stand for its length.
+#[test]
+fn a_thawed_node_drops_the_requests_of_clients_that_have_left() {
+    use rustix::process::Signal;
+    let (dir, [listen, port]) = (Scratch::with_certs(&["n1"]), ports());
+    let node = Node::start(&dir, "n1", listen, &[], &["--redis", &format!("127.0.0.1:{port}")]);
+    let [mut leaves, mut waits] = [(); 2].map(|()| connect(port).expect("it listens"));
+    until("it serves", || {
+        [&mut leaves, &mut waits].into_iter().all(|it| ask(it, "SET up 1").is_ok_and(|reply| reply == "+OK"))
+    });
+    node.signal(Signal::STOP);
+    thread::sleep(std::time::Duration::from_secs(7));
+    let mut unaccepted = connect(port).expect("the kernel accepts it");
+    for (stream, key) in [(&mut leaves, "left"), (&mut unaccepted, "unaccepted"), (&mut waits, "waited")] {
+        write!(stream, "SET {key} 1\r\n").expect("sent");
+    }
+    drop((leaves, unaccepted));
+    node.signal(Signal::CONT);
+    assert_eq!(BufReader::new(&waits).lines().next().and_then(Result::ok).as_deref(), Some("+OK"));
+    assert_eq!(ask(&mut waits, "EXISTS left unaccepted").ok().as_deref(), Some(":0"));
+}

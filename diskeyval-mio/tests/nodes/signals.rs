@@ -181,8 +181,43 @@ fn a_lock_that_is_not_dropped_outlives_its_process() {
     assert!(Fleet::with(program).keeps_its_lock());
 }
 
+/// Sends SIGTERM to a program that has read the remaining time of a plain lease. Returns whether the lease has outlived the program.
+fn keeps_a_promised_lease(program: fn(Config)) -> bool {
+    let mut fleet = Fleet::with(program);
+    fleet.program.ends_on(Signal::TERM);
+    fleet.nodes[0].with_timeout(PATIENCE).exists("shard").expect("it serves")
+}
+
+fn own_a_shard_until_told(node: &Store<impl Sized>) -> Lease {
+    let lease = node.with_timeout(PATIENCE).lease(TTL).expect("a lease");
+    node.with_timeout(PATIENCE).set_with("shard", "mine", &lease).expect("written");
+    assert!(lease.remaining() > TTL / 2);
+    say("serves");
+    lease.lost();
+    lease
+}
+
 #[test]
-fn so_does_that_of_a_remote_client() {
+fn a_lease_whose_remaining_time_was_read_outlives_its_process() {
+    assert!(keeps_a_promised_lease(|config| {
+        let (node, _signals) = blocking(config);
+        let _lease = own_a_shard_until_told(&node);
+        serve_for_ever()
+    }));
+}
+
+#[test]
+fn such_a_lease_ends_when_it_is_dropped() {
+    assert!(!keeps_a_promised_lease(|mut config| {
+        config.discovery.as_mut().expect("it has one").handover = TTL;
+        let (node, _signals) = blocking(config);
+        drop(own_a_shard_until_told(&node));
+        serve_for_ever()
+    }));
+}
+
+#[test]
+fn the_lock_of_a_remote_client_outlives_its_process() {
     let program = |config: Config| {
         let mut of_client = ClientConfig::new("app").expect("a name");
         of_client.nodes.clone_from(&config.discovery.as_ref().expect("it has one").names);

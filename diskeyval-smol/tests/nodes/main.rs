@@ -14,6 +14,7 @@ mod repeats;
 mod service_calls;
 mod simulated;
 mod simulated_calls;
+mod simulated_clients;
 mod simulated_processes;
 mod simulated_service;
 mod simulated_stories;

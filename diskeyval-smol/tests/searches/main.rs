@@ -3,5 +3,6 @@
 
 mod aimed_faults;
 mod five_bugs;
+mod late_writes;
 mod planted;
 mod simulated_outcomes;

@@ -71,7 +71,7 @@ impl State {
         let has_time = payload.time().is_some();
         self.watches.history.go_on_to(index);
         let applied = match self.journal {
-            None => self.kv.apply(index, payload),
+            None => self.kv.apply_with(index, payload, &mut self.watches.history.previous),
             Some(_) => self.apply_with_journal(index, payload),
         };
         if has_time {

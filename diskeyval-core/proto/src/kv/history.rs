@@ -5,6 +5,7 @@ mod packed;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
+use super::pairs::PreviousValue;
 use crate::mutants::{Mutant, is};
 use crate::types::{Index, Update};
 use packed::{Chunks, Packed};
@@ -17,6 +18,8 @@ const OVERHEAD: usize = 128;
 pub(crate) struct History {
     updates: VecDeque<Kept>,
     chunks: Chunks,
+    /// The previous value of the next update.
+    pub(crate) previous: PreviousValue,
     /// Every update after this revision is here.
     complete_after: u64,
     /// The last entry that it reflects.
@@ -65,9 +68,17 @@ impl History {
 
     /// Adds an update of this entry, and removes the oldest ones if all take too much memory. Those of the last entry stay
     /// until [`History::drop_oversized`].
-    pub(crate) fn push(&mut self, update: Update) {
-        self.bytes += size(&update);
-        let kept = self.chunks.pack(&update).map_or_else(|| Kept::Large(Box::new(update)), Kept::Small);
+    pub(crate) fn push(&mut self, mut update: Update) {
+        let previous = update.previous.as_ref().map(|previous| self.previous.of(previous));
+        let kept = match self.chunks.pack(&update, previous) {
+            Some(packed) => Kept::Small(packed),
+            None => {
+                self.previous.move_into(&mut update);
+                Kept::Large(Box::new(update))
+            }
+        };
+        self.previous.clear();
+        self.bytes += kept.size();
         self.updates.push_back(kept);
         if self.bytes > self.max_bytes {
             self.trim();

@@ -14,6 +14,7 @@ use crate::kv::clients::Clients;
 use crate::kv::deletions::Deletions;
 use crate::kv::expiries::KeyExpiry;
 use crate::kv::map::{Map, is_small};
+use crate::kv::pairs::PreviousValue;
 use crate::kv::sessions::Sessions;
 use crate::kv::{Expiries, Growth, Usage, View, growth, lock_keys};
 use crate::mutants::{Mutant, is};
@@ -108,6 +109,16 @@ pub(crate) enum Decision {
 impl Machine {
     /// Applies the next entry.
     pub(crate) fn apply(&mut self, at: Index, payload: Payload) -> Applied {
+        let mut buffer = PreviousValue::default();
+        let mut applied = self.apply_with(at, payload, &mut buffer);
+        if let Applied::Write { update: Some(update), .. } = &mut applied {
+            buffer.move_into(update);
+        }
+        applied
+    }
+
+    /// Does the same, but may leave the previous value of an [`Applied::Write`] in the buffer, which is empty.
+    pub(crate) fn apply_with(&mut self, at: Index, payload: Payload, buffer: &mut PreviousValue) -> Applied {
         assert_eq!(at, self.applied.next(), "entries are applied one after the other");
         self.applied = at;
         if payload.level() > self.level {
@@ -138,7 +149,7 @@ impl Machine {
                 let id = named.then(|| self.sessions.open(at.0, owner.clone()));
                 Applied::Session { owner, id }
             }
-            Payload::Write(write) => self.write(at, write),
+            Payload::Write(write) => self.write(at, write, buffer),
             Payload::Tick(_) => {
                 let (due, leases) = self.expiries_mut().take_due();
                 leases.into_iter().for_each(|lease| self.clients.end(lease));
@@ -168,34 +179,60 @@ impl Machine {
         only_key(payload).into_iter().for_each(|key| self.map.touch_one(key));
     }
 
-    fn write(&mut self, at: Index, write: Write) -> Applied {
+    fn write(&mut self, at: Index, write: Write, buffer: &mut PreviousValue) -> Applied {
         let Write { session, seq, floor, content } = write;
         let verdict = self.sessions.check_repeat(session, seq, floor);
         let command = match content {
             Content::Command(command) => command,
-            Content::Batch(operations) => return self.write_batch(at.0, (session, seq), verdict, operations),
+            Content::Batch(operations) => {
+                return self.write_batch(at.0, (session, seq), verdict, operations, buffer);
+            }
         };
-        let mut update = None;
-        if let Verdict::Applied(WriteResult::Command(outcome)) = &verdict
-            && is(Mutant::RepeatedWriteEmits)
-        {
-            update = repeated_update(command.clone(), outcome.revision());
+        let update = match &verdict {
+            // The usual case returns here, which saves copies of the update.
+            Verdict::New => {
+                let (outcome, update) = self.execute(at.0, command, buffer);
+                self.sessions.record(session, seq, WriteResult::Command(outcome));
+                return Applied::Write {
+                    session,
+                    seq,
+                    decision: Decision::First(WriteResult::Command(outcome)),
+                    update,
+                };
+            }
+            Verdict::Applied(WriteResult::Command(outcome)) if is(Mutant::RepeatedWriteEmits) => {
+                repeated_update(command, outcome.revision())
+            }
+            _ => None,
+        };
+        Applied::Write {
+            session,
+            seq,
+            decision: decision(verdict, || unreachable!("the write is not new")),
+            update,
         }
-        let decision = decision(verdict, || {
-            let (outcome, changed) = self.execute(at.0, command);
-            update = changed;
-            self.sessions.record(session, seq, WriteResult::Command(outcome));
-            WriteResult::Command(outcome)
-        });
-        Applied::Write { session, seq, decision, update }
     }
 
     #[inline(always)]
-    fn execute(&mut self, revision: u64, command: Command) -> (Outcome, Option<Update>) {
+    fn execute(
+        &mut self,
+        revision: u64,
+        command: Command,
+        buffer: &mut PreviousValue,
+    ) -> (Outcome, Option<Update>) {
         match command {
             Command::Set { key, value } => {
                 let previous_end = self.never_expires(&key).into();
-                (Outcome::Set { revision }, Some(self.put(key, value, revision, Cause::Set, previous_end)))
+                (
+                    Outcome::Set { revision },
+                    Some(self.put(
+                        key,
+                        Versioned { value, revision },
+                        Cause::Set,
+                        previous_end,
+                        Some(buffer),
+                    )),
+                )
             }
             Command::Delete { key } => {
                 let update = self.delete(key, revision);
@@ -216,7 +253,13 @@ impl Machine {
                 let previous_end = self.never_expires(&key).into();
                 (
                     Outcome::Swapped { revision },
-                    Some(self.put(key, value, revision, Cause::Set, previous_end)),
+                    Some(self.put(
+                        key,
+                        Versioned { value, revision },
+                        Cause::Set,
+                        previous_end,
+                        Some(buffer),
+                    )),
                 )
             }
         }
@@ -227,12 +270,12 @@ impl Machine {
     fn put(
         &mut self,
         key: Bytes,
-        value: Bytes,
-        revision: u64,
+        new: Versioned,
         cause: Cause,
         previous_end: PreviousEnd,
+        buffer: Option<&mut PreviousValue>,
     ) -> Update {
-        let new = Versioned { value, revision };
+        let revision = new.revision;
         self.map_hash = self.map_hash.wrapping_add(pair_hash(&key, &new.value, revision));
         let bytes = state_bytes::of_pair(key.len(), new.value.len());
         self.pair_bytes += bytes;
@@ -241,25 +284,32 @@ impl Machine {
             self.lock_bytes += lock_keys::bytes_of(&key, new.value.len());
         }
         self.touched += bytes as u64;
-        let previous = self.map.set(&key, &new);
+        let (previous, buffer) = match buffer {
+            Some(buffer) => (self.map.set_with(&key, &new, buffer), Some(&*buffer)),
+            None => (self.map.set(&key, &new), None),
+        };
         if let Some(previous) = &previous {
-            self.subtract(&key, previous);
+            self.subtract(
+                &key,
+                buffer.map_or(&previous.value, |buffer| buffer.of(previous)),
+                previous.revision,
+            );
         }
         Update { key, value: Some(new.value), revision, previous, cause, previous_end }
     }
 
     /// Takes a value that has left the map out of the sums.
     #[inline(always)]
-    fn subtract(&mut self, key: &[u8], former: &Versioned) {
-        let bytes = state_bytes::of_pair(key.len(), former.value.len());
-        self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, &former.value, former.revision));
+    fn subtract(&mut self, key: &[u8], value: &[u8], revision: u64) {
+        let bytes = state_bytes::of_pair(key.len(), value.len());
+        self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, value, revision));
         self.pair_bytes -= bytes;
-        if !is_small(key.len(), former.value.len()) {
+        if !is_small(key.len(), value.len()) {
             self.large_pairs -= 1;
             self.replaced += bytes as u64;
         }
         if super::is_lock_key(key) {
-            self.lock_bytes -= lock_keys::bytes_of(key, former.value.len());
+            self.lock_bytes -= lock_keys::bytes_of(key, value.len());
         }
         self.touched += bytes as u64;
     }
@@ -279,7 +329,7 @@ impl Machine {
         previous_end: PreviousEnd,
     ) -> Option<Update> {
         let former = self.map.remove(&key)?;
-        self.subtract(&key, &former);
+        self.subtract(&key, &former.value, former.revision);
         Some(Update { key, value: None, revision, previous: Some(former), cause, previous_end })
     }
 
@@ -495,6 +545,7 @@ impl Machine {
     }
 
     /// Returns the hash of the whole state if states are compared at this index.
+    #[inline(always)]
     pub(crate) fn checkpoint(&mut self) -> Option<Checkpoint> {
         let due = self.applied.0 > 0 && self.applied.0.is_multiple_of(CHECKPOINT_EVERY);
         due.then(|| {

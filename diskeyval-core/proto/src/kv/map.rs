@@ -144,10 +144,20 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
 
     /// Gives a key a value, and returns the one that it had.
     pub(crate) fn insert(&mut self, key: &[u8], slot: Slot<'_, V>) -> Option<V> {
+        self.insert_with(key, slot, V::unpack)
+    }
+
+    /// Does the same, and lets `unpack` make the former value of a packed pair.
+    pub(crate) fn insert_with(
+        &mut self,
+        key: &[u8],
+        slot: Slot<'_, V>,
+        unpack: impl FnOnce(u64, &[u8]) -> V,
+    ) -> Option<V> {
         let (leaf, path) = self.root.leaf_mut(key);
         self.changed += leaf.memory() as u64;
         let (at, former) = match leaf.find(key) {
-            Ok(at) => (at, Some(leaf.replace(at, key, slot))),
+            Ok(at) => (at, Some(leaf.replace(at, key, slot, unpack))),
             Err(at) => {
                 leaf.insert(at, key, slot);
                 (at, None)

@@ -1,9 +1,11 @@
 //! Keys with their versioned values in the map: small pairs are packed, with the revision as their number.
 
+use alloc::vec::Vec;
+
 use bytes::Bytes;
 
 use super::map::{Key, Map, Pair, Slot, Value, is_small};
-use crate::types::{Found, Versioned, compact};
+use crate::types::{Found, Update, Versioned, compact};
 
 /// The size of a cache line. Processors load the rest of a long value by themselves, after its first lines.
 const LINE: usize = 64;
@@ -34,13 +36,56 @@ impl Map {
     }
 
     /// Gives a key a value, and returns the one that it had. A small pair is copied, and any other one is shared.
-    #[inline(always)]
     pub(crate) fn set(&mut self, key: &Bytes, value: &Versioned) -> Option<Versioned> {
-        let slot = match is_small(key.len(), value.value.len()) {
-            true => Slot::Packed { number: value.revision, bytes: &value.value },
-            false => Slot::Loose { key, value },
-        };
-        self.insert(key, slot)
+        self.insert(key, slot(key, value))
+    }
+
+    /// Does the same, but moves the bytes of a packed former value into the buffer.
+    #[inline(always)]
+    pub(super) fn set_with(
+        &mut self,
+        key: &Bytes,
+        value: &Versioned,
+        buffer: &mut PreviousValue,
+    ) -> Option<Versioned> {
+        self.insert_with(key, slot(key, value), |revision, bytes| {
+            buffer.0.extend_from_slice(bytes);
+            Versioned { value: Bytes::new(), revision }
+        })
+    }
+}
+
+#[inline(always)]
+fn slot<'a>(key: &'a Bytes, value: &'a Versioned) -> Slot<'a, Versioned> {
+    match is_small(key.len(), value.value.len()) {
+        true => Slot::Packed { number: value.revision, bytes: &value.value },
+        false => Slot::Loose { key, value },
+    }
+}
+
+/// The packed value that a write of one key has replaced, on its way from the leaf to the history. An allocation for each would cost a
+/// twentieth of a write. While the buffer is not empty, its bytes stand for the empty previous value of that write's update.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct PreviousValue(Vec<u8>);
+
+impl PreviousValue {
+    /// Returns the bytes of an update's previous value.
+    #[inline(always)]
+    pub(super) fn of<'a>(&'a self, previous: &'a Versioned) -> &'a [u8] {
+        if self.0.is_empty() { &previous.value } else { &self.0 }
+    }
+
+    /// Gives an update its previous value, and empties the buffer.
+    pub(super) fn move_into(&mut self, update: &mut Update) {
+        if let Some(previous) = update.previous.as_mut().filter(|_| !self.0.is_empty()) {
+            previous.value = Bytes::copy_from_slice(&self.0);
+        }
+        self.clear();
+    }
+
+    #[inline(always)]
+    pub(super) fn clear(&mut self) {
+        self.0.clear();
     }
 }
 

@@ -99,14 +99,14 @@ impl<K: Ord, V> SmallMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.values.get(self.keys.search(key).ok()?)
+        self.values.get(self.keys.position(key)?)
     }
 
     pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
     {
-        self.values.get_mut(self.keys.search(key).ok()?)
+        self.values.get_mut(self.keys.position(key)?)
     }
 
     /// Returns the former value. The former key stays.

@@ -43,11 +43,31 @@ impl<T: Ord> SmallSet<T> {
         self.0.binary_search_by(|other| other.borrow().cmp(item))
     }
 
+    /// Returns the position of an item. A test for equality is cheaper than a comparison, so short lists are walked.
+    #[inline(always)]
+    pub(super) fn position<Q: Ord + ?Sized>(&self, item: &Q) -> Option<usize>
+    where
+        T: Borrow<Q>,
+    {
+        match self.0.len() {
+            ..=8 => self.0.iter().position(|other| other.borrow() == item),
+            _ => self.position_in_long_list(item),
+        }
+    }
+
+    #[inline(never)]
+    fn position_in_long_list<Q: Ord + ?Sized>(&self, item: &Q) -> Option<usize>
+    where
+        T: Borrow<Q>,
+    {
+        self.search(item).ok()
+    }
+
     pub fn contains<Q: Ord + ?Sized>(&self, item: &Q) -> bool
     where
         T: Borrow<Q>,
     {
-        self.search(item).is_ok()
+        self.position(item).is_some()
     }
 
     /// Returns `true` if the item is new.

@@ -94,10 +94,14 @@ impl Transfers {
     }
 
     /// Sends chunks to the followers that need a snapshot, as far as their window allows.
+    #[inline(always)]
     pub(super) fn send(&mut self, now: Instant, frozen: &mut Frozen, raft: &mut Raft, kv: &Machine) {
-        if self.outgoing.is_empty() && !raft.has_lagging() {
-            return;
+        if !self.outgoing.is_empty() || raft.has_lagging() {
+            self.send_chunks(now, frozen, raft, kv);
         }
+    }
+
+    fn send_chunks(&mut self, now: Instant, frozen: &mut Frozen, raft: &mut Raft, kv: &Machine) {
         self.forget(now, raft);
         let mut lagging: Vec<_> =
             raft.lagging().map(|(id, incarnation, last)| (id.clone(), incarnation, last)).collect();

@@ -129,3 +129,23 @@ fn a_client_stays_with_its_node_while_a_large_write_crosses_a_narrow_link() {
     assert!(matches!(cluster.answer_to(write), Answer::Batched(Ok(_))));
     assert_eq!(cluster.link(), link);
 }
+
+#[test]
+fn a_frozen_node_is_called_silent_and_one_without_a_quorum_is_not() {
+    for is_frozen in [true, false] {
+        let mut cluster = web();
+        let node = cluster.connect_to(|_| true);
+        *if is_frozen { &mut cluster.frozen } else { &mut cluster.late } = Some(node);
+        // The time limit of production, which ends when the client gives its node up.
+        let request = Request::Get { key: "k".into(), read: Read::Linearizable };
+        cluster.inbox.push(Input::Ask { ticket: Ticket(0), request, budget: Duration::from_secs(2) });
+        let Answer::Read(Err(error)) = cluster.answer_to(Ticket(0)) else { panic!() };
+        assert!(matches!(error, Error::Refused(Refusal::NoQuorum { .. })));
+        let says = |reason: CloseReason| error.to_string().contains(&reason.to_string());
+        assert_eq!(
+            [CloseReason::Silent, CloseReason::NotServing].map(says),
+            [is_frozen, !is_frozen],
+            "{error}"
+        );
+    }
+}

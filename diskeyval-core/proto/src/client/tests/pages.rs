@@ -170,3 +170,65 @@ fn several_keys_are_of_one_state_and_a_message_has_a_limit() {
     assert_eq!(look_up(alloc::vec!["c".into(); 20_000]).len(), 16_384);
     assert_eq!(look_up(alloc::vec![alloc::vec![0; 4093].into(); 300]).len(), 256);
 }
+
+/// Begins so many scans of three pages at once, and reads each to its end. `meanwhile` runs before each step. Returns the errors.
+fn scan_at_once(cluster: &mut Cluster, scans: usize, mut meanwhile: impl FnMut(&mut Cluster)) -> Vec<Error> {
+    let ask = |cluster: &mut Cluster, scan| {
+        cluster.ask(Request::Scan { scan: Box::new(scan), read: Read::Linearizable })
+    };
+    (0..scans).for_each(|_| _ = ask(cluster, Scan::from(KeyRange::between("a0000", "a0003")).limit(1)));
+    let (mut left, mut errors) = (scans, Vec::new());
+    while left > 0 {
+        meanwhile(cluster);
+        cluster.step();
+        for answer in mem::take(&mut cluster.answers).into_values() {
+            let Answer::Scanned(page) = answer else { panic!("{answer:?}") };
+            match page.map(|page| page.next) {
+                Ok(Some(next)) => _ = ask(cluster, next),
+                ended => (left, _) = (left - 1, errors.extend(ended.err())),
+            }
+        }
+    }
+    errors
+}
+
+fn filled() -> (Cluster, usize) {
+    let mut cluster = web();
+    cluster.fill("a", 1);
+    let node = cluster.connect_to(|_| true);
+    (cluster, node)
+}
+
+#[test]
+fn a_client_keeps_to_the_pages_that_its_node_takes_at_once() {
+    assert_eq!(scan_at_once(&mut filled().0, 1000, |_| ()), []);
+}
+
+#[test]
+fn pages_that_wait_for_others_too_long_are_an_overload_and_hold_up_no_other_read() {
+    let ((mut cluster, _), mut has_read) = (filled(), false);
+    cluster.delay_to_client = Duration::from_millis(100);
+    let errors = scan_at_once(&mut cluster, 2000, |cluster| {
+        if !mem::replace(&mut has_read, true) {
+            assert!(cluster.get("a0000").is_some());
+        }
+    });
+    assert!((1..2000).contains(&errors.len()), "{} errors", errors.len());
+    assert!(
+        errors.iter().all(|error| matches!(error, Error::Refused(Refusal::Overloaded { .. }))),
+        "{errors:?}"
+    );
+}
+
+#[test]
+fn pages_that_meet_an_outage_find_no_quorum() {
+    let ((mut cluster, node), mut steps) = (filled(), 0);
+    let errors = scan_at_once(&mut cluster, 1000, |cluster| {
+        steps += 1;
+        (cluster.frozen, cluster.is_unreachable) = ((steps > 10).then_some(node), steps > 10);
+    });
+    assert!(
+        !errors.is_empty()
+            && errors.iter().all(|error| matches!(error, Error::Refused(Refusal::NoQuorum { .. })))
+    );
+}

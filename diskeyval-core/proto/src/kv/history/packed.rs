@@ -45,15 +45,14 @@ pub(super) struct Chunks {
 }
 
 impl Chunks {
-    /// Copies an update, unless it is large.
+    /// Copies an update with the bytes of its previous value, unless it is large.
     #[inline]
     #[expect(
         clippy::cast_possible_truncation,
         reason = "lengths are below `CHUNK`, and chunks are fewer than 2^32"
     )]
-    pub(super) fn pack(&mut self, update: &Update) -> Option<Packed> {
-        let (value, previous) =
-            (update.value.as_deref(), update.previous.as_ref().map(|found| &found.value[..]));
+    pub(super) fn pack(&mut self, update: &Update, previous: Option<&[u8]>) -> Option<Packed> {
+        let value = update.value.as_deref();
         let parts = [&update.key[..], value.unwrap_or_default(), previous.unwrap_or_default()];
         let len: usize = parts.iter().map(|part| part.len()).sum();
         if len > LARGEST {
@@ -134,7 +133,7 @@ mod tests {
         #[test]
         fn updates_come_back_as_they_were_while_older_chunks_are_freed(updates in vec(updates(), 0..100)) {
             let mut chunks = Chunks { first: u32::MAX - 1, ..Chunks::default() };
-            let packed: Vec<_> = updates.iter().filter_map(|update| Some((chunks.pack(update)?, update))).collect();
+            let packed: Vec<_> = updates.iter().filter_map(|update| Some((chunks.pack(update, update.previous.as_ref().map(|it| &it.value[..]))?, update))).collect();
             for (packed, update) in packed {
                 chunks.free_before(&packed);
                 prop_assert_eq!(chunks.key(&packed), &update.key[..]);

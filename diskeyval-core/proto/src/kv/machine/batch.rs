@@ -9,6 +9,7 @@ use bytes::Bytes;
 use super::{Applied, Decision, Machine, apart, decision};
 use crate::kv::answers::Verdict;
 use crate::kv::expiries::KeyExpiry;
+use crate::kv::pairs::PreviousValue;
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction, LeaseId, Op,
@@ -87,13 +88,14 @@ impl Machine {
         (session, seq): (SessionId, u64),
         verdict: Verdict,
         operations: Operations,
+        buffer: &mut PreviousValue,
     ) -> Applied {
         let (mut update, mut updates) = (None, Vec::new());
         let decision = decision(verdict, || {
             let result =
                 self.once(revision, operations.client.as_deref(), |machine| match operations.plain_set() {
                     Some(set) => {
-                        (_, update) = machine.execute(revision, set);
+                        (_, update) = machine.execute(revision, set, buffer);
                         WriteResult::OneSet(revision)
                     }
                     None => {
@@ -286,7 +288,7 @@ impl Machine {
         // A copy: the memory of the batch would be held as long as one of its keys.
         let (key, value) =
             if matches!(action, Action::Set(..)) { apart(key, &value) } else { beside(key, value) };
-        changes.note(self.put(key, value, revision, cause, end.into()), end);
+        changes.note(self.put(key, Versioned { value, revision }, cause, end.into(), None), end);
         result
     }
 

@@ -3,7 +3,7 @@
 use super::prefix::Prefix;
 
 /// The first bytes of a byte string, as a number that is ordered as they are.
-pub(super) trait Head: Copy + Ord {
+pub(super) trait Head: Copy + Ord + Into<u64> {
     const MAX: Self;
 
     fn of(bytes: u64) -> Self;
@@ -23,6 +23,12 @@ impl Head for u32 {
     fn of(bytes: u64) -> u32 {
         (bytes >> 32) as u32
     }
+}
+
+/// The keys of a node.
+pub(super) trait Suffixes {
+    /// Returns a key without the prefix.
+    fn suffix(&self, at: usize) -> &[u8];
 }
 
 /// The heads of at most `N` keys that ascend strictly.
@@ -49,43 +55,39 @@ impl<H: Head, const N: usize> Heads<H, N> {
         &self.prefix
     }
 
-    /// Returns where the key is among `len` keys, or else where it belongs. `suffix` returns a key without the prefix.
+    /// Returns where the key is among `len` keys, or else where it belongs.
     #[inline(always)]
-    pub(super) fn find<'k>(
-        &self,
-        key: &[u8],
-        len: usize,
-        suffix: impl Fn(usize) -> &'k [u8],
-    ) -> Result<usize, usize> {
+    pub(super) fn find(&self, key: &[u8], len: usize, keys: &impl Suffixes) -> Result<usize, usize> {
         let Some(common) = self.prefix.length_in(key) else {
             return Err(if *key < *self.prefix { 0 } else { len });
         };
         let head = H::of(head(key, common));
         let less = self.heads.partition_point(|other| *other < head);
-        if self.heads.get(less) == Some(&head) {
-            self.find_among_equals(&key[common..], less, len, suffix)
-        } else {
-            Err(less)
+        if self.heads.get(less) != Some(&head) {
+            return Err(less);
         }
+        // If the head is the whole suffix, the length tells the keys apart.
+        let wanted = &key[common..];
+        if wanted.len() <= size_of::<H>() && less < len && keys.suffix(less).len() == wanted.len() {
+            return Ok(less);
+        }
+        self.find_among_equals(wanted, less, len, keys)
     }
 
     /// Continues a search at the first key with an equal head.
-    fn find_among_equals<'k>(
+    #[inline(never)]
+    fn find_among_equals(
         &self,
         wanted: &[u8],
         mut first: usize,
         len: usize,
-        suffix: impl Fn(usize) -> &'k [u8],
+        keys: &impl Suffixes,
     ) -> Result<usize, usize> {
         let head = self.heads[first];
         let mut end = first + self.heads[first..len].iter().take_while(|other| **other == head).count();
-        // If the head is the whole suffix, the length tells the keys apart.
-        if end == first + 1 && wanted.len() <= size_of::<H>() && suffix(first).len() == wanted.len() {
-            return Ok(first);
-        }
         while first < end {
             let middle = first.midpoint(end);
-            match suffix(middle).cmp(wanted) {
+            match keys.suffix(middle).cmp(wanted) {
                 core::cmp::Ordering::Less => first = middle + 1,
                 core::cmp::Ordering::Equal => return Ok(middle),
                 core::cmp::Ordering::Greater => end = middle,
@@ -95,12 +97,14 @@ impl<H: Head, const N: usize> Heads<H, N> {
     }
 
     /// Reads the prefix and some of the heads, so that all of them are loaded.
-    pub(super) fn touch(&self) -> usize {
-        let lines = self.heads.iter().step_by(64 / size_of::<H>()).chain(self.heads.last());
-        self.prefix.len() ^ lines.filter(|head| **head == H::MAX).count()
+    #[inline(always)]
+    pub(super) fn touch(&self) -> u64 {
+        let lines = (0..N).step_by(64 / size_of::<H>()).chain([N - 1]);
+        lines.fold(u64::from(matches!(self.prefix, Prefix::Long(_))), |sum, at| sum ^ self.heads[at].into())
     }
 
     /// Returns where the key probably is, without a look at any key.
+    #[inline(always)]
     pub(super) fn guess(&self, key: &[u8]) -> usize {
         let head = H::of(head(key, self.prefix.len().min(key.len())));
         self.heads.partition_point(|other| *other < head)

@@ -12,7 +12,7 @@ use core::{mem, ptr};
 
 use bytes::Bytes;
 
-use super::heads::Heads;
+use super::heads::{Heads, Suffixes};
 use super::{Key, LEAF_WIDTH, Value};
 
 /// The most bytes that key and value of a packed pair have together.
@@ -153,10 +153,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     /// Returns where the key is, or else where it belongs.
     #[inline(always)]
     pub(super) fn find(&self, key: &[u8]) -> Result<usize, usize> {
-        self.heads.find(key, self.len(), |at| match parse(self.record(at)) {
-            Some((suffix, ..)) => suffix,
-            None => &self.loose[self.loose_before(at)].0[self.heads.prefix().len()..],
-        })
+        self.heads.find(key, self.len(), self)
     }
 
     /// Inserts a pair where [`find`](Self::find) said that its key belongs.
@@ -174,9 +171,15 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         self.fill(at, key, slot);
     }
 
-    /// Replaces a pair by one with an equal key, and returns the former value.
+    /// Replaces a pair by one with an equal key, and returns the former value. `unpack` makes that of a packed pair.
     #[inline(always)]
-    pub(super) fn replace(&mut self, at: usize, key: &[u8], slot: Slot<'_, V>) -> V {
+    pub(super) fn replace(
+        &mut self,
+        at: usize,
+        key: &[u8],
+        slot: Slot<'_, V>,
+        unpack: impl FnOnce(u64, &[u8]) -> V,
+    ) -> V {
         let start = self.start(at);
         match (slot, &mut self.records[start..self.ends[at].into()]) {
             // The key too, though it is equal: key and value are slices of one allocation, and the old key would keep the old
@@ -190,7 +193,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
                     && let Some(own) = rest.get_mut(usize::from(*suffix)..)
                     && own.len() == bytes.len()
                 {
-                    let former = V::unpack(u64::from_le_bytes(*own_number), own);
+                    let former = unpack(u64::from_le_bytes(*own_number), own);
                     *own_number = number.to_le_bytes();
                     own.copy_from_slice(bytes);
                     return former;
@@ -198,14 +201,14 @@ impl<V: Value, const N: usize> Leaf<V, N> {
             }
             (Slot::Loose { .. }, _) => {}
         }
-        let former = self.take(at);
+        let former = self.take(at, unpack);
         self.fill(at, key, slot);
         former
     }
 
     /// Removes a pair, and returns its value.
     pub(super) fn remove(&mut self, at: usize) -> V {
-        let (len, below, former) = (self.len(), (1 << at) - 1, self.take(at));
+        let (len, below, former) = (self.len(), (1 << at) - 1, self.take(at, V::unpack));
         self.resize(at, 0);
         self.heads.remove(at, len);
         self.ends.copy_within(at + 1..len, at);
@@ -215,9 +218,9 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     }
 
     /// Returns the value of a pair, which is no longer loose afterwards. Its record stays.
-    fn take(&mut self, at: usize) -> V {
+    fn take(&mut self, at: usize, unpack: impl FnOnce(u64, &[u8]) -> V) -> V {
         if let Some((_, number, bytes)) = parse(self.record(at)) {
-            return V::unpack(number, bytes);
+            return unpack(number, bytes);
         }
         self.loose_bits &= !(1 << at);
         let (_, value) = self.loose.remove(self.loose_before(at));
@@ -288,11 +291,13 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     }
 
     /// Reads all memory of the leaf itself.
-    pub(super) fn touch(&self) -> usize {
-        self.heads.touch() ^ usize::from(self.ends[0] ^ self.ends[N - 1]) ^ self.memory()
+    #[inline(always)]
+    pub(super) fn touch(&self) -> u64 {
+        self.heads.touch() ^ u64::from(self.ends[0] ^ self.ends[N - 1]) ^ self.records.len() as u64
     }
 
     /// Returns the pair that probably has this key, without a look at any pair.
+    #[inline(always)]
     pub(super) fn guess(&self, key: &[u8]) -> Option<Pair<'_, V, N>> {
         let at = self.heads.guess(key);
         (at < self.len()).then(|| self.pair(at))
@@ -309,6 +314,16 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         assert_eq!((self.loose_bits >> self.len, self.loose_before(self.len())), (0, self.loose.len()), "2");
         assert!(!is_wasteful(self.records.capacity(), self.records.len()), "3");
         assert!(self.loose.capacity() <= 2 * self.loose.len() + ROOM, "3");
+    }
+}
+
+impl<V: Value, const N: usize> Suffixes for Leaf<V, N> {
+    #[inline(always)]
+    fn suffix(&self, at: usize) -> &[u8] {
+        match parse(self.record(at)) {
+            Some((suffix, ..)) => suffix,
+            None => &self.pair(at).loose().0[self.heads.prefix().len()..],
+        }
     }
 }
 

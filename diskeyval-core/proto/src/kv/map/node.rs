@@ -87,9 +87,9 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
                         children: path.children << Self::BITS | at as u64,
                         bits: path.bits + Self::BITS,
                     };
-                    node = &mut Arc::make_mut(&mut inner.children)[at];
+                    node = &mut unshared(&mut inner.children)[at];
                 }
-                Kind::Leaf(leaf) => return (Arc::make_mut(leaf), path),
+                Kind::Leaf(leaf) => return (unshared(leaf), path),
             }
         }
     }
@@ -274,6 +274,21 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Inner<V, LEAF, INNER> {
         if let Some(split) = children[left].join(between, &right) {
             self.insert_child(left, split);
         }
+    }
+}
+
+/// Does what `Arc::make_mut` does, in a third of the instructions if nothing is shared.
+#[inline(always)]
+fn unshared<T: Clone>(part: &mut Arc<T>) -> &mut T {
+    #[cold]
+    #[inline(never)]
+    fn copy<T: Clone>(part: &mut Arc<T>) -> &mut T {
+        Arc::make_mut(part)
+    }
+    if Arc::strong_count(part) == 1 {
+        Arc::get_mut(part).expect("the map has no weak pointers")
+    } else {
+        copy(part)
     }
 }
 

@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::Key;
-use super::heads::Heads;
+use super::heads::{Heads, Suffixes};
 
 /// As much of a key as tells two neighbours apart: a copy, never a slice of the key, which would keep the key's
 /// allocation, and the value in it, alive after the pair is gone.
@@ -46,7 +46,7 @@ impl<const N: usize> Separators<N> {
     /// Returns the child below which the key is or would be.
     #[inline(always)]
     pub(super) fn child_for(&self, key: &[u8]) -> usize {
-        match self.heads.find(key, self.keys.len(), |at| &self.keys[at][self.heads.prefix().len()..]) {
+        match self.heads.find(key, self.keys.len(), self) {
             Ok(at) => at + 1,
             Err(at) => at,
         }
@@ -67,5 +67,12 @@ impl<const N: usize> Separators<N> {
     pub(super) fn remove(&mut self, at: usize) -> Separator {
         self.heads.remove(at, self.keys.len());
         self.keys.remove(at)
+    }
+}
+
+impl<const N: usize> Suffixes for Separators<N> {
+    #[inline(always)]
+    fn suffix(&self, at: usize) -> &[u8] {
+        &self.keys[at][self.heads.prefix().len()..]
     }
 }

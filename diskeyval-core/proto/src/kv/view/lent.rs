@@ -13,16 +13,26 @@ use crate::types::Versioned;
 /// A level of the trie takes so many bits of the hash of a leaf.
 const BITS: u32 = 3;
 
-/// A trie of the leaves from which a pair was lent. It only grows, so threads share it without a lock, and its size does not depend
-/// on that of the store.
+/// The lent pairs. They only grow, so threads share them without a lock.
 #[derive(Default)]
-pub(in crate::kv) struct Lent(OnceBox<OfLeaf>);
+pub(in crate::kv) struct Lent(OnceBox<First>);
+
+/// Many views lend only one pair, which needs no trie.
+struct First {
+    place: (usize, usize),
+    pair: (Bytes, Versioned),
+    others: Trie,
+}
+
+/// A trie of the leaves from which a pair was lent. Its size does not depend on that of the store.
+#[derive(Default)]
+struct Trie(OnceBox<OfLeaf>);
 
 #[derive(Default)]
 struct OfLeaf {
     leaf: usize,
     pairs: [OnceBox<(Bytes, Versioned)>; LEAF_WIDTH],
-    below: [Lent; 1 << BITS],
+    below: [Trie; 1 << BITS],
 }
 
 impl Lent {
@@ -32,8 +42,14 @@ impl Lent {
         match pair.slot() {
             Slot::Loose { key, value } => (key, value),
             Slot::Packed { .. } => {
-                let (leaf, at) = pair.place();
-                let (key, value) = self.of_leaf(leaf).pairs[at].get_or_init(|| Box::new(pair.to_owned()));
+                let place @ (leaf, at) = pair.place();
+                let first = self.0.get_or_init(|| {
+                    Box::new(First { place, pair: pair.to_owned(), others: Trie::default() })
+                });
+                let (key, value) = match first.place == place {
+                    true => &first.pair,
+                    false => first.others.of_leaf(leaf).pairs[at].get_or_init(|| Box::new(pair.to_owned())),
+                };
                 (key, value)
             }
         }
@@ -43,7 +59,9 @@ impl Lent {
     pub(super) fn is_empty(&self) -> bool {
         self.0.get().is_none()
     }
+}
 
+impl Trie {
     fn of_leaf(&self, leaf: usize) -> &OfLeaf {
         // An odd factor gives different leaves different hashes.
         let (mut cell, mut hash) = (self, (leaf as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));

@@ -1,0 +1,101 @@
+"""Measures the resident bytes of a key, beside Valkey and etcd: `python3 bytes_a_key.py PATH/TO/diskeyval [KEYS]`.
+
+Each store is one durable process. Keys have 16 bytes and values 100. Needs Linux, valkey-server, etcd, and the ports 23701 and 23702 of loopback.
+"""
+
+import base64
+import json
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterable
+from http.client import HTTPConnection
+from itertools import islice
+
+PORT, VALUE = 23701, b"v" * 100
+KEYS = int(sys.argv[2]) if len(sys.argv) > 2 else 1_000_000
+
+
+def scattered(salt: int) -> Iterable[bytes]:
+    return (b"key:%012d" % ((number * 2654435761 + salt) % KEYS) for number in range(KEYS))
+
+
+def redis(requests: Iterable[bytes]) -> None:
+    """Sends requests in batches. Raises OSError unless all are answered with OK."""
+    with socket.create_connection(("127.0.0.1", PORT)) as connection:
+        replies, left = connection.makefile("rb"), iter(requests)
+        while batch := list(islice(left, 5000)):
+            connection.sendall(b"".join(request + b"\r\n" for request in batch))
+            if any(replies.readline() != b"+OK\r\n" for _ in batch):
+                raise OSError("a request was refused")
+
+
+def set_by_redis(keys: Iterable[bytes], has_ttl: bool) -> None:
+    redis(b"SET %s %s%s" % (key, VALUE, b" EX 86400" * has_ttl) for key in keys)
+
+
+def set_in_etcd(keys: Iterable[bytes], _has_ttl: bool) -> None:
+    connection, left, value = HTTPConnection("127.0.0.1", PORT), iter(keys), base64.b64encode(VALUE).decode()
+    while batch := [{"requestPut": {"key": base64.b64encode(key).decode(), "value": value}} for key in islice(left, 128)]:
+        connection.request("POST", "/v3/kv/txn", json.dumps({"success": batch}))
+        if b'"succeeded":true' not in connection.getresponse().read():
+            raise OSError("a request was refused")
+
+
+def measure(words: str, write: Callable[[Iterable[bytes], bool], None], save: Callable[[str], object], has_ttl: bool) -> str:
+    """Returns the bytes of a key after a restart, and after each key was then overwritten twice."""
+
+    def start() -> subprocess.Popen[bytes]:
+        nothing = subprocess.DEVNULL
+        process = subprocess.Popen(words.split(), cwd=place, stdin=nothing, stdout=nothing, stderr=nothing)
+        while process.poll() is None:
+            try:
+                write([b"up"], False)
+                return process
+            except OSError:
+                time.sleep(0.2)
+        sys.exit(f"it does not start: {words}")
+
+    def resident() -> int:
+        time.sleep(3)
+        with open(f"/proc/{process.pid}/statm", encoding="ascii") as file:
+            return int(file.read().split()[1]) << 12
+
+    with tempfile.TemporaryDirectory() as place:
+        process = start()
+        try:
+            empty = resident()
+            write(scattered(0), has_ttl)
+            save(place)
+            process.terminate()
+            process.wait()
+            process = start()
+            restarted = resident()
+            for salt in (1, 2):
+                write(scattered(salt), has_ttl)
+            return f"{(restarted - empty) // KEYS} after a restart, {(resident() - empty) // KEYS} overwritten"
+        finally:
+            process.kill()
+            process.wait()
+
+
+def main() -> None:
+    def snapshot(place: str) -> object:
+        return subprocess.run([sys.argv[1], "ctl", "--data", f"{place}/data", "snapshot"], check=True, capture_output=True)
+
+    ours = f"{sys.argv[1]} node --alone --data data --redis 127.0.0.1:{PORT}"
+    valkey = f"valkey-server --bind 127.0.0.1 --port {PORT}"
+    urls = f"http://127.0.0.1:{PORT}"
+    etcd = f"etcd --listen-client-urls {urls} --advertise-client-urls {urls} --listen-peer-urls http://127.0.0.1:{PORT + 1}"
+    for has_ttl in (False, True):
+        print("with a TTL:" if has_ttl else "without a TTL:")
+        print("  diskeyval", measure(ours, set_by_redis, snapshot, has_ttl), flush=True)
+        print("  Valkey   ", measure(valkey, set_by_redis, lambda _: redis([b"SAVE"]), has_ttl), flush=True)
+        if not has_ttl:
+            print("  etcd     ", measure(etcd, set_in_etcd, lambda _: None, has_ttl), flush=True)
+
+
+if __name__ == "__main__":
+    main()
