@@ -15,3 +15,8 @@ pub mod plan;
 pub(crate) mod pressure;
 #[cfg(feature = "testing")]
 pub(crate) mod steps;
+
+/// The numbers of the clients that are replicas of a service. They have the defaults of production: one name, no instance, and sessions
+/// of a minute.
+#[cfg(feature = "testing")]
+pub(crate) const REPLICA_CLIENTS: core::ops::Range<u64> = 2101..2117;

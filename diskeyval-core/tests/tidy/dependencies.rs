@@ -10,7 +10,17 @@ use crate::{ENGINE, report, root, sources};
 const MAY_DEPEND_ON: &[(&str, &[&str], &str)] = &[
     (
         "diskeyval-core/proto",
-        &["bytes", "lz4_flex", "postcard", "rustls", "serde", "serde_json", "x509-cert", "xxhash-rust"],
+        &[
+            "bytes",
+            "lz4_flex",
+            "once_cell",
+            "postcard",
+            "rustls",
+            "serde",
+            "serde_json",
+            "x509-cert",
+            "xxhash-rust",
+        ],
         "the engine has no sockets, files or threads",
     ),
     (

@@ -453,10 +453,9 @@ impl Sim {
     /// Returns `None` if the plan does not fail. The progress goes to the standard error stream.
     pub fn shrink<P: Program>(&self, plan: &Plan, mut fresh: impl FnMut() -> P) -> Option<Shrunk> {
         plan.check().ok()?;
-        let marking = Sim { marks_causes: true, ..self.clone() };
-        let first = marking.ran(plan, &mut fresh(), Vec::new(), None);
+        let first = self.ran(plan, &mut fresh(), Vec::new(), None);
         let violation = first.violation.as_ref()?;
-        let sim = marking.to_repeat(violation, &first.coverage.calls);
+        let sim = self.to_repeat(violation, &first.coverage.calls);
         causes::shrink(plan, first, self.tries, |plan| sim.ran(plan, &mut fresh(), Vec::new(), None))
     }
 
@@ -477,7 +476,7 @@ impl Sim {
                     panic!("{failure}")
                 };
                 progress::show(&failure.to_string());
-                let sim = self.to_repeat(violation, failure.calls());
+                let sim = Sim { marks_causes: true, ..self.to_repeat(violation, failure.calls()) };
                 let simpler = sim.simpler_failure(&failure, &mut fresh);
                 let Some(Shrunk { violation, plan, tried }) =
                     sim.shrink(simpler.as_ref().unwrap_or(&failure.plan), fresh)

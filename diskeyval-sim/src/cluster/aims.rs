@@ -99,8 +99,9 @@ impl World<'_> {
 
     /// A program has sent a request. Each kind of keys has the same chance, so that frequent writes do not hide rare ones.
     pub(super) fn aim_at_writer(&mut self, place: Place, ticket: Ticket, request: &Request) {
+        let of_lease = self.life_of_locks(place);
         let Some(kinds) = &mut self.kinds_of_keys else { return };
-        for (key, ttl) in changed_keys(request) {
+        for (key, ttl) in changed_keys(request, of_lease) {
             let ttl = ttl.filter(|ttl| *ttl < LONGEST);
             let own = (kind_of(&key), ttl.is_some());
             if kinds.len() < KINDS && !kinds.contains(&own) {
@@ -146,12 +147,15 @@ impl World<'_> {
         }
     }
 
-    /// Returns `true` if a process must not see its last answer.
-    pub(super) fn dies_unaware(&self, place: Place) -> bool {
-        self.aims
-            .iter()
-            .filter_map(Aim::due)
-            .any(|(write, hit)| write.place == place && hit == Hit::Crash { seen: false })
+    /// Returns `true` if a process is hit before it sees its last answer. A replica with a client sees that answer after its pause.
+    pub(super) fn is_hit_unaware(&self, place: Place) -> bool {
+        self.aims.iter().filter_map(Aim::due).any(|(write, hit)| {
+            write.place == place
+                && match hit {
+                    Hit::Crash { seen } => !seen,
+                    Hit::Pause { .. } => self.life_of_locks(place).is_some(),
+                }
+        })
     }
 
     pub(super) fn hit_writers(&mut self) {

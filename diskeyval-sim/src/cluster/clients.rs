@@ -32,10 +32,6 @@ const SESSION_TTL: Duration = Duration::from_secs(3);
 /// The numbers of the clients that a test can start. All nodes allow them.
 pub(crate) const CLIENTS_OF_TESTS: Range<u64> = 2001..2017;
 
-/// The numbers of the clients that are replicas of a service. They have the defaults of production: one name, no instance, and sessions
-/// of a minute.
-pub(crate) const REPLICA_CLIENTS: Range<u64> = 2101..2117;
-
 /// A client.
 #[derive(Clone, Hash)]
 pub(super) struct Client {

@@ -126,7 +126,6 @@ fn complete(mut config: Config, setting: &Setting, variants: &Variants, node: us
         .copied()
         .chain(clients::CLIENTS_OF_TESTS)
         .map(clients::access)
-        .chain(variants.client_access.iter().cloned())
         .collect();
     let mut persistence = Persistence::in_dir("disk");
     persistence.compact_every = setting.compact_every;

@@ -4,6 +4,7 @@ use core::time::Duration;
 
 use diskeyval_core::{Engine, Input, Instant, Seed, Term};
 use diskeyval_host::simulation::Driver;
+use diskeyval_proto::internal::EngineExt;
 
 use super::disks::Log;
 use super::{Due, Time, World};
@@ -59,13 +60,15 @@ impl World<'_> {
         if let Some(recorders) = self.guests.recorders() {
             recorders.start(node, &settings, &seed, (now, this.clock.read(now)));
         }
-        let engine = match self.setting.is_exact() {
+        let mut engine = match self.setting.is_exact() {
             true => {
                 let seed = Seed::from_u64((node as u64) << 32 | u64::from(life));
                 Engine::open_with_fixed_jitter(settings, seed, JITTERS[node % JITTERS.len()])
             }
             false => Engine::open(settings, seed),
         };
+        // A test names these clients after the options were made.
+        self.variants.client_access.iter().for_each(|rule| engine.allow_client(rule.clone()));
         let (about, limits) = (this.about.0.clone(), this.settings.limits());
         let driver = Driver::new(engine, about, limits, self.setting.election_timeout, BUDGET);
         if self.guests.program().listens() {

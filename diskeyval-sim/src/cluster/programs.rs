@@ -259,7 +259,8 @@ impl World<'_> {
 
     /// Lets the tasks of a process go on, if its driver has woken any.
     pub(super) fn wake_tasks(&mut self, place: Place) {
-        if !self.dies_unaware(place) && self.driver(place).is_some_and(|driver| driver.context().needs_poll())
+        if !self.is_hit_unaware(place)
+            && self.driver(place).is_some_and(|driver| driver.context().needs_poll())
         {
             self.with_program(|program, hands| match place {
                 Place::Node(node) => program.wake_node(hands, node, 0),

@@ -83,17 +83,30 @@ impl World<'_> {
             return;
         }
         self.narrate(|| format!("c{number} gets SIGTERM"));
-        if self.clients[client].driver.context().signal() == Signalled::Nobody {
-            return self.kill_client(number, RESTART);
+        let context = self.clients[client].driver.context();
+        match context.signal() {
+            Signalled::Nobody => return self.kill_client(number, RESTART),
+            Signalled::Library => context.system().shut_down(),
+            Signalled::Program => {}
         }
         self.prolong_faults(GRACE, STOP_WITHIN);
         self.schedule_in(GRACE, Due::Client(client, ClientDue::Exit(process)));
         self.schedule(self.now, Due::Program(number));
     }
 
+    /// Returns how long the locks of a replica can outlive its pause, if it holds any.
+    pub(super) fn life_of_locks(&self, place: Place) -> Option<Duration> {
+        let replica =
+            self.clients.iter().find(|it| Place::Client(it.number) == place && it.shared_name.is_some())?;
+        let remaining =
+            replica.driver.context().held_locks().into_iter().map(|(_, remaining)| remaining).max()?;
+        // A lock that is renewed in time has over half of its time to live left.
+        (!remaining.is_zero()).then_some(remaining * 2)
+    }
+
     /// A process has made a request. Chooses the write that arrives late, and notes its rivals.
     pub(super) fn aim_late_write(&mut self, place: Place, ticket: Ticket, request: &Request) {
-        let keys = || changed_keys(request).into_iter().map(|(key, _)| key);
+        let keys = || changed_keys(request, None).into_iter().map(|(key, _)| key);
         for client in self.clients.iter_mut().filter(|client| Place::Client(client.number) != place) {
             if let Some(late) =
                 client.late_write.as_mut().filter(|late| keys().any(|key| late.keys.contains(&key)))
@@ -103,18 +116,13 @@ impl World<'_> {
         }
         let Some((writes, beyond)) = self.conditions.late_write.filter(|_| self.has_faults()) else { return };
         let sender = self.clients.iter().position(|client| Place::Client(client.number) == place);
-        let Some(sender) = sender.filter(|sender| self.clients[*sender].shared_name.is_some()) else {
-            return;
-        };
-        let locks = self.clients[sender].driver.context().held_locks();
-        let remaining = locks.into_iter().map(|(_, remaining)| remaining).max().unwrap_or_default();
-        if remaining.is_zero() || keys().next().is_none() || self.clients[sender].late_write.is_some() {
+        let Some((sender, life)) = sender.zip(self.life_of_locks(place)) else { return };
+        if keys().next().is_none() || self.clients[sender].late_write.is_some() {
             return;
         }
         self.conditions.late_write = writes.checked_sub(1).map(|writes| (writes, beyond));
         if writes == 0 {
-            // A lock that is renewed in time has over half of its time to live left.
-            let pause = Some(self.prolong_faults(remaining * 2, beyond));
+            let pause = Some(self.prolong_faults(life, beyond));
             let late = LateWrite { keys: keys().collect(), rivals: Vec::new(), pause, sent: Vec::new() };
             self.clients[sender].late_write = Some(late);
         }

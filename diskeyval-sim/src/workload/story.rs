@@ -48,8 +48,11 @@ fn lock_name(queue: &[u8]) -> String {
 fn call_name(request: &Request) -> Option<String> {
     Some(match request {
         Request::Write(_) | Request::Batch(_) => {
-            let keys: SmallSet<String> =
-                changed_keys(request).iter().take(3).map(|(key, _)| format!("`{}`", escape(key))).collect();
+            let keys: SmallSet<String> = changed_keys(request, None)
+                .iter()
+                .take(3)
+                .map(|(key, _)| format!("`{}`", escape(key)))
+                .collect();
             if keys.is_empty() {
                 "a batch of checks".into()
             } else {

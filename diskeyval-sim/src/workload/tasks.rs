@@ -83,8 +83,8 @@ pub(crate) fn is_write(request: &Request) -> bool {
     matches!(request, Request::Write(_) | Request::Batch(_))
 }
 
-/// Returns the keys that a request changes, each with its new time to live.
-pub(crate) fn changed_keys(request: &Request) -> Vec<(Bytes, Option<Duration>)> {
+/// Returns the keys that a request changes, each with its new time to live. That of a leased key is `of_lease`.
+pub(crate) fn changed_keys(request: &Request, of_lease: Option<Duration>) -> Vec<(Bytes, Option<Duration>)> {
     match request {
         Request::Write(command) => vec![(command.key().clone(), None)],
         Request::Batch(batch) => operations(batch)
@@ -92,6 +92,7 @@ pub(crate) fn changed_keys(request: &Request) -> Vec<(Bytes, Option<Duration>)> 
                 Effect::Set(_, Expiry::After(ttl)) | Effect::Expire(Expiry::After(ttl)) => {
                     Some((op.key, Some(ttl)))
                 }
+                Effect::Set(_, Expiry::Lease(_)) => Some((op.key, of_lease)),
                 Effect::Check | Effect::CheckNone => None,
                 _ => Some((op.key, None)),
             })

@@ -144,6 +144,6 @@ fn a_transaction_with_too_many_round_trips_is_told_so() {
     assert_eq!(read_one_by_one(10, "hostile 8s"), "Ok(())");
     let refusal = read_one_by_one(1000, "hostile 8s");
     assert!(refusal.contains("round trips") && refusal.contains("is_temporary: true"), "{refusal}");
-    let outage = "hostile 8s\nat 2500ms power-cut n1 n1 group 7 for 4s strength 0";
+    let outage = "hostile 8s\nat 2500ms power-cut n1 n1 group 111 for 4s strength 0";
     assert_eq!(read_one_by_one(1000, outage), "no quorum");
 }

@@ -31,7 +31,7 @@ impl Journal {
         request.hash(&mut hasher);
         let key = match request {
             Request::Get { key, .. } => Some(Bytes::copy_from_slice(key)),
-            _ => changed_keys(request).first().map(|(key, _)| Bytes::copy_from_slice(key)),
+            _ => changed_keys(request, None).first().map(|(key, _)| Bytes::copy_from_slice(key)),
         };
         self.0.push(Entry { at, place, key, hash: hasher.finish() });
         Ok(())

@@ -12,7 +12,8 @@ use diskeyval_core::host::Handle;
 
 use super::calls::Calls;
 use crate::History;
-use crate::cluster::{CLIENTS_OF_TESTS, REPLICA_CLIENTS};
+use crate::cluster::CLIENTS_OF_TESTS;
+use crate::schedule::REPLICA_CLIENTS;
 use crate::workload::tasks::{Executor, Role, Task};
 
 /// Makes the task that runs in a process.

@@ -40,8 +40,9 @@ impl Holders {
                 format!("{place} ends a lease at a signal, although it was promised for {left:.1?} more");
             self.violation.get_or_insert(Violation::new("H1", what));
         }
-        self.broken
-            .extend(changed_keys(request).into_iter().map(|(key, _)| key).filter(|key| is_lock_key(key)));
+        self.broken.extend(
+            changed_keys(request, None).into_iter().map(|(key, _)| key).filter(|key| is_lock_key(key)),
+        );
     }
 
     pub(super) fn forget(&mut self, place: Place) {

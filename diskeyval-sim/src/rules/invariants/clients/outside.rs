@@ -55,7 +55,7 @@ impl Clients {
             self.outside.is_unknown(&pending);
         }
         // Without an instance, the next process settles nothing.
-        if crate::cluster::REPLICA_CLIENTS.contains(&client) {
+        if crate::schedule::REPLICA_CLIENTS.contains(&client) {
             self.outside.unknown_outcomes.remove(&client);
         }
     }
