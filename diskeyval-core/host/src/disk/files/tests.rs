@@ -325,12 +325,13 @@ fn a_directory_is_locked_and_the_error_names_its_user() {
     let dir = Scratch::new();
     let held = Directory::open(dir.text()).expect("free");
     let refused = Directory::open(dir.text()).expect_err("in use");
-    assert!(
-        matches!(&refused, StartError::DirectoryInUse { path, holder: Some(holder) }
-            if path == dir.0.path() && *holder == std::process::id()),
-        "{refused:?}"
-    );
-    assert!(refused.to_string().contains("in use by process"), "{refused}");
+    let StartError::DirectoryInUse { path, holder } = &refused else { panic!("{refused:?}") };
+    assert_eq!(path, dir.0.path());
+    // The locks of Windows also forbid reading the process id through another handle. Those of Wine do not.
+    if cfg!(not(windows)) || holder.is_some() {
+        assert_eq!(*holder, Some(std::process::id()));
+        assert!(refused.to_string().contains("in use by process"), "{refused}");
+    }
     drop(held);
     Directory::open(dir.text()).expect("free again");
 }

@@ -132,6 +132,8 @@ pub(super) fn nobody_listens(certificates: Certificates<'_>) {
     for config in &mut cluster.configs[..2] {
         let third = config.peers.iter_mut().find(|peer| peer.node_id.as_str() == "node-2").expect("a peer");
         third.port = cluster.addresses[2].port();
+        // Windows tries for about 2 s before it reports a refusal.
+        config.rpc_timeout = Duration::from_secs(5);
     }
     two_of_three(&cluster, &DialError::Refused);
 }
