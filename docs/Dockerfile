@@ -6,7 +6,8 @@ ARG BASE_IMAGE=debian:bookworm-slim
 FROM $RUST_IMAGE AS build
 WORKDIR /source
 COPY . .
-RUN cargo install --locked --path diskeyval-mio --features cli --root /installed
+# Unlike ring, AWS-LC has a post-quantum key exchange.
+RUN cargo install --locked --path diskeyval-mio --features cli,aws-lc-rs --root /installed
 
 FROM $BASE_IMAGE
 COPY --from=build /installed/bin/diskeyval /usr/bin/

@@ -81,7 +81,7 @@ fn secure_with(
     let certificate = |file: &str| CertificateDer::from_pem_file(dir.file(file)).expect("a certificate");
     let mut roots = RootCertStore::empty();
     roots.add(certificate("ca.pem")).expect("a CA");
-    let builder = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
+    let builder = ClientConfig::builder_with_provider(diskeyval_core::tls::provider().into());
     let builder = builder.with_protocol_versions(versions).expect("versions").with_root_certificates(roots);
     let config = if has_certificate {
         let key = PrivateKeyDer::from_pem_file(dir.file("n2-key.pem")).expect("a key");
