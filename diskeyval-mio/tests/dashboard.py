@@ -29,7 +29,8 @@ def free_addresses(count: int) -> list[str]:
 
 
 def values(prometheus: str, query: str) -> list[float]:
-    query = query.replace("$job", "diskeyval").replace("$__rate_interval", "10s")
+    # Outside Kubernetes there is no such label, and Grafana inserts nothing.
+    query = query.replace("$job", "diskeyval").replace("$namespace", "").replace("$__rate_interval", "10s")
     with contextlib.closing(http.client.HTTPConnection(prometheus, timeout=10)) as connection:
         connection.request("GET", "/api/v1/query?" + urllib.parse.urlencode({"query": query}))
         series = json.load(connection.getresponse())["data"]["result"]

@@ -13,7 +13,7 @@ tests:
       - alertname: DiskeyvalNewCluster
         eval_time: 120m
         exp_alerts: &fires
-          - exp_labels: {job: shop, cluster_id: new}
+          - exp_labels: {job: shop, cluster_id: new, severity: critical}
             exp_annotations:
               summary: "The cluster id has changed. Unless you have recovered or restored the cluster, it has started empty: restore a backup."
       - {alertname: DiskeyvalNewCluster, eval_time: 175m, exp_alerts: *fires}
@@ -46,5 +46,5 @@ tests:
       - alertname: DiskeyvalBackupMissing
         eval_time: 71h
         exp_alerts:
-          - exp_labels: {job: shop}
+          - exp_labels: {job: shop, severity: warning}
             exp_annotations: {summary: "No backup was saved for 26 hours. Read the log of the timer or the job."}
