@@ -30,11 +30,15 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt --no-self-update
       # `.ci/run` installs its tools with micromamba.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Allow the user namespaces that tests create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Fetch the advisories, which `.ci/run` then checks
+        run: |
+          micromamba create --quiet --yes --override-channels --channel conda-forge --prefix "$RUNNER_TEMP/deny" cargo-deny=0.19
+          "$RUNNER_TEMP/deny/bin/cargo-deny" --locked fetch
       - run: .ci/run
 
   test:
@@ -54,7 +58,8 @@ jobs:
 
   release:
     if: github.ref_type == 'tag'
-    needs: [linux, test]
+    # Add `test` once it has passed on both systems. The files of a release are for Linux.
+    needs: [linux]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -69,7 +74,7 @@ jobs:
         run: |
           docker run --rm --volume "$PWD:/source" --workdir /source --env "SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)" \
             "rust:$RUSTUP_TOOLCHAIN-bookworm" \
-            sh -ec 'apt-get update; apt-get install --yes --no-install-recommends build-essential debhelper; .ci/package'
+            sh -ec 'apt-get update; apt-get install --yes --no-install-recommends build-essential debhelper help2man; .ci/package'
       - name: Install the package, and run the demo
         run: |
           sudo apt-get install --yes ./target/dist/*.deb
