@@ -107,6 +107,7 @@ mod readme {}
 #[cfg(all(doctest, feature = "dev-certs", feature = "ring"))]
 #[doc = include_str!("../../docs/src/api.md")]
 #[doc = include_str!("../../docs/src/getting-started.md")]
+#[doc = include_str!("../../docs/src/coming-from.md")]
 #[doc = include_str!("../../docs/src/locks.md")]
 #[doc = include_str!("../../docs/src/clients.md")]
 #[doc = include_str!("../../docs/src/membership.md")]

@@ -36,7 +36,7 @@ const ALL: &[&str] = &[
 const MAX_LINES: usize = 700;
 
 /// The largest number of words of the manual above "Internals", as `wc -w` counts them.
-const MAX_WORDS: usize = 28_000;
+const MAX_WORDS: usize = 26_000;
 
 #[test]
 fn no_file_is_too_long() {

@@ -15,7 +15,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 REPOSITORY = Path(__file__).resolve().parents[3]
-PAGE = (REPOSITORY / "docs/src/deployment.md").read_text()
+PAGE = "".join((REPOSITORY / f"docs/src/{page}.md").read_text() for page in ("deployment", "older-releases"))
 # The commit of 0.1.3.
 RELEASED = "39bfa48df32c24b62ce8f3cb93e426e11281e446"
 BEGAN = time.monotonic()
@@ -70,7 +70,7 @@ def until(what: str, condition: Callable[[], T], seconds: float = 180) -> T:
 def manual(text: str) -> str:
     """Returns the one block of commands in the manual that contains `text`."""
     blocks = [block for block in re.findall(r"```sh\n(.*?)```", PAGE, re.DOTALL) if text in block]
-    assert len(blocks) == 1, f"{len(blocks)} blocks of deployment.md contain `{text}`"
+    assert len(blocks) == 1, f"{len(blocks)} blocks of the manual contain `{text}`"
     return blocks[0]
 
 

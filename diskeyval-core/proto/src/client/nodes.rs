@@ -220,7 +220,8 @@ impl Nodes {
     pub(super) fn succeeded(&mut self, conn: ConnId) -> Option<Box<Open>> {
         let open = self.take(conn)?;
         self.failures = 0;
-        self.known_at(&open.address).for_each(|known| known.trouble = None);
+        // What was wrong during this outage does not explain the next one.
+        self.known.iter_mut().for_each(|known| known.trouble = None);
         Some(open)
     }
 

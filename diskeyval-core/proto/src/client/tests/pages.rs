@@ -207,7 +207,7 @@ fn a_client_keeps_to_the_pages_that_its_node_takes_at_once() {
 #[test]
 fn pages_that_wait_for_others_too_long_are_an_overload_and_hold_up_no_other_read() {
     let ((mut cluster, _), mut has_read) = (filled(), false);
-    cluster.delay_to_client = Duration::from_millis(100);
+    cluster.delay_to_client = Duration::from_millis(50);
     let errors = scan_at_once(&mut cluster, 2000, |cluster| {
         if !mem::replace(&mut has_read, true) {
             assert!(cluster.get("a0000").is_some());
