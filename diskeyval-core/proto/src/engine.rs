@@ -47,7 +47,7 @@ pub use wiring::local_reads::{LocalState, Reader};
 use wiring::recovery::Recovery;
 use wiring::standing::{self, is_refused_admission, refusal, standing};
 
-/// A node without a leader keeps its remote clients for so long. A client whose calls wait leaves earlier by itself.
+/// A node without a leader keeps its idle remote clients for so long.
 const CLIENTS_STAY_FOR: Duration = Duration::from_secs(5);
 
 /// One node: consensus, key/value state, links and pending requests, without any I/O.
@@ -382,8 +382,8 @@ impl Engine {
         (clients, Server { now, is_loading, limits, kv, transport, requests })
     }
 
-    /// Lets clients use this node while it is a member and knows a leader. Otherwise they have to find another node. Those that are
-    /// connected stay through an election: their handshakes would cost the next leader its time.
+    /// Lets clients use this node while it is a member and knows a leader. Otherwise they have to find another node. Idle ones
+    /// stay through an election: their handshakes would cost the next leader its time.
     fn admit_clients(&mut self) {
         let leaderless = self.clients.leaderless_for(self.raft.leader().is_some(), self.now);
         let most_pinned = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
@@ -405,7 +405,8 @@ impl Engine {
         } else if refusal.is_some() || leaderless < self.settings.election_timeout {
             self.transport.serve_clients(refusal);
         } else if leaderless < CLIENTS_STAY_FOR {
-            self.transport.refuse_new_clients(CloseReason::NotServing);
+            let leaving = self.clients.few_that_wait(&self.transport);
+            self.transport.serve_fewer_clients(&leaving, CloseReason::NotServing);
         } else {
             self.transport.serve_clients(Some(CloseReason::NotServing));
         }

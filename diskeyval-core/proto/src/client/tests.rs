@@ -47,6 +47,8 @@ struct Cluster {
     is_mute: bool,
     /// What this node sends to other nodes waits.
     late: Option<usize>,
+    /// This node and the other nodes do not reach each other.
+    cut_off: Option<usize>,
     /// This node does nothing, and nobody notices it.
     frozen: Option<usize>,
     /// These nodes have another address than at first, once they restart.
@@ -91,6 +93,7 @@ impl Cluster {
             dials: Vec::new(),
             is_mute: false,
             late: None,
+            cut_off: None,
             frozen: None,
             has_moved: [false; 3],
             is_unreachable: false,
@@ -131,8 +134,10 @@ impl Cluster {
     fn step(&mut self) {
         self.world.now = self.world.now + STEP;
         for node in (0..3).filter(|node| self.late != Some(*node)) {
-            for (conn, _) in self.world.conns(node) {
-                while self.world.deliver(conn).is_some() {}
+            for (conn, peer) in self.world.conns(node) {
+                while ![Some(node), Some(peer)].contains(&self.cut_off) && self.world.deliver(conn).is_some()
+                {
+                }
             }
         }
         for node in (0..3).filter(|node| self.frozen != Some(*node)) {

@@ -46,6 +46,9 @@ const MOST_ASKED: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")]
 /// A session can always keep so many bytes of results.
 const FEW_RESULTS: usize = 64 << 10;
 
+/// So many handshakes at once cost a node little.
+const FEW_CLIENTS: usize = 64;
+
 /// So many forced releases wait for the log, which looks once a second.
 const FORCED_RELEASES: usize = 64;
 
@@ -123,6 +126,16 @@ impl Asked {
 impl Clients {
     pub(super) fn callers(&self) -> Vec<Caller> {
         self.callers[0].list("client").chain(self.callers[1].list("observer")).collect()
+    }
+
+    /// Returns the clients that wait for more than a watch, and had better ask another node. A crowd stays, and leaves by itself later.
+    #[cold]
+    pub(super) fn few_that_wait(&self, transport: &Transport) -> Vec<ConnId> {
+        let waits =
+            |(conn, counts): &(&ConnId, &Counts)| counts.all[0] > 0 && !transport.clients.is_observer(**conn);
+        let waiting: Vec<ConnId> =
+            self.counts.iter().filter(waits).map(|(conn, _)| *conn).take(FEW_CLIENTS + 1).collect();
+        if waiting.len() > FEW_CLIENTS { Vec::new() } else { waiting }
     }
 
     fn tally(&mut self, conn: ConnId, server: &Server<'_>, change: impl FnOnce(&mut Tally)) {

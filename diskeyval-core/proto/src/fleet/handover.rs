@@ -23,7 +23,7 @@ pub(crate) use progress::{CatchUps, Sighting};
 /// If all replicas stop within this time, the same voters are needed at the next start.
 pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
 
-/// A voter waits for so long after it has last seen a way to its successor. Links that break under load return within this time.
+/// A voter waits for so long after it has lost the way to its successor. Links that break under load return within this time.
 const RELINKING: Duration = Duration::from_secs(2);
 
 /// How a node ends.
@@ -98,7 +98,8 @@ pub(crate) struct Handover {
     /// From then on, the kill is near.
     overdue_at: Instant,
     progress_at: Instant,
-    awaited_until: Instant,
+    /// `None` while its data is awaited.
+    awaited_until: Option<Instant>,
     has_outlasted: bool,
 }
 
@@ -112,7 +113,7 @@ impl Handover {
             limit,
             overdue_at: began + grace.saturating_sub(limit.min(grace) / 2),
             progress_at: began,
-            awaited_until: began,
+            awaited_until: Some(began),
             has_outlasted: false,
         }
     }
@@ -125,9 +126,10 @@ impl Handover {
 
     /// Returns the next step that is due.
     pub(crate) fn step(&mut self, now: Instant, situation: Situation) -> Option<Step> {
-        if situation.is_awaited && self.departure == Departure::End && !is(Mutant::LastHolderGivesUp) {
-            self.awaited_until = now + RELINKING;
-        }
+        // The time for new links begins when this node notices the loss, which a pause of its own may have caused.
+        let is_awaited =
+            situation.is_awaited && self.departure == Departure::End && !is(Mutant::LastHolderGivesUp);
+        self.awaited_until = (!is_awaited).then(|| self.awaited_until.unwrap_or(now + RELINKING));
         let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
             || now >= self.overdue_at
             || now.since(self.progress_at) >= self.limit / 2
@@ -141,7 +143,7 @@ impl Handover {
                     Some(Step::Stop("stops as a member, since it has no successor"))
                 } else if now.since(self.progress_at) < self.limit {
                     None
-                } else if now >= self.awaited_until {
+                } else if self.awaited_until.is_some_and(|until| now >= until) {
                     Some(Step::Stop("stops as a member, since it was not replaced in time"))
                 } else {
                     let why = "stays although its successor makes no progress, since its data would go with it: check that successor";

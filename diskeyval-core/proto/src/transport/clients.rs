@@ -390,8 +390,9 @@ impl Transport {
         }
     }
 
-    /// Serves only the clients that are connected already.
-    pub(crate) fn refuse_new_clients(&mut self, why: CloseReason) {
+    /// Disconnects these clients, and serves only the others that are connected already.
+    pub(crate) fn serve_fewer_clients(&mut self, leaving: &[ConnId], why: CloseReason) {
+        leaving.iter().for_each(|conn| self.close_client(*conn, why.clone()));
         self.clients.refusal = Some(why);
     }
 

@@ -149,3 +149,24 @@ fn a_frozen_node_is_called_silent_and_one_without_a_quorum_is_not() {
         );
     }
 }
+
+#[test]
+fn a_node_without_a_leader_sends_a_waiting_client_on_and_keeps_an_idle_one() {
+    for (leads, waits) in [(true, true), (false, true), (false, false)] {
+        let mut cluster = web();
+        assert!(cluster.batch(Op::set("k", "1")).is_ok());
+        let leader = cluster.leader();
+        let node = cluster.connect_to(|node| (node == leader) == leads);
+        cluster.cut_off = Some(node);
+        if waits {
+            // The time limit of production.
+            let request = Request::Batch(Op::set("k", "2").into());
+            cluster.inbox.push(Input::Ask { ticket: Ticket(0), request, budget: Duration::from_secs(2) });
+            let answer = cluster.answer_to(Ticket(0));
+            assert!(matches!(answer, Answer::Batched(Ok(_))), "{answer:?}");
+        } else {
+            cluster.run(Duration::from_secs(2));
+        }
+        assert_eq!(cluster.link().is_some_and(|(_, other)| other == node), !waits);
+    }
+}

@@ -48,13 +48,28 @@ fn a_voter_whose_data_is_awaited_says_so_once_and_stays_until_that_ends() {
     let awaited = Situation { is_awaited: true, ..Situation::default() };
     assert_eq!(steps(awaited, 0), [0, 50, 100]);
     let at = |tenths| Instant::ZERO + TENTH * tenths;
-    for (departure, ends_at) in [(Departure::End, 520), (Departure::Leave, 100)] {
+    for (departure, ends_at) in [(Departure::End, 521), (Departure::Leave, 100)] {
         let mut handover = Handover::new(departure, at(0), TENTH * 100, TENTH * 100);
         let stops = |tenth: &u32| {
             let situation = if *tenth <= 500 { awaited } else { Situation::default() };
             matches!(handover.step(at(*tenth), situation), Some(Step::Stop(_)))
         };
         assert_eq!((0..1000).find(stops), Some(ends_at));
+    }
+}
+
+#[test]
+fn a_voter_whose_own_pause_has_broken_its_links_waits_for_new_ones() {
+    let at = |tenths| Instant::ZERO + TENTH * tenths;
+    let awaited = Situation { is_awaited: true, ..Situation::default() };
+    for (is_linked_again, ends_at) in [(true, None), (false, Some(140))] {
+        let mut handover = Handover::new(Departure::End, at(0), TENTH * 100, TENTH * 600);
+        assert_eq!(handover.step(at(0), awaited), Some(Step::Notify));
+        let stops = |tenth: &u32| {
+            let situation = if is_linked_again && *tenth > 130 { awaited } else { Situation::default() };
+            matches!(handover.step(at(*tenth), situation), Some(Step::Stop(_)))
+        };
+        assert_eq!((120..500).find(stops), ends_at);
     }
 }
 
