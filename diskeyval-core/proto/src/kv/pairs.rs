@@ -115,3 +115,53 @@ pub fn owned(key: Key<'_>, found: Found<'_>) -> (Bytes, Versioned) {
     let mut value = compact(&[prefix, suffix, found.value]);
     (value.split_to(key.len()), Versioned { value, revision: found.revision })
 }
+
+/// Copies of many pairs, in memory that keeps no leaf alive. Packed pairs in a row share one allocation.
+#[derive(Default)]
+pub(super) struct Copies {
+    pairs: Vec<(Bytes, Versioned)>,
+    /// The bytes of the pairs that follow those, and the lengths and the revision of each.
+    block: Vec<u8>,
+    in_block: Vec<(usize, usize, u64)>,
+}
+
+impl Copies {
+    /// A program that keeps one pair keeps about so many bytes alive.
+    const BLOCK_BYTES: usize = 2048;
+
+    /// Adds a pair, with an empty value unless it is wanted. Returns the size of what was added.
+    #[inline]
+    pub(super) fn push(&mut self, key: Key<'_>, found: Found<'_>, wants_value: bool) -> usize {
+        let value = if wants_value { found.value } else { &[] };
+        if found.is_shared() {
+            self.end_block();
+            let empty = || Versioned { value: Bytes::new(), revision: found.revision };
+            self.pairs.push((key.to_bytes(), if wants_value { found.to_versioned() } else { empty() }));
+        } else {
+            let [prefix, suffix] = key.parts();
+            [prefix, suffix, value].into_iter().for_each(|part| self.block.extend_from_slice(part));
+            self.in_block.push((key.len(), value.len(), found.revision));
+            if self.block.len() >= Self::BLOCK_BYTES {
+                self.end_block();
+            }
+        }
+        key.len() + value.len()
+    }
+
+    pub(super) fn finish(mut self) -> Vec<(Bytes, Versioned)> {
+        self.end_block();
+        self.pairs
+    }
+
+    fn end_block(&mut self) {
+        if self.in_block.is_empty() {
+            return;
+        }
+        let mut bytes = Bytes::copy_from_slice(&self.block);
+        self.block.clear();
+        let cut = |(key, value, revision)| {
+            (bytes.split_to(key), Versioned { value: bytes.split_to(value), revision })
+        };
+        self.pairs.extend(self.in_block.drain(..).map(cut));
+    }
+}

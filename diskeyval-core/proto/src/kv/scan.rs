@@ -4,7 +4,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{View, owned};
+use super::View;
+use super::pairs::Copies;
 use crate::mutants::{Mutant, is};
 use crate::types::{ClientKey, Error, KeyRange, Refusal, Versioned};
 
@@ -202,22 +203,19 @@ impl View {
             page.count = view.count(&scan.range) as u64;
             return page;
         }
-        let mut range = view.pairs(&scan.range);
-        let limit = scan.limit.clamp(1, MAX_PAIRS);
-        let mut bytes = 0;
-        while let Some((key, found)) = if scan.reversed { range.next_back() } else { range.next() } {
-            if page.pairs.len() == limit || bytes >= MAX_BYTES {
-                let rest = page.pairs.last().map(|(last, _)| scan.range.rest(last, scan.reversed));
-                page.next =
-                    rest.map(|range| Scan { range, state: State::Former(view.clone()), ..scan.clone() });
-                break;
-            }
-            let pair = match scan.keys_only {
-                true => (key.to_bytes(), Versioned { value: Bytes::new(), revision: found.revision }),
-                false => owned(key, found),
-            };
-            bytes += key.len() + pair.1.value.len();
-            page.pairs.push(pair);
+        let (mut range, mut copies) = (view.pairs(&scan.range), Copies::default());
+        let mut next = || if scan.reversed { range.next_back() } else { range.next() };
+        let (mut room, mut bytes) = (scan.limit.clamp(1, MAX_PAIRS), 0);
+        while room > 0
+            && bytes < MAX_BYTES
+            && let Some((key, found)) = next()
+        {
+            (room, bytes) = (room - 1, bytes + copies.push(key, found, !scan.keys_only));
+        }
+        page.pairs = copies.finish();
+        if let Some((last, _)) = page.pairs.last().filter(|_| next().is_some()) {
+            let range = scan.range.rest(last, scan.reversed);
+            page.next = Some(Scan { range, state: State::Former(view.clone()), ..scan.clone() });
         }
         page.count = page.pairs.len() as u64;
         page
@@ -266,6 +264,22 @@ mod tests {
         assert_eq!(backward, all);
         let some = pages(&view, Scan::from(KeyRange::between("k0010", "k0015")).limit(2));
         assert_eq!(some, [&[10, 11][..], &[12, 13], &[14]]);
+    }
+
+    #[test]
+    fn a_page_has_packed_and_loose_pairs_in_their_order() {
+        let mut map = Map::default();
+        let pair = |key: usize| {
+            let value = alloc::vec![b'v'; if key.is_multiple_of(50) { 300 } else { key % 200 }].into();
+            (Bytes::from(format!("k{key:04}")), Versioned { value, revision: key as u64 + 1 })
+        };
+        let mut expected: Vec<_> = (0..900).map(pair).collect();
+        expected.iter().for_each(|(key, found)| _ = map.set(key, found));
+        let view = View::new(map, 900.into());
+        assert_eq!(view.scan(&KeyRange::all().into()).pairs, expected);
+        expected.reverse();
+        expected.iter_mut().for_each(|(_, found)| found.value.clear());
+        assert_eq!(view.scan(&Scan::from(KeyRange::all()).reversed().keys_only()).pairs, expected);
     }
 
     #[test]
