@@ -30,7 +30,7 @@ impl<K> Store<K> {
     /// ```
     ///
     /// [`Typed::get_in`](crate::Typed::get_in) and [`Typed::set_in`](crate::Typed::set_in) use values of a Rust type. A [`Client`](crate::Client)
-    /// needs a round trip, and another call of `body`, for each key that it reads.
+    /// needs a round trip, and another call of `body`, for each fetch of keys.
     ///
     /// Transactions that update the same key take turns, within a process and between processes. All attempts share the time limit
     /// of one call.
