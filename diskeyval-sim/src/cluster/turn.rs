@@ -84,7 +84,7 @@ impl World<'_> {
         self.note_records(node);
         self.see_what_is_durable(node);
         self.see_members(node);
-        self.conduct.pressure.asks_disk(node, clock, scratch.ops.len());
+        self.conduct.pressure.asks_disk(node, scratch.ops.len());
         self.ask_disk(node, &mut scratch.ops);
         self.charge(node, work);
         if work.copied > 0 {

@@ -21,7 +21,7 @@ pub(crate) struct Pressure {
     nodes: Vec<Node>,
 }
 
-/// The times are those of its own clock.
+/// The times are those of its own clock. As in the engine, that stands still while it shows less than before.
 #[derive(Clone, Default)]
 struct Node {
     last_turn: Instant,
@@ -65,6 +65,7 @@ impl Pressure {
 
     pub(crate) fn begins_turn(&mut self, node: usize, clock: Instant, inputs: &[Input]) {
         let this = &mut self.nodes[node];
+        let clock = clock.max(this.last_turn);
         let before = core::mem::replace(&mut this.last_turn, clock);
         let due = this.due.filter(|_| before > Instant::ZERO).map(|due| due.max(before));
         let ended = inputs
@@ -75,8 +76,9 @@ impl Pressure {
             ended.chain(due).map(|since| clock.since(since)).fold(this.longest_delay, Duration::max);
     }
 
-    pub(crate) fn asks_disk(&mut self, node: usize, clock: Instant, operations: usize) {
-        self.nodes[node].asked.extend(core::iter::repeat_n(clock, operations));
+    pub(crate) fn asks_disk(&mut self, node: usize, operations: usize) {
+        let this = &mut self.nodes[node];
+        this.asked.extend(core::iter::repeat_n(this.last_turn, operations));
     }
 
     /// Returns `true` if these messages have a part of a state.
@@ -116,9 +118,9 @@ impl Pressure {
         this.has_joined |= turn.engine.is_member();
         // If a leader is soon elected again, its quorum was only late, by the time that it was allowed to wait.
         if turn.vitals.role == RoleName::Leader
-            && let Some((at, term)) = this.led.replace((turn.clock, turn.vitals.term))
+            && let Some((at, term)) = this.led.replace((this.last_turn, turn.vitals.term))
             && term < turn.vitals.term
-            && turn.clock.since(at) <= self.election_timeout * 16
+            && this.last_turn.since(at) <= self.election_timeout * 16
         {
             this.longest_delay =
                 self.election_timeout.max(this.longest_delay * 3).min(self.election_timeout * 8);
