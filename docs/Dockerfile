@@ -11,7 +11,7 @@ RUN cargo install --locked --path diskeyval-mio --features cli,aws-lc-rs --root 
 
 FROM $BASE_IMAGE
 COPY --from=build /installed/bin/diskeyval /usr/bin/
-COPY LICENSE NOTICES /usr/share/doc/diskeyval/
+COPY LICENSE docs/NOTICES /usr/share/doc/diskeyval/
 RUN mkdir /data /certs && chown 65532:65532 /data /certs
 USER 65532:65532
 VOLUME /data

@@ -4,7 +4,7 @@
 //! that a clone still holds, so a clone never sees it. That is what makes snapshots and views free to take
 //! while writes go on.
 //!
-//! Whoever inserts a pair decides whether it is packed into its leaf, or loose ([`Slot`]).
+//! The caller decides whether a new pair is packed into its leaf, or loose ([`Slot`]).
 
 mod ascending;
 #[cfg(any(test, feature = "inspect"))]
