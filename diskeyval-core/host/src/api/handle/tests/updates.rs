@@ -58,6 +58,22 @@ fn updates_travel_together_in_chains_of_bounded_length_and_size() {
 }
 
 #[test]
+fn a_late_update_sends_nothing_that_the_first_of_its_process_has_outdated() {
+    for is_client in [false, true] {
+        let mut world = World::new(|_| ());
+        let handle = world.process_as(is_client);
+        let [late, first] = [(); 2].map(|()| count(&mut world, &handle, |_| Ok(0)));
+        while world.poll() {}
+        world.turn();
+        // Both have read that the key is absent.
+        let slow = world.tasks.remove(0);
+        assert_eq!(finish(&mut world, vec![first]), (vec![Ok(1)], 1, 1));
+        world.tasks.push(slow);
+        assert_eq!(finish(&mut world, vec![late]), (vec![Ok(2)], 1, 1));
+    }
+}
+
+#[test]
 fn an_older_leader_gets_few_updates_that_it_cannot_chain() {
     let mut world = World::of_protocol(Some(4), |_| ());
     let handle = world.process();

@@ -55,8 +55,8 @@ struct Queues {
     open_chains: BTreeSet<u64>,
     /// The last number of a caller or a chain.
     last_number: u64,
-    /// With more queues than this, those without a caller are removed.
-    sweep_above: usize,
+    /// The queues that the last sweep has left. A sweep removes the queues without a caller.
+    kept: usize,
 }
 
 #[derive(Default)]
@@ -131,9 +131,9 @@ impl<'h> Places<'h> {
     pub(super) fn enter(handle: &'h Handle, updated: &[Updated], state: &State) -> Places<'h> {
         let hashes: Vec<u64> = updated.iter().map(|(hash, _)| *hash).collect();
         let mut queues = lock(&handle.link.transaction_queues.0);
-        if queues.of_keys.len() > queues.sweep_above {
+        if queues.of_keys.len() > 2 * queues.kept + IDLE_KEYS {
             queues.of_keys.retain(|_, queue| !queue.callers.is_empty());
-            queues.sweep_above = 2 * queues.of_keys.len() + IDLE_KEYS;
+            queues.kept = queues.of_keys.len();
         }
         let caller = queues.next_number();
         queues.callers.insert(caller, Caller { fetched: state.fetched_keys(), ..Caller::default() });

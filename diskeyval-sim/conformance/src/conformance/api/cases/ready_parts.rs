@@ -106,7 +106,7 @@ pub(super) fn many_updates_of_one_key(fixture: &Fixture<'_>) {
         }
     });
     assert_eq!(value(&node, "k").map(|value| value.len()), Some(THREADS));
-    // A caller that has read the key as absent cannot tell that it is late.
+    // Each caller runs its function on its first read, and again in its turn.
     let (entries, calls) = (node.metrics().proposals_committed - before, calls.load(Ordering::Relaxed));
     assert!(entries <= 2 * THREADS as u64 && calls <= 2 * THREADS, "{entries} entries, {calls} calls");
     cluster.end();
