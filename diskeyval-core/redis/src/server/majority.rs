@@ -85,7 +85,12 @@ impl Server {
     /// Takes an error of the node. All clients leave after their replies if the node ends, or has lost its majority. The check of each
     /// second finds that out for idle clients.
     pub(super) fn note_error(&mut self, error: &Error) {
-        if *error == Error::Refused(Refusal::Stopped) || self.majority.is_lost && is_cut_off(error) {
+        let is_ending = *error == Error::Refused(Refusal::Stopped);
+        if is_ending {
+            // A node that hands over asks no majority.
+            self.majority.unconfirmed = 0;
+        }
+        if is_ending || self.majority.is_lost && is_cut_off(error) {
             self.send_away(|_| true);
         }
     }

@@ -2,7 +2,7 @@
 
 use alloc::collections::BTreeMap;
 
-use diskeyval_proto::NodeId;
+use diskeyval_proto::{NodeId, Refusal};
 
 use super::*;
 
@@ -31,6 +31,19 @@ fn an_idle_client_is_disconnected_after_five_seconds_without_a_majority() {
     assert!(local.server.has_ended(CLIENT));
     let later = connect(&mut local, 8);
     assert_eq!(ask_as(&mut local, later, &["SENTINEL get-master-addr-by-name mymaster"]), "*-1\r\n");
+}
+
+#[test]
+fn a_node_that_hands_over_ends_its_checks_with_its_clients() {
+    let mut local = LocalRedis::default();
+    at_second(&mut local, 0, true, true);
+    set_clock(&mut local, 1000);
+    for (number, _) in local.server.work() {
+        local.server.answered(number, Answer::Viewed(Err(Refusal::Stopped.into())));
+    }
+    local.server.disconnect(CLIENT);
+    set_clock(&mut local, 2000);
+    assert!(local.server.work().is_empty(), "five failed checks would report a lost majority");
 }
 
 #[test]
