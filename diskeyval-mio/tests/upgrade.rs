@@ -287,6 +287,16 @@ fn from_0_1_3_ten_replicas_are_upgraded_in_a_rollout() {
 
 #[test]
 fn from_0_1_4_thirteen_replicas_are_upgraded_under_load_and_go_back() {
+    upgrade_thirteen_replicas();
+}
+
+#[test]
+fn from_0_1_5_thirteen_replicas_are_upgraded_under_load_and_go_back() {
+    upgrade_thirteen_replicas();
+}
+
+/// Upgrades a cluster with observers under load, and takes the upgrade back.
+fn upgrade_thirteen_replicas() {
     let (dir, ports, old) = (Scratch::new(), ports::<13>(), Cluster::new(true).old);
     std::fs::write(dir.file("secret"), run(&["secret"]).stdout).expect("a file");
     let names = ports.map(|port| format!("127.0.0.1:{port}"));
