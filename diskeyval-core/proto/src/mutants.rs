@@ -338,6 +338,8 @@ mutants! {
     LastHolderGivesUp, "last-holder-gives-up", "A6", "A temporary voter takes its data away while a successor is linked.";
     LastHolderWaitsForNobody, "last-holder-waits-for-nobody", "A6", "A temporary voter stays although no successor is linked.";
     GraceIgnored, "grace-ignored", "A5", "A voter is overdue after half of `handoverMs`, although it has time and its successor advances.";
+    LateReportIsNoProgress, "late-report-is-no-progress", "A5", "A voter is overdue while the reports of progress wait on a narrow link.";
+    NewVoterIsNoSuccessor, "new-voter-is-no-successor", "A6", "The last temporary voters give up while the change to their successors is not committed.";
     GraceNeverEnds, "grace-never-ends", "A6", "A voter whose successor advances is not overdue before it is killed.";
     AllowanceForEachFollower, "allowance-for-each-follower", "V19", "A turn sends chunks of a state to every follower that needs them.";
     WindowIsOneChunk, "window-is-one-chunk", "V13", "A leader bounds its turns by waiting for the answer to each chunk.";
@@ -347,6 +349,9 @@ mutants! {
     EachCopyFreezes, "each-copy-freezes", "M4", "Each receiver of a copy gets a frozen state of its own.";
     NewcomerRestartsCopies, "newcomer-restarts-copies", "V22", "Each receiver gets a new frozen state, and all others begin again with that.";
     CopyDeposesLeader, "copy-deposes-leader", "V17", "A leader yields because its copy for a new member fills its uplink.";
+    DelaysOfACopyAreUrgent, "delays-of-a-copy-are-urgent", "V17", "A leader yields because its copies make round trips longer than an election timeout.";
+    WaitForASnapshotIsForgotten, "wait-for-a-snapshot-is-forgotten", "V20", "A node learns nothing from records that have waited behind its snapshot.";
+    LearnerBreaksOffItsCopy, "learner-breaks-off-its-copy", "A5", "A learner closes its link to a leader that its own copy makes slow.";
     StuckCopyExcuses, "stuck-copy-excuses", "V16", "A slow leader stays while it has a learner that takes no bytes.";
     FixedDeadline, "fixed-deadline", "A2", "A voter gives up after `handoverMs`, although a successor is catching up.";
     SurplusVoterStays, "surplus-voter-stays", "A2", "A voter stops with its vote although `voters` was lowered.";

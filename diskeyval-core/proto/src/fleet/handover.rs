@@ -53,8 +53,10 @@ pub(crate) struct Situation {
     pub(crate) is_free: bool,
     /// Waiting would gain nothing ([`Voters::can_spare`]).
     pub(crate) can_be_spared: bool,
-    /// Its data goes with it, and a learner could get that data: the learner is linked, stays and has room, and a majority is linked.
+    /// Its data goes with it, and a successor could get that data: the successor is linked, stays and has room, and a majority is linked.
     pub(crate) is_awaited: bool,
+    /// The round trip to its leader. A report of progress may wait for so long behind other bytes.
+    pub(crate) round_trip: Duration,
 }
 
 /// What a member knows of the voters, without asking the leader.
@@ -130,9 +132,14 @@ impl Handover {
         let is_awaited =
             situation.is_awaited && self.departure == Departure::End && !is(Mutant::LastHolderGivesUp);
         self.awaited_until = (!is_awaited).then(|| self.awaited_until.unwrap_or(now + RELINKING));
+        let report_takes = if is_awaited && !is(Mutant::LateReportIsNoProgress) {
+            situation.round_trip
+        } else {
+            Duration::ZERO
+        };
         let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
             || now >= self.overdue_at
-            || now.since(self.progress_at) >= self.limit / 2
+            || now.since(self.progress_at) >= self.limit / 2 + report_takes
             || is(Mutant::EarlyRemoval);
         match self.notice {
             None if situation.is_busy => None,

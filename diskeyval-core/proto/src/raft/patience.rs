@@ -3,7 +3,7 @@
 //! A node that is short of processor time or disk bandwidth cannot tell its own delays from the silence of others. Equal machines have
 //! equal delays, so another leader would be no better.
 //!
-//! 1. A node measures how late its turns come, and how long its flushes take. Its patience is three times the longest delay, from the
+//! 1. A node measures how late its turns come, and how long its records wait for the disk. Its patience is three times the longest delay, from the
 //!    election timeout up to a limit, and is halved every 30 s. A delay above the limit is an outage, and teaches nothing.
 //! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: it needs a voter that keeps
 //!    standing still. The time for which it had waited counts as a delay.
@@ -167,7 +167,7 @@ impl Raft {
         }
     }
 
-    /// Learns from a late turn, or from the time that a flush has taken.
+    /// Learns from a late turn, or from the time that records have waited for the disk.
     pub(crate) fn note_delay(&mut self, delay: Duration) {
         let Some(most) = self.common.patience.most.filter(|most| delay <= *most) else { return };
         let wanted = most.min(delay * DELAYS);

@@ -171,7 +171,7 @@ impl Store {
         self.wal.as_mut().map_or_else(Vec::new, |wal| wal.take_ops(self.idle))
     }
 
-    /// Receives the result of an operation. If that ends a flush, returns how long the flush has taken.
+    /// Receives the result of an operation. Returns how long records have waited for that operation, if any have.
     pub(crate) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Option<Duration> {
         self.wal.as_mut()?.done(op, result)
     }

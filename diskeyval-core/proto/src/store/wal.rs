@@ -531,12 +531,14 @@ impl Wal {
 
     // Handling results.
 
-    /// Returns how long a flush has taken, if this operation ends one.
+    /// Returns how long records have waited, if this operation ends their flush, or is one that they have waited for.
     pub(super) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Option<Duration> {
         let purpose = self.ops.done(op)?;
-        let began = self.flight.as_ref().map(|flight| flight.since);
+        let (began, busy_since) = (self.flight.as_ref().map(|flight| flight.since), self.busy_since());
         self.take_result(purpose, result);
-        began.filter(|_| self.flight.is_none()).map(|began| self.now.since(began))
+        let has_advanced = self.advanced_at == self.now && !is(Mutant::WaitForASnapshotIsForgotten);
+        let since = began.filter(|_| self.flight.is_none()).or(busy_since.filter(|_| has_advanced))?;
+        Some(self.now.since(since))
     }
 
     fn take_result(&mut self, purpose: Purpose, result: Result<DiskDone, DiskError>) {
@@ -591,7 +593,9 @@ impl Wal {
 
     fn succeeded(&mut self, purpose: Purpose) {
         // On a full disk, attempts that succeed in part bring no flush nearer.
-        if matches!(purpose, Purpose::Spare(_) | Purpose::SnapshotPiece(_)) && !self.room.has_no_room {
+        let is_long =
+            matches!(purpose, Purpose::Spare(_) | Purpose::SnapshotPiece(_) | Purpose::SnapshotEnd(_));
+        if is_long && !self.room.has_no_room {
             self.advanced_at = self.now;
         }
         match purpose {

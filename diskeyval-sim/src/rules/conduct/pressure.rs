@@ -28,6 +28,8 @@ struct Node {
     due: Option<Instant>,
     /// When it has asked for each disk operation that has not ended.
     asked: VecDeque<Instant>,
+    /// A record that is not durable, and since when.
+    waiting: Option<(u64, Instant)>,
     longest_delay: Duration,
     /// Its last turn as a leader, with its term.
     led: Option<(Instant, Term)>,
@@ -72,8 +74,12 @@ impl Pressure {
             .iter()
             .filter(|input| matches!(input, Input::Disk { .. }))
             .filter_map(|_| this.asked.pop_front());
-        this.longest_delay =
-            ended.chain(due).map(|since| clock.since(since)).fold(this.longest_delay, Duration::max);
+        let waiting = this.waiting.map(|(_, since)| since);
+        this.longest_delay = ended
+            .chain(due)
+            .chain(waiting)
+            .map(|since| clock.since(since))
+            .fold(this.longest_delay, Duration::max);
     }
 
     pub(crate) fn asks_disk(&mut self, node: usize, operations: usize) {
@@ -116,6 +122,8 @@ impl Pressure {
     pub(super) fn turn(&mut self, turn: &Turn<'_>) -> Checked {
         let (this, patience) = (&mut self.nodes[turn.node], turn.engine.patience());
         this.has_joined |= turn.engine.is_member();
+        let (newest, durable) = ((turn.engine.journal().1, this.last_turn), turn.engine.journal_durable());
+        this.waiting = this.waiting.into_iter().chain([newest]).find(|(record, _)| *record > durable);
         // If a leader is soon elected again, its quorum was only late, by the time that it was allowed to wait.
         if turn.vitals.role == RoleName::Leader
             && let Some((at, term)) = this.led.replace((this.last_turn, turn.vitals.term))

@@ -119,7 +119,13 @@ impl Autopilot {
             && voters.can_spare(departure, is_temporary)
     }
 
-    fn situation(&self, node: Facts<'_>, observer: &Observer, ending: &Ending) -> Situation {
+    fn situation(
+        &self,
+        node: Facts<'_>,
+        observer: &Observer,
+        ending: &Ending,
+        round_trip: Duration,
+    ) -> Situation {
         // Nothing else keeps an observer running until its last writes are answered.
         let is_busy =
             node.requests.are_leases_ending() || observer.uplink().is_some() && node.requests.has_writes();
@@ -141,24 +147,39 @@ impl Autopilot {
             is_free: is_removed || is_waiting || self.is_alone(node) || node.transport.original().is_some(),
             can_be_spared: self.can_spare(node, &node.own.id, ending.handover.departure, is_temporary(node)),
             is_awaited: self.is_awaited(node),
+            round_trip,
         }
     }
 
-    /// Returns `true` if this node is a temporary voter, and a learner could still get its data. That needs no leader now.
+    /// Returns `true` if this node is a temporary voter, and a successor could still get its data and its vote. That needs no leader now.
     fn is_awaited(&self, node: Facts<'_>) -> bool {
-        let configuration = node.raft.configuration();
+        let (configuration, Some(members)) = (node.raft.configuration(), node.members()) else {
+            return false;
+        };
+        // A new voter is a successor until both entries of its change are committed.
+        let is_replaced = node.raft.may_still_be_needed();
+        let is_new = |seat: &&Seat| {
+            (is_replaced || members.is_joint() && members.outgoing.iter().all(|old| old.id != seat.id))
+                && !is(Mutant::NewVoterIsNoSuccessor)
+        };
         let could_copy = |seat: &Seat| self.stays(node, seat) && !node.raft.is_disk_full(&seat.id);
-        let has_successor = node.members().is_some_and(|members| members.learners.iter().any(could_copy));
+        let has_successor =
+            members.learners.iter().chain(members.seats.iter().filter(is_new)).any(could_copy);
         is_temporary(node)
-            && configuration.counts(&node.own.id, node.own.incarnation)
+            && (is_replaced || configuration.counts(&node.own.id, node.own.incarnation))
             && (has_successor || is(Mutant::LastHolderWaitsForNobody))
             && configuration.is_majority(0, |id| *id == node.own.id || node.transport.is_linked(id))
     }
 
-    /// Takes the steps that are due. Returns `true` once the handover is over.
-    pub(in crate::engine) fn continue_handover(&mut self, node: &mut Parts<'_>, observer: &Observer) -> bool {
+    /// Takes the steps that are due. `round_trip` is that to the leader. Returns `true` once the handover is over.
+    pub(in crate::engine) fn continue_handover(
+        &mut self,
+        node: &mut Parts<'_>,
+        observer: &Observer,
+        round_trip: Duration,
+    ) -> bool {
         let Some(ending) = node.phase.handover() else { return false };
-        let situation = self.situation(node.facts(), observer, ending);
+        let situation = self.situation(node.facts(), observer, ending, round_trip);
         while let Phase::HandingOver(ending) = node.phase
             && let Some(step) = ending.handover.step(node.now, situation)
         {

@@ -5,7 +5,8 @@
 //! 3. The leader tries a transfer, and then steps down. If it still seems to lead after that, the other members close their links to
 //!    it: the bytes that are queued there would keep them loyal.
 //! 4. A copy for a new member fills the uplink of any leader, and would begin again under the next. So while the leader reports that a
-//!    copy advances, it holds like a preferred one. A stuck receiver takes no bytes, and excuses nothing.
+//!    copy advances, it yields only to calls that keep failing. A stuck receiver takes no bytes, and excuses nothing.
+//!    The reports to a receiver wait behind its copy. So a member that gets a state, or does not vote, acts as if it had them.
 //! 5. A loaded leader always looks worse than idle followers. So each change makes the voters more patient.
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
@@ -49,8 +50,6 @@ pub(in crate::engine) struct SlowLeaders {
     /// At the last look of a leader, how far the copy of each follower was, and how many chunks observers had got.
     copies: SmallMap<NodeId, u64>,
     fed: u64,
-    /// Until when the leader counts as copying.
-    copies_until: Instant,
     /// The leader has to yield, and this is the time of the next step.
     yields_at: Option<Instant>,
     /// The last leader of which a majority has complained, a complaint, and its time.
@@ -75,7 +74,7 @@ impl SlowLeaders {
         self.complaints.clear();
         if is_new {
             self.round_trips.forget_leader();
-            self.copies_until = Instant::ZERO;
+            self.round_trips.forget_copies();
         }
         if let Some(former) = former.filter(|_| is_new && had_to_yield) {
             node.raft.pass_over(&former, node.now + QUIET);
@@ -97,6 +96,11 @@ impl SlowLeaders {
         self.round_trips.end(from, now);
     }
 
+    /// Returns the last round trip of a follower to its leader, or zero.
+    pub(in crate::engine) fn round_trip_to_leader(&self, node: Facts<'_>) -> Duration {
+        node.raft.leader().and_then(|leader| self.round_trips.to(leader, node.now)).unwrap_or_default()
+    }
+
     /// Returns `true` if this node leads, and a copy has advanced since the last call. `fed` counts the chunks for observers.
     pub(in crate::engine) fn check_copies(&mut self, node: &mut Parts<'_>, fed: u64) -> bool {
         let before = core::mem::take(&mut self.copies);
@@ -114,13 +118,17 @@ impl SlowLeaders {
     /// Notes that a copy of the leader has advanced.
     pub(in crate::engine) fn note_copy(&mut self, node: &mut Parts<'_>) {
         if !is(Mutant::CopyDeposesLeader) {
-            self.copies_until = node.now + node.settings.election_timeout * COPY_TIMEOUTS + LAG_INTERVAL * 2;
+            let lasts = node.settings.election_timeout * COPY_TIMEOUTS + LAG_INTERVAL * 2;
+            self.round_trips.note_copy(node.now, lasts);
         }
     }
 
     /// Judges the round trips since the last round, and begins the next ones.
     #[cold]
     pub(in crate::engine) fn run_round(&mut self, node: &mut Parts<'_>) {
+        if node.snapshots.received_bytes().is_some() {
+            self.note_copy(node);
+        }
         let (now, timeout, own) = (node.now, node.settings.election_timeout, &node.own.id);
         let voters = node.raft.configuration();
         // A majority of complaints has to be able to take over.
@@ -133,6 +141,7 @@ impl SlowLeaders {
         let counted = &node.requests.metrics;
         self.round_trips.note_failed_calls(
             node.requests.overloads + counted.proposal_timeouts + counted.read_barriers_failed,
+            now,
             timeout,
         );
         let found = self.round_trips.judge(own, leader, voters, now, timeout);
@@ -171,16 +180,18 @@ impl SlowLeaders {
                 self.complaints.get(id).is_some_and(|(one, _)| one.urgency >= least)
             })
         };
-        let outranks = |(id, (one, _)): (&NodeId, &(Complaint, Instant))| {
-            one.urgency == Urgency::CallsFail
-                || now >= self.copies_until && node.raft.priority_of(id) >= node.raft.priority_of(&leader)
-                || is(Mutant::PreferredLeaderYields)
-        };
-        if !is_majority(Urgency::Patient) || !self.complaints.iter().any(outranks) {
+        let is_urgent = self.complaints.iter().any(|(_, (one, _))| one.urgency == Urgency::CallsFail)
+            || is(Mutant::PreferredLeaderYields);
+        let outranks = |id: &NodeId| node.raft.priority_of(id) >= node.raft.priority_of(&leader);
+        let holds = self.round_trips.is_copying(now) || !self.complaints.keys().any(outranks);
+        if !is_majority(Urgency::Patient) || holds && !is_urgent {
             return;
         }
         self.reported = Some((leader.clone(), complaint, now));
-        if is_majority(Urgency::Due) && !is(Mutant::SlowLeaderStays) {
+        let may_miss_reports = !node.raft.is_leader()
+            && !voters.counts(&node.own.id, node.own.incarnation)
+            && !is(Mutant::LearnerBreaksOffItsCopy);
+        if is_majority(Urgency::Due) && (is_urgent || !may_miss_reports) && !is(Mutant::SlowLeaderStays) {
             self.take_step(node, &leader, complaint);
         }
     }

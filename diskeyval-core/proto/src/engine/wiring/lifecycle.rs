@@ -116,8 +116,8 @@ impl Engine {
     pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
         self.disk.times.done(op, self.now);
         let Phase::Opening(opener) = &mut self.phase else {
-            let flush = self.raft.store_mut().done(op, result);
-            return flush.into_iter().for_each(|took| self.raft.note_delay(took));
+            let waited = self.raft.store_mut().done(op, result);
+            return waited.into_iter().for_each(|took| self.raft.note_delay(took));
         };
         match opener.done(op, result) {
             Ok(()) => {
@@ -248,7 +248,8 @@ impl Engine {
     /// Runs the checks of the autopilot. Heartbeats, probes and the election timer cause enough turns for them.
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
-        if self.autopilot.continue_handover(parts!(self), &self.observer)
+        let round_trip = self.slow_leaders.round_trip_to_leader(self.facts());
+        if self.autopilot.continue_handover(parts!(self), &self.observer, round_trip)
             && let Some(ending) = self.phase.handover()
         {
             self.begin_stop(ending.tickets.clone());

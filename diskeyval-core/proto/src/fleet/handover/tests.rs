@@ -44,6 +44,16 @@ fn a_voter_is_overdue_without_progress_or_shortly_before_its_kill() {
 }
 
 #[test]
+fn an_awaited_voter_allows_for_a_late_report_until_its_kill_is_near() {
+    let overdue_at = |is_awaited, tenths| {
+        steps_within(600, Situation { is_awaited, round_trip: TENTH * tenths, ..Situation::default() }, 0)[1]
+    };
+    assert_eq!([overdue_at(true, 0), overdue_at(true, 30), overdue_at(false, 30)], [50, 80, 50]);
+    let far = Situation { is_awaited: true, round_trip: TENTH * 9000, ..Situation::default() };
+    assert_eq!(steps_within(600, far, 0), [0, 100, 550]);
+}
+
+#[test]
 fn a_voter_whose_data_is_awaited_says_so_once_and_stays_until_that_ends() {
     let awaited = Situation { is_awaited: true, ..Situation::default() };
     assert_eq!(steps(awaited, 0), [0, 50, 100]);

@@ -3,6 +3,8 @@
 //! A round trip is *slow* if it takes [`LEAST`], and [`FACTOR`] times as long as those to a majority without the leader. A voter
 //! complains when slow rounds have outweighed the others by a window of time. An echo waits for the bytes before it and for a turn of
 //! the peer, but for no disk.
+//!
+//! A copy makes round trips long, and a few calls fail, under any leader. Beside a copy, only calls that keep failing are urgent.
 
 use core::time::Duration;
 
@@ -35,6 +37,10 @@ pub(super) struct RoundTrips {
     /// The same for those that also take an election timeout. A round in which a call has failed weighs much more.
     failing_for: Duration,
     failed_calls: u64,
+    /// Until when the last failed call counts.
+    fails_until: Instant,
+    /// Until when the leader counts as copying.
+    copies_until: Instant,
     back_offs: u32,
     complained_at: Instant,
 }
@@ -70,6 +76,27 @@ impl RoundTrips {
         (self.last, self.slow_for, self.failing_for) = Default::default();
     }
 
+    pub(super) fn forget_copies(&mut self) {
+        self.copies_until = Instant::ZERO;
+    }
+
+    /// A copy begins some seconds before its first report, so the calls that have failed until then do not count.
+    pub(super) fn note_copy(&mut self, now: Instant, lasts: Duration) {
+        if !self.is_copying(now) && !is(Mutant::DelaysOfACopyAreUrgent) {
+            self.failing_for = Duration::ZERO;
+        }
+        self.copies_until = now + lasts;
+    }
+
+    pub(super) fn is_copying(&self, now: Instant) -> bool {
+        now < self.copies_until
+    }
+
+    /// Returns `true` if only calls that keep failing are urgent.
+    fn expects_delays(&self, now: Instant) -> bool {
+        self.is_copying(now) && !is(Mutant::DelaysOfACopyAreUrgent)
+    }
+
     /// Notes that a leader has yielded.
     pub(super) fn back_off(&mut self, now: Instant) {
         self.forget_leader();
@@ -84,7 +111,7 @@ impl RoundTrips {
     }
 
     /// Returns the last round trip to a peer. An open one counts with its age.
-    fn to(&self, peer: &NodeId, now: Instant) -> Option<Duration> {
+    pub(super) fn to(&self, peer: &NodeId, now: Instant) -> Option<Duration> {
         self.peers.get(peer).map(|peer| peer.took.max(now.since(peer.open_since.unwrap_or(now))))
     }
 
@@ -102,10 +129,13 @@ impl RoundTrips {
 
     /// Takes the number of calls that have timed out at this node so far, or were refused as overloaded.
     /// Writes can queue in the log of the leader, where no echo waits.
-    pub(super) fn note_failed_calls(&mut self, count: u64, timeout: Duration) {
+    pub(super) fn note_failed_calls(&mut self, count: u64, now: Instant, timeout: Duration) {
         if core::mem::replace(&mut self.failed_calls, count) < count && !self.slow_for.is_zero() {
             let first = timeout * WINDOW_TIMEOUTS;
-            self.failing_for = (self.failing_for + first / 3).min(first + first / 4);
+            self.fails_until = now + first / 3;
+            if !self.expects_delays(now) {
+                self.failing_for = (self.failing_for + first / 3).min(first + first / 4);
+            }
         }
     }
 
@@ -131,12 +161,15 @@ impl RoundTrips {
         let first = timeout * WINDOW_TIMEOUTS;
         let window = first * BACK_OFF.pow(self.back_offs);
         // A complaint lasts through a few good rounds, until the other voters have come to theirs.
-        let weigh = |sum: Duration, is_bad| match is_bad {
+        let weigh = |sum: Duration, weight, is_bad| match is_bad {
             true => (sum + weight).min(window + first / 4),
             false => sum.saturating_sub(weight),
         };
-        self.slow_for = weigh(self.slow_for, is_slow);
-        self.failing_for = weigh(self.failing_for, is_slow && took >= timeout);
+        self.slow_for = weigh(self.slow_for, weight, is_slow);
+        self.failing_for = match self.expects_delays(now) {
+            true => weigh(self.failing_for, weight / 2, is_slow && now < self.fails_until),
+            false => weigh(self.failing_for, weight, is_slow && took >= timeout),
+        };
         if self.slow_for < first || !is_slow {
             return None;
         }
@@ -179,6 +212,36 @@ mod tests {
             [after(19, [300, 1]), after(99, [19, 1]), after(99, [300, 75]), after(99, [1, 300])],
             [None; 4]
         );
+    }
+
+    #[test]
+    fn beside_a_copy_only_calls_that_keep_failing_are_urgent() {
+        // A call fails in every so many rounds.
+        let first_urgent_round = |is_copying, every: u64| {
+            let mut trips = RoundTrips::default();
+            trips.note_copy(Instant::ZERO, QUIET * u32::from(is_copying));
+            (1..1000).find(|round| {
+                trips.note_failed_calls(round / every, trips.judged_at, TIMEOUT);
+                run(&mut trips, 1, [900, 1]) == Some(Urgency::CallsFail)
+            })
+        };
+        assert_eq!(
+            [1, 5, 15, 1000].map(|every| first_urgent_round(true, every)),
+            [Some(41), Some(44), None, None]
+        );
+        assert_eq!([1, 1000].map(|every| first_urgent_round(false, every)), [Some(20); 2]);
+    }
+
+    #[test]
+    fn only_the_first_report_of_a_copy_forgives_failed_calls() {
+        let mut trips = RoundTrips::default();
+        assert_eq!(run(&mut trips, 30, [900, 1]), Some(Urgency::CallsFail));
+        let first_urgent_round = (1..1000).find(|round| {
+            trips.note_copy(trips.judged_at, QUIET);
+            trips.note_failed_calls(*round, trips.judged_at, TIMEOUT);
+            run(&mut trips, 1, [900, 1]) == Some(Urgency::CallsFail)
+        });
+        assert_eq!(first_urgent_round, Some(40));
     }
 
     #[test]
