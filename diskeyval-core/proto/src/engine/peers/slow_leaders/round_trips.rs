@@ -161,7 +161,7 @@ impl RoundTrips {
         let first = timeout * WINDOW_TIMEOUTS;
         let window = first * BACK_OFF.pow(self.back_offs);
         // A complaint lasts through a few good rounds, until the other voters have come to theirs.
-        let weigh = |sum: Duration, weight, is_bad| match is_bad {
+        let weigh = |sum: Duration, weight: Duration, is_bad| match is_bad {
             true => (sum + weight).min(window + first / 4),
             false => sum.saturating_sub(weight),
         };
