@@ -534,7 +534,13 @@ impl Wal {
     /// Returns how long records have waited, if this operation ends their flush, or is one that they have waited for.
     pub(super) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Option<Duration> {
         let purpose = self.ops.done(op)?;
-        let (began, busy_since) = (self.flight.as_ref().map(|flight| flight.since), self.busy_since());
+        let began = self.flight.as_ref().map(|flight| flight.since);
+        // Nobody waits for a seal.
+        let is_seal = match &self.flight {
+            Some(flight) => flight.is_seal,
+            None => matches!(self.queue.fresh.front(), Some(Written::Seal)),
+        };
+        let busy_since = self.busy_since().filter(|_| !is_seal);
         self.take_result(purpose, result);
         let has_advanced = self.advanced_at == self.now && !is(Mutant::WaitForASnapshotIsForgotten);
         let since = began.filter(|_| self.flight.is_none()).or(busy_since.filter(|_| has_advanced))?;
