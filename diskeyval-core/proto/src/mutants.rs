@@ -350,7 +350,7 @@ mutants! {
     NewcomerRestartsCopies, "newcomer-restarts-copies", "V22", "Each receiver gets a new frozen state, and all others begin again with that.";
     CopyDeposesLeader, "copy-deposes-leader", "V17", "A leader yields because its copy for a new member fills its uplink.";
     DelaysOfACopyAreUrgent, "delays-of-a-copy-are-urgent", "V17", "A leader yields because its copies make round trips longer than an election timeout.";
-    WaitForASnapshotIsForgotten, "wait-for-a-snapshot-is-forgotten", "V20", "A node learns nothing from records that have waited behind its snapshot.";
+    WaitForASnapshotIsForgotten, "wait-for-a-snapshot-is-forgotten", "V20", "A node learns nothing from records that its snapshot has delayed.";
     LearnerBreaksOffItsCopy, "learner-breaks-off-its-copy", "A5", "A learner closes its link to a leader that its own copy makes slow.";
     StuckCopyExcuses, "stuck-copy-excuses", "V16", "A slow leader stays while it has a learner that takes no bytes.";
     FixedDeadline, "fixed-deadline", "A2", "A voter gives up after `handoverMs`, although a successor is catching up.";

@@ -55,7 +55,7 @@ pub(crate) struct Situation {
     pub(crate) can_be_spared: bool,
     /// Its data goes with it, and a successor could get that data: the successor is linked, stays and has room, and a majority is linked.
     pub(crate) is_awaited: bool,
-    /// The round trip to its leader. A report of progress may wait for so long behind other bytes.
+    /// The round trip to its leader. Queued bytes may delay a report of progress for so long.
     pub(crate) round_trip: Duration,
 }
 

@@ -6,7 +6,7 @@
 //!    it: the bytes that are queued there would keep them loyal.
 //! 4. A copy for a new member fills the uplink of any leader, and would begin again under the next. So while the leader reports that a
 //!    copy advances, it yields only to calls that keep failing. A stuck receiver takes no bytes, and excuses nothing.
-//!    The reports to a receiver wait behind its copy. So a member that gets a state, or does not vote, acts as if it had them.
+//!    A copy delays the reports to its receiver. So a member that receives a snapshot, or does not vote, assumes a copy.
 //! 5. A loaded leader always looks worse than idle followers. So each change makes the voters more patient.
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
