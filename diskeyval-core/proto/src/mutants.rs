@@ -338,7 +338,7 @@ mutants! {
     LastHolderGivesUp, "last-holder-gives-up", "A6", "A temporary voter takes its data away while a successor is linked.";
     LastHolderWaitsForNobody, "last-holder-waits-for-nobody", "A6", "A temporary voter stays although no successor is linked.";
     GraceIgnored, "grace-ignored", "A5", "A voter is overdue after half of `handoverMs`, although it has time and its successor advances.";
-    LateReportIsNoProgress, "late-report-is-no-progress", "A5", "A voter is overdue while the reports of progress wait on a narrow link.";
+    AwaitedVoterIsOverdue, "awaited-voter-is-overdue", "A5", "A temporary voter is overdue for lack of reports, although it has time and a successor.";
     NewVoterIsNoSuccessor, "new-voter-is-no-successor", "A6", "The last temporary voters give up while the change to their successors is not committed.";
     GraceNeverEnds, "grace-never-ends", "A6", "A voter whose successor advances is not overdue before it is killed.";
     AllowanceForEachFollower, "allowance-for-each-follower", "V19", "A turn sends chunks of a state to every follower that needs them.";
@@ -353,6 +353,7 @@ mutants! {
     WaitForASnapshotIsForgotten, "wait-for-a-snapshot-is-forgotten", "V20", "A node learns nothing from records that its snapshot has delayed.";
     LearnerBreaksOffItsCopy, "learner-breaks-off-its-copy", "A5", "A learner closes its link to a leader that its own copy makes slow.";
     StuckCopyExcuses, "stuck-copy-excuses", "V16", "A slow leader stays while it has a learner that takes no bytes.";
+    OutrunCopyExcuses, "outrun-copy-excuses", "V16", "A narrow leader stays for a copy, although writes fill its uplink.";
     FixedDeadline, "fixed-deadline", "A2", "A voter gives up after `handoverMs`, although a successor is catching up.";
     SurplusVoterStays, "surplus-voter-stays", "A2", "A voter stops with its vote although `voters` was lowered.";
     TemporaryKeepsVote, "temporary-keeps-vote", "A6", "A lasting replica ranks no higher than a temporary one.";

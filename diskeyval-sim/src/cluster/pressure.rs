@@ -58,7 +58,11 @@ impl World<'_> {
         let shortages = replica.map(of).unwrap_or_default();
         self.nodes[node].machine.shortages = shortages;
         let uplink = Uplink { rate: shortages.uplink, queue: shortages.queue };
-        self.network.set_uplink(node, (uplink.rate > 0).then_some(uplink));
+        self.set_uplink(node, (uplink.rate > 0).then_some(uplink));
+    }
+
+    pub(crate) fn set_uplink(&mut self, node: usize, uplink: Option<Uplink>) {
+        self.network.set_uplink(node, uplink);
     }
 
     /// Returns `true` if a process is busy. It then gets a turn as soon as it is free.

@@ -1,7 +1,8 @@
 //! Rule 1: a voter stays until it is replaced.
 //!
 //! - A member that ends takes part until it is removed. It gives up after `handoverMs` in which no successor has made progress.
-//! - A temporary voter does not give up while a successor could still get its data.
+//! - For a temporary voter, no time counts as without progress while a successor could still get its data. Reports of progress
+//!   need a leader, and wait on narrow links.
 //! - A voter with a lasting directory keeps its vote for [`STOP_TOGETHER`]. Then it may stop as a voter, if nobody can succeed it
 //!   and the lasting voters that stay are a majority.
 //! - A voter is overdue after half of `handoverMs` without progress, or that long before the platform kills it. Then the leader removes
@@ -22,9 +23,6 @@ pub(crate) use progress::{CatchUps, Sighting};
 
 /// If all replicas stop within this time, the same voters are needed at the next start.
 pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
-
-/// A voter waits for so long after it has lost the way to its successor. Links that break under load return within this time.
-const RELINKING: Duration = Duration::from_secs(2);
 
 /// How a node ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -55,8 +53,6 @@ pub(crate) struct Situation {
     pub(crate) can_be_spared: bool,
     /// Its data goes with it, and a successor could get that data: the successor is linked, stays and has room, and a majority is linked.
     pub(crate) is_awaited: bool,
-    /// The round trip to its leader. Queued bytes may delay a report of progress for so long.
-    pub(crate) round_trip: Duration,
 }
 
 /// What a member knows of the voters, without asking the leader.
@@ -131,15 +127,13 @@ impl Handover {
         // The time for new links begins when this node notices the loss, which a pause of its own may have caused.
         let is_awaited =
             situation.is_awaited && self.departure == Departure::End && !is(Mutant::LastHolderGivesUp);
-        self.awaited_until = (!is_awaited).then(|| self.awaited_until.unwrap_or(now + RELINKING));
-        let report_takes = if is_awaited && !is(Mutant::LateReportIsNoProgress) {
-            situation.round_trip
-        } else {
-            Duration::ZERO
-        };
+        self.awaited_until = (!is_awaited).then(|| self.awaited_until.unwrap_or(now));
+        let without_progress = now.since(self.progress_at);
+        let in_vain = without_progress.min(now.since(self.awaited_until.unwrap_or(now)));
         let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
             || now >= self.overdue_at
-            || now.since(self.progress_at) >= self.limit / 2 + report_takes
+            || in_vain >= self.limit / 2
+            || without_progress >= self.limit / 2 && is(Mutant::AwaitedVoterIsOverdue)
             || is(Mutant::EarlyRemoval);
         match self.notice {
             None if situation.is_busy => None,
@@ -148,9 +142,9 @@ impl Handover {
                     Some(Step::Stop("stops, since no other member counts on it"))
                 } else if situation.can_be_spared && now.since(notice.since) >= STOP_TOGETHER {
                     Some(Step::Stop("stops as a member, since it has no successor"))
-                } else if now.since(self.progress_at) < self.limit {
+                } else if without_progress < self.limit {
                     None
-                } else if self.awaited_until.is_some_and(|until| now >= until) {
+                } else if in_vain >= self.limit {
                     Some(Step::Stop("stops as a member, since it was not replaced in time"))
                 } else {
                     let why = "stays although its successor makes no progress, since its data would go with it: check that successor";

@@ -278,7 +278,13 @@ impl Log {
 
     /// Returns the size of the entries after an index. The time grows with their number.
     pub(crate) fn bytes_after(&self, index: Index) -> usize {
-        self.entries(index.next()).map(|entry| entry.len() + OVERHEAD).sum()
+        self.bytes_between(index, self.last.index)
+    }
+
+    /// Returns the size of the entries after an index, up to another.
+    pub(crate) fn bytes_between(&self, after: Index, up_to: Index) -> usize {
+        let count = usize::try_from(up_to.0.saturating_sub(after.0)).unwrap_or(usize::MAX);
+        self.entries(after.next()).take(count).map(|entry| entry.len() + OVERHEAD).sum()
     }
 
     /// Returns the weight of all entries that were ever appended.

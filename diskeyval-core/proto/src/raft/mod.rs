@@ -64,7 +64,7 @@ pub(crate) use message::{Directive, Outgoing, Pledge, Received, SnapshotChunk};
 pub(crate) use progress::{Progress, Replication};
 pub(crate) use read_index::{READ_GATHERING, Requester};
 pub(crate) use reset_permission::is_reset_permission;
-pub(crate) use snapshot::{Base, SnapshotMessage};
+pub(crate) use snapshot::{Base, CopyProgress, SnapshotMessage};
 pub(crate) use transfer::TransferError;
 
 /// The consensus part of one node.

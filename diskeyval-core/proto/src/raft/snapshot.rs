@@ -38,6 +38,15 @@ pub(crate) enum SnapshotMessage {
     Received { from: NodeId, transfer_id: u64, last: EntryId, offset: u64 },
 }
 
+/// How far the copy of a follower is. One of the fields changes while it advances.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct CopyProgress {
+    pub(crate) matched: Index,
+    /// The bytes of a snapshot.
+    pub(crate) received: u64,
+    reports: u32,
+}
+
 impl Raft {
     /// Returns the entry at an index, if it is known.
     pub(crate) fn entry_at(&self, index: Index) -> Option<EntryId> {
@@ -80,9 +89,8 @@ impl Raft {
         matches!(&self.role, Role::Leader(leader) if leader.lagging().next().is_some())
     }
 
-    /// Returns the followers that take a snapshot, and the learners that take the log up to their admission. The number of each changes
-    /// while its copy advances.
-    pub(crate) fn copies(&self) -> impl Iterator<Item = (&NodeId, u64)> {
+    /// Returns the followers that take a snapshot, and the learners that take the log up to their admission.
+    pub(crate) fn copies(&self) -> impl Iterator<Item = (&NodeId, CopyProgress)> {
         let configuration = self.configuration();
         let copies = move |(id, progress): &(&NodeId, &Progress)| {
             matches!(progress.replication, Replication::Snapshot { .. })
@@ -90,8 +98,8 @@ impl Raft {
                     && progress.matched < configuration.entry().index
         };
         self.followers().filter(copies).map(|(id, progress)| {
-            let bytes = progress.received.map_or(0, |(_, bytes)| bytes);
-            (id, progress.matched.0.wrapping_add(bytes).wrapping_add(progress.reports.into()))
+            let received = progress.received.map_or(0, |(_, bytes)| bytes);
+            (id, CopyProgress { matched: progress.matched, received, reports: progress.reports })
         })
     }
 

@@ -7,6 +7,7 @@ use diskeyval_core::{Part, Request};
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::KEYS_OF_A_BATCH;
+use crate::env::network::Uplink;
 use crate::schedule::pressure::{Rush, Shortages};
 use crate::schedule::steps::{HANDOVER, VOTERS};
 use crate::trace::observe::Violation;
@@ -17,6 +18,9 @@ const SIZE: u32 = 8 << 10;
 
 /// The writes of a second in a burst, and its seconds.
 const BURST: (u32, u32) = (30, 6);
+
+/// The keys of a state whose copy takes minutes on a narrow uplink.
+const LARGE_STATE: u32 = 500;
 
 /// The most terms that a steady shortage of all machines may cost.
 const TERMS: u64 = 3;
@@ -84,13 +88,14 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.coverage.count_meetings(shortages, events);
     platform.world.set_pressure(false);
     platform.mend(0)?;
-    if !has_faults
-        && !has_yielded
-        && !platform.world.setting.memory
-        && new.len() < 7
-        && platform.choices.chance(1, 6)
-    {
-        platform.far_leader_goes_beside_a_stuck_learner()?;
+    if !has_faults && !has_yielded && !platform.world.setting.memory && new.len() < 7 {
+        if platform.choices.chance(1, 6) {
+            platform.far_leader_goes_beside_a_stuck_learner()?;
+        } else if platform.world.setting.log_bytes > 4 * (LARGE_STATE * SIZE) as usize
+            && platform.choices.chance(1, 10)
+        {
+            platform.narrow_leader_goes_beside_a_copy()?;
+        }
     }
     Ok(())
 }
@@ -148,8 +153,7 @@ impl Platform<'_, '_> {
         }
         let grace = Rush::of(self.world.variants.extras.iter().copied()).grace;
         self.world.fleet.grace = Some(grace);
-        self.world.fleet.overdue_after =
-            (!has_faults && !is_stuck).then_some(grace.saturating_sub(HANDOVER / 2));
+        self.world.fleet.overdue_after = (!has_faults).then_some(grace.saturating_sub(HANDOVER / 2));
         self.stop_within(ending, MS * 100)?;
         let have_exited =
             |platform: &mut Self| Ok(ending.iter().all(|replica| platform.engine(*replica).is_none()));
@@ -179,5 +183,27 @@ impl Platform<'_, '_> {
         self.world.move_back(self.world.node_of(far));
         self.world.delete_replica(stuck);
         Ok(())
+    }
+
+    /// V16: a copy does not excuse a leader whose uplink is full of writes, although the writers wait for their answers.
+    fn narrow_leader_goes_beside_a_copy(&mut self) -> Checked {
+        let running = self.world.running(0);
+        self.fill(&running, LARGE_STATE, 0)?;
+        let narrow = self.leader(0).ok_or_else(|| self.stuck("the leader stays"))?;
+        let node = self.world.node_of(narrow);
+        // Each other replica, and the new one, gets 64 kB in a second.
+        let rate = 64_000 * u32::try_from(running.len()).expect("few");
+        self.world.set_uplink(node, Some(Uplink { rate, queue: 0 }));
+        self.add(1);
+        let (limit, mut open) = (self.world.setting.election_timeout * 100, Vec::new());
+        self.wait_by("V16", limit, MS * 20, "a narrow leader is replaced", |it| {
+            open.retain(|write| it.world.own_answer(*write).is_none());
+            while open.len() < 6 {
+                open.push(it.world.write_value(node, 0, SIZE as usize));
+            }
+            Ok(it.leader(0).is_some_and(|one| one != narrow))
+        })?;
+        self.world.set_uplink(node, None);
+        self.wait(SECOND * 30, SECOND / 4, "the copy ends", |it| Ok(it.have_caught_up()))
     }
 }

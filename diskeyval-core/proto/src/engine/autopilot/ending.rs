@@ -119,13 +119,7 @@ impl Autopilot {
             && voters.can_spare(departure, is_temporary)
     }
 
-    fn situation(
-        &self,
-        node: Facts<'_>,
-        observer: &Observer,
-        ending: &Ending,
-        round_trip: Duration,
-    ) -> Situation {
+    fn situation(&self, node: Facts<'_>, observer: &Observer, ending: &Ending) -> Situation {
         // Nothing else keeps an observer running until its last writes are answered.
         let is_busy =
             node.requests.are_leases_ending() || observer.uplink().is_some() && node.requests.has_writes();
@@ -147,7 +141,6 @@ impl Autopilot {
             is_free: is_removed || is_waiting || self.is_alone(node) || node.transport.original().is_some(),
             can_be_spared: self.can_spare(node, &node.own.id, ending.handover.departure, is_temporary(node)),
             is_awaited: self.is_awaited(node),
-            round_trip,
         }
     }
 
@@ -171,15 +164,10 @@ impl Autopilot {
             && configuration.is_majority(0, |id| *id == node.own.id || node.transport.is_linked(id))
     }
 
-    /// Takes the steps that are due. `round_trip` is that to the leader. Returns `true` once the handover is over.
-    pub(in crate::engine) fn continue_handover(
-        &mut self,
-        node: &mut Parts<'_>,
-        observer: &Observer,
-        round_trip: Duration,
-    ) -> bool {
+    /// Takes the steps that are due. Returns `true` once the handover is over.
+    pub(in crate::engine) fn continue_handover(&mut self, node: &mut Parts<'_>, observer: &Observer) -> bool {
         let Some(ending) = node.phase.handover() else { return false };
-        let situation = self.situation(node.facts(), observer, ending, round_trip);
+        let situation = self.situation(node.facts(), observer, ending);
         while let Phase::HandingOver(ending) = node.phase
             && let Some(step) = ending.handover.step(node.now, situation)
         {

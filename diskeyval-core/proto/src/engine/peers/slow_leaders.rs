@@ -6,11 +6,13 @@
 //!    it: the bytes that are queued there would keep them loyal.
 //! 4. A copy for a new member fills the uplink of any leader, and would begin again under the next. So while the leader reports that a
 //!    copy advances, it yields only to calls that keep failing. A stuck receiver takes no bytes, and excuses nothing.
+//!    Nor does a copy that the writes outrun (`copies.rs`), once round trips take an election timeout.
 //!    A copy delays the reports to its receiver. So a member that receives a snapshot, or does not vote, assumes a copy.
 //! 5. A loaded leader always looks worse than idle followers. So each change makes the voters more patient.
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
 
+mod copies;
 mod round_trips;
 
 use alloc::format;
@@ -23,7 +25,8 @@ use crate::engine::peers::peer_facts::LAG_INTERVAL;
 use crate::mutants::{Mutant, is};
 use crate::small::SmallMap;
 use crate::transport::{Complaint, Service, Urgency};
-use crate::types::{Instant, NodeId, Term};
+use crate::types::{Instant, NodeId, Term, millis};
+use copies::{Advance, Copies};
 use round_trips::{QUIET, RoundTrips};
 
 /// A new leader has so many election timeouts to bring its followers up to date.
@@ -47,9 +50,7 @@ pub(in crate::engine) struct SlowLeaders {
     round_at: Option<Instant>,
     /// The last complaint of each voter, this node included, and when it has arrived.
     complaints: SmallMap<NodeId, (Complaint, Instant)>,
-    /// At the last look of a leader, how far the copy of each follower was, and how many chunks observers had got.
-    copies: SmallMap<NodeId, u64>,
-    fed: u64,
+    copies: Copies,
     /// The leader has to yield, and this is the time of the next step.
     yields_at: Option<Instant>,
     /// The last leader of which a majority has complained, a complaint, and its time.
@@ -96,19 +97,19 @@ impl SlowLeaders {
         self.round_trips.end(from, now);
     }
 
-    /// Returns the last round trip of a follower to its leader, or zero.
-    pub(in crate::engine) fn round_trip_to_leader(&self, node: Facts<'_>) -> Duration {
-        node.raft.leader().and_then(|leader| self.round_trips.to(leader, node.now)).unwrap_or_default()
-    }
-
-    /// Returns `true` if this node leads, and a copy has advanced since the last call. `fed` counts the chunks for observers.
+    /// Returns `true` if this node leads, and a copy that excuses it has advanced since the last call. `fed` counts the chunks for
+    /// observers.
     pub(in crate::engine) fn check_copies(&mut self, node: &mut Parts<'_>, fed: u64) -> bool {
-        let before = core::mem::take(&mut self.copies);
-        node.raft.copies().for_each(|(id, mark)| _ = self.copies.insert(id.clone(), mark));
-        let has_advanced = core::mem::replace(&mut self.fed, fed) != fed
-            || self.copies.iter().any(|(id, mark)| before.get(id).is_some_and(|before| before != mark))
-            || node.raft.configuration().has_learners() && is(Mutant::StuckCopyExcuses);
-        let is_copying = has_advanced && node.raft.is_leader();
+        let timeout = node.settings.election_timeout;
+        let is_grave = self.complaints.iter().any(|(_, (one, at))| {
+            node.now.since(*at) < timeout * COMPLAINT_TIMEOUTS && one.round_trip_ms >= millis(timeout)
+        });
+        let excuses = match self.copies.check(node.raft, fed) {
+            Advance::None => node.raft.configuration().has_learners() && is(Mutant::StuckCopyExcuses),
+            Advance::Outrun => !is_grave || is(Mutant::OutrunCopyExcuses),
+            Advance::Gaining => true,
+        };
+        let is_copying = excuses && node.raft.is_leader();
         if is_copying {
             self.note_copy(node);
         }

@@ -248,8 +248,7 @@ impl Engine {
     /// Runs the checks of the autopilot. Heartbeats, probes and the election timer cause enough turns for them.
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
-        let round_trip = self.slow_leaders.round_trip_to_leader(self.facts());
-        if self.autopilot.continue_handover(parts!(self), &self.observer, round_trip)
+        if self.autopilot.continue_handover(parts!(self), &self.observer)
             && let Some(ending) = self.phase.handover()
         {
             self.begin_stop(ending.tickets.clone());

@@ -44,13 +44,14 @@ fn a_voter_is_overdue_without_progress_or_shortly_before_its_kill() {
 }
 
 #[test]
-fn an_awaited_voter_allows_for_a_late_report_until_its_kill_is_near() {
-    let overdue_at = |is_awaited, tenths| {
-        steps_within(600, Situation { is_awaited, round_trip: TENTH * tenths, ..Situation::default() }, 0)[1]
+fn an_awaited_voter_is_overdue_only_before_its_kill_or_after_it_has_lost_its_successor() {
+    assert_eq!(steps_within(600, Situation { is_awaited: true, ..Situation::default() }, 0), [0, 100, 550]);
+    let at = |tenths| Instant::ZERO + TENTH * tenths;
+    let mut handover = Handover::new(Departure::End, at(0), TENTH * 100, TENTH * 600);
+    let has_step = |tenth: &u32| {
+        handover.step(at(*tenth), Situation { is_awaited: *tenth < 200, ..Situation::default() }).is_some()
     };
-    assert_eq!([overdue_at(true, 0), overdue_at(true, 30), overdue_at(false, 30)], [50, 80, 50]);
-    let far = Situation { is_awaited: true, round_trip: TENTH * 9000, ..Situation::default() };
-    assert_eq!(steps_within(600, far, 0), [0, 100, 550]);
+    assert_eq!((0..=300).filter(has_step).collect::<Vec<_>>(), [0, 100, 250, 300]);
 }
 
 #[test]
@@ -58,7 +59,7 @@ fn a_voter_whose_data_is_awaited_says_so_once_and_stays_until_that_ends() {
     let awaited = Situation { is_awaited: true, ..Situation::default() };
     assert_eq!(steps(awaited, 0), [0, 50, 100]);
     let at = |tenths| Instant::ZERO + TENTH * tenths;
-    for (departure, ends_at) in [(Departure::End, 521), (Departure::Leave, 100)] {
+    for (departure, ends_at) in [(Departure::End, 601), (Departure::Leave, 100)] {
         let mut handover = Handover::new(departure, at(0), TENTH * 100, TENTH * 100);
         let stops = |tenth: &u32| {
             let situation = if *tenth <= 500 { awaited } else { Situation::default() };
@@ -72,7 +73,7 @@ fn a_voter_whose_data_is_awaited_says_so_once_and_stays_until_that_ends() {
 fn a_voter_whose_own_pause_has_broken_its_links_waits_for_new_ones() {
     let at = |tenths| Instant::ZERO + TENTH * tenths;
     let awaited = Situation { is_awaited: true, ..Situation::default() };
-    for (is_linked_again, ends_at) in [(true, None), (false, Some(140))] {
+    for (is_linked_again, ends_at) in [(true, None), (false, Some(220))] {
         let mut handover = Handover::new(Departure::End, at(0), TENTH * 100, TENTH * 600);
         assert_eq!(handover.step(at(0), awaited), Some(Step::Notify));
         let stops = |tenth: &u32| {

@@ -50,7 +50,7 @@ pub struct Discovery {
         skip_serializing_if = "is_default_handover"
     )]
     pub handover: Duration,
-    /// The time from SIGTERM until the platform kills the process. While successors make progress, temporary voters keep their votes
+    /// The time from SIGTERM until the platform kills the process. While a successor is connected, temporary voters keep their votes
     /// until shortly before that. Default: `handover`.
     #[doc(alias = "terminationGracePeriodSeconds")]
     #[serde(

@@ -111,7 +111,7 @@ impl RoundTrips {
     }
 
     /// Returns the last round trip to a peer. An open one counts with its age.
-    pub(super) fn to(&self, peer: &NodeId, now: Instant) -> Option<Duration> {
+    fn to(&self, peer: &NodeId, now: Instant) -> Option<Duration> {
         self.peers.get(peer).map(|peer| peer.took.max(now.since(peer.open_since.unwrap_or(now))))
     }
 
