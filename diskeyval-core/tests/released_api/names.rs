@@ -31,6 +31,7 @@ const _: () = {
         api::Answer::Journal { 0: _0 } => { let _: &Result<Box<_>, api::Error> = _0; }
         api::Answer::Discovered {} => {}
         api::Answer::LookedUp { 0: _0 } => { let _: &Result<_, api::Error> = _0; }
+        api::Answer::LeasesSpared { 0: _0 } => { let _: &bool = _0; }
         _ => {}
     } }
     fn _traits() where api::Answer: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
@@ -241,15 +242,16 @@ const _: () = {
     fn _9(a: api::Config, b: &str) { let _: api::Config = <api::Config>::secret(a, b); }
     fn _10(a: &str) { let _: Result<api::Config, api::ConfigError> = <api::Config>::new(a); }
     fn _11(a: api::Config, b: &str) { let _: api::Config = <api::Config>::persist(a, b); }
-    fn _12(a: api::Config, b: &str) { let _: api::Config = <api::Config>::control(a, b); }
-    fn _13(a: api::Config, b: &str) { let _: api::Config = <api::Config>::record(a, b); }
-    fn _14(a: api::Config) { let _: api::Config = <api::Config>::join(a); }
-    fn _15(a: api::Config, b: &str, c: u16) { let _: api::Config = <api::Config>::listen(a, b, c); }
-    fn _16(a: api::Config, b: &str, c: &str, d: u16) { let _: Result<api::Config, api::ConfigError> = <api::Config>::peer(a, b, c, d); }
-    fn _17(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls(a, b, c, d); }
-    fn _18(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls_files(a, b, c, d); }
-    fn _19(a: api::Config, b: api::ClientAccess) { let _: api::Config = <api::Config>::allow(a, b); }
-    fn _20(a: &api::Config) { let _: Result<api::Settings, api::ConfigError> = <api::Config>::validate(a); }
+    fn _12(a: api::Config, b: &str) { let _: api::Config = <api::Config>::persist_by_default(a, b); }
+    fn _13(a: api::Config, b: &str) { let _: api::Config = <api::Config>::control(a, b); }
+    fn _14(a: api::Config, b: &str) { let _: api::Config = <api::Config>::record(a, b); }
+    fn _15(a: api::Config) { let _: api::Config = <api::Config>::join(a); }
+    fn _16(a: api::Config, b: &str, c: u16) { let _: api::Config = <api::Config>::listen(a, b, c); }
+    fn _17(a: api::Config, b: &str, c: &str, d: u16) { let _: Result<api::Config, api::ConfigError> = <api::Config>::peer(a, b, c, d); }
+    fn _18(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls(a, b, c, d); }
+    fn _19(a: api::Config, b: &str, c: &str, d: &str) { let _: api::Config = <api::Config>::tls_files(a, b, c, d); }
+    fn _20(a: api::Config, b: api::ClientAccess) { let _: api::Config = <api::Config>::allow(a, b); }
+    fn _21(a: &api::Config) { let _: Result<api::Settings, api::ConfigError> = <api::Config>::validate(a); }
     fn _traits() where api::Config: Clone + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
@@ -334,7 +336,7 @@ const _: () = {
 const _: () = {
     use api::Discovery as _;
     fn _shape(a: &api::Discovery) { match a {
-        api::Discovery { names, voters, replace_after, zone, host_name, temporary, handover, .. } => { let _: &Vec<api::Address> = names; let _: &usize = voters; let _: &std::time::Duration = replace_after; let _: &Option<String> = zone; let _: &Option<String> = host_name; let _: &bool = temporary; let _: &std::time::Duration = handover; }
+        api::Discovery { names, voters, replace_after, zone, host_name, machine, temporary, handover, .. } => { let _: &Vec<api::Address> = names; let _: &usize = voters; let _: &std::time::Duration = replace_after; let _: &Option<String> = zone; let _: &Option<String> = host_name; let _: &Option<String> = machine; let _: &bool = temporary; let _: &std::time::Duration = handover; }
     } }
     fn _2() { let _: &'static str = <api::Discovery>::DRAWN_ID; }
     fn _3(a: &str) { let _: Result<api::Discovery, api::ConfigError> = <api::Discovery>::at(a); }
@@ -622,6 +624,9 @@ const _: () = {
         api::Input::Listen { changes } => { let _: &bool = changes; }
         api::Input::Dropped { ticket } => { let _: &api::Ticket = ticket; }
         api::Input::Memory { 0: _0 } => { let _: &api::MemoryUsage = _0; }
+        api::Input::Volume { 0: _0 } => { let _: &u64 = _0; }
+        api::Input::Date { 0: _0 } => { let _: &std::time::Duration = _0; }
+        api::Input::Secrets { 0: _0 } => { let _: &Vec<String> = _0; }
         _ => {}
     } }
     fn _traits() where api::Input: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
@@ -701,7 +706,7 @@ const _: () = {
 const _: () = {
     use api::MemberStatus as _;
     fn _shape(a: &api::MemberStatus) { match a {
-        api::MemberStatus { node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, zone, host_name, .. } => { let _: &api::NodeId = node_id; let _: &api::Part = part; let _: &String = address; let _: &Option<api::Incarnation> = seat; let _: &bool = linked; let _: &Option<String> = trouble; let _: &bool = disk_full; let _: &Option<usize> = quota_bytes; let _: &Option<api::Index> = matched; let _: &Option<std::time::Duration> = heard; let _: &Option<String> = version; let _: &Option<u64> = lag; let _: &Option<u64> = snapshot_bytes; let _: &Option<String> = zone; let _: &Option<String> = host_name; }
+        api::MemberStatus { node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, zone, host_name, machine, secrets, .. } => { let _: &api::NodeId = node_id; let _: &api::Part = part; let _: &String = address; let _: &Option<api::Incarnation> = seat; let _: &bool = linked; let _: &Option<String> = trouble; let _: &bool = disk_full; let _: &Option<usize> = quota_bytes; let _: &Option<api::Index> = matched; let _: &Option<std::time::Duration> = heard; let _: &Option<String> = version; let _: &Option<u64> = lag; let _: &Option<u64> = snapshot_bytes; let _: &Option<String> = zone; let _: &Option<String> = host_name; let _: &Option<String> = machine; let _: &Vec<String> = secrets; }
     } }
     fn _traits() where api::MemberStatus: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
@@ -715,7 +720,7 @@ const _: () = {
 const _: () = {
     use api::Metrics as _;
     fn _shape(a: &api::Metrics) { match a {
-        api::Metrics { elections_started, leaderships_won, request_vote_sent, request_vote_failed, append_entries_sent, append_entries_failed, append_entries_retries, proposals_received, proposal_timeouts, proposals_committed, read_barriers_requested, read_barriers_failed, commits_applied, persistence_saves, persistence_save_failures, persistence_loads, persistence_load_failures, persistence_bytes_written, pre_votes_started, quorum_lost, transfers_started, read_rounds, lease_reads, writes_refused, writes_unknown, write_retries, duplicates_skipped, links_up, links_down, links_refused, links_crowded, links_silent, links_not_reading, connections_accepted, connections_turned_away, handshakes_cut, handshakes_late, handshakes_refused, watchers_refused, dials_failed, hashes_compared, snapshots_taken, snapshots_installed, snapshot_pieces_sent, .. } => { let _: &u64 = elections_started; let _: &u64 = leaderships_won; let _: &u64 = request_vote_sent; let _: &u64 = request_vote_failed; let _: &u64 = append_entries_sent; let _: &u64 = append_entries_failed; let _: &u64 = append_entries_retries; let _: &u64 = proposals_received; let _: &u64 = proposal_timeouts; let _: &u64 = proposals_committed; let _: &u64 = read_barriers_requested; let _: &u64 = read_barriers_failed; let _: &u64 = commits_applied; let _: &u64 = persistence_saves; let _: &u64 = persistence_save_failures; let _: &u64 = persistence_loads; let _: &u64 = persistence_load_failures; let _: &u64 = persistence_bytes_written; let _: &u64 = pre_votes_started; let _: &u64 = quorum_lost; let _: &u64 = transfers_started; let _: &u64 = read_rounds; let _: &u64 = lease_reads; let _: &u64 = writes_refused; let _: &u64 = writes_unknown; let _: &u64 = write_retries; let _: &u64 = duplicates_skipped; let _: &u64 = links_up; let _: &u64 = links_down; let _: &u64 = links_refused; let _: &u64 = links_crowded; let _: &u64 = links_silent; let _: &u64 = links_not_reading; let _: &u64 = connections_accepted; let _: &u64 = connections_turned_away; let _: &u64 = handshakes_cut; let _: &u64 = handshakes_late; let _: &u64 = handshakes_refused; let _: &u64 = watchers_refused; let _: &u64 = dials_failed; let _: &u64 = hashes_compared; let _: &u64 = snapshots_taken; let _: &u64 = snapshots_installed; let _: &u64 = snapshot_pieces_sent; }
+        api::Metrics { elections_started, leaderships_won, request_vote_sent, request_vote_failed, append_entries_sent, append_entries_failed, append_entries_retries, proposals_received, proposal_timeouts, proposals_committed, read_barriers_requested, read_barriers_failed, commits_applied, persistence_saves, persistence_save_failures, persistence_loads, persistence_load_failures, persistence_bytes_written, pre_votes_started, quorum_lost, transfers_started, read_rounds, lease_reads, writes_refused, writes_unknown, write_retries, duplicates_skipped, links_up, links_down, links_refused, links_crowded, links_silent, links_not_reading, connections_accepted, connections_turned_away, handshakes_cut, handshakes_late, handshakes_refused, watchers_refused, dials_failed, hashes_compared, snapshots_taken, snapshots_installed, snapshot_pieces_sent, backups_taken, .. } => { let _: &u64 = elections_started; let _: &u64 = leaderships_won; let _: &u64 = request_vote_sent; let _: &u64 = request_vote_failed; let _: &u64 = append_entries_sent; let _: &u64 = append_entries_failed; let _: &u64 = append_entries_retries; let _: &u64 = proposals_received; let _: &u64 = proposal_timeouts; let _: &u64 = proposals_committed; let _: &u64 = read_barriers_requested; let _: &u64 = read_barriers_failed; let _: &u64 = commits_applied; let _: &u64 = persistence_saves; let _: &u64 = persistence_save_failures; let _: &u64 = persistence_loads; let _: &u64 = persistence_load_failures; let _: &u64 = persistence_bytes_written; let _: &u64 = pre_votes_started; let _: &u64 = quorum_lost; let _: &u64 = transfers_started; let _: &u64 = read_rounds; let _: &u64 = lease_reads; let _: &u64 = writes_refused; let _: &u64 = writes_unknown; let _: &u64 = write_retries; let _: &u64 = duplicates_skipped; let _: &u64 = links_up; let _: &u64 = links_down; let _: &u64 = links_refused; let _: &u64 = links_crowded; let _: &u64 = links_silent; let _: &u64 = links_not_reading; let _: &u64 = connections_accepted; let _: &u64 = connections_turned_away; let _: &u64 = handshakes_cut; let _: &u64 = handshakes_late; let _: &u64 = handshakes_refused; let _: &u64 = watchers_refused; let _: &u64 = dials_failed; let _: &u64 = hashes_compared; let _: &u64 = snapshots_taken; let _: &u64 = snapshots_installed; let _: &u64 = snapshot_pieces_sent; let _: &u64 = backups_taken; }
     } }
     fn _2(a: &api::Metrics) { let _ = <api::Metrics>::counters(a); }
     fn _traits() where api::Metrics: Clone + Copy + Default + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
@@ -949,6 +954,8 @@ const _: () = {
         api::Request::LookUp { 0: _0, 1: _1 } => { let _: &Vec<bytes::Bytes> = _0; let _: &api::Read = _1; }
         api::Request::Lock { 0: _0 } => { let _: &Box<_> = _0; }
         api::Request::Unlock { 0: _0, 1: _1, 2: _2 } => { let _: &u64 = _0; let _: &bytes::Bytes = _1; let _: &u64 = _2; }
+        api::Request::SpareLeases { 0: _0 } => { let _: &Vec<u64> = _0; }
+        api::Request::OwnAddress { 0: _0 } => { let _: &Option<api::Address> = _0; }
         _ => {}
     } }
     fn _traits() where api::Request: Clone + Send + Sync + Unpin + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
@@ -1021,7 +1028,7 @@ const _: () = {
 const _: () = {
     use api::Status as _;
     fn _shape(a: &api::Status) { match a {
-        api::Status { node_id, incarnation, cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied, keys, state_bytes, model_bytes, memory, released_index, log_bytes, log_limit, level, state_hash, members, trouble, certificates, redis_certificates, discovery, .. } => { let _: &api::NodeId = node_id; let _: &api::Incarnation = incarnation; let _: &Option<api::ClusterId> = cluster_id; let _: &api::Standing = standing; let _: &api::RoleName = role; let _: &api::Term = term; let _: &Option<api::NodeId> = leader; let _: &api::Index = last_index; let _: &api::Term = last_term; let _: &api::Index = commit_index; let _: &api::Index = last_applied; let _: &usize = keys; let _: &usize = state_bytes; let _: &usize = model_bytes; let _: &Option<api::MemoryUsage> = memory; let _: &api::Index = released_index; let _: &usize = log_bytes; let _: &usize = log_limit; let _: &u16 = level; let _: &u128 = state_hash; let _: &Vec<api::MemberStatus> = members; let _: &Option<String> = trouble; let _: &Option<api::Certificates> = certificates; let _: &Vec<api::CertificateStatus> = redis_certificates; let _: &Option<api::DiscoveryStatus> = discovery; }
+        api::Status { node_id, incarnation, cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied, keys, keys_incomplete, state_bytes, model_bytes, memory, released_index, log_bytes, log_limit, level, state_hash, members, observers, trouble, certificates, redis_certificates, discovery, .. } => { let _: &api::NodeId = node_id; let _: &api::Incarnation = incarnation; let _: &Option<api::ClusterId> = cluster_id; let _: &api::Standing = standing; let _: &api::RoleName = role; let _: &api::Term = term; let _: &Option<api::NodeId> = leader; let _: &api::Index = last_index; let _: &api::Term = last_term; let _: &api::Index = commit_index; let _: &api::Index = last_applied; let _: &usize = keys; let _: &bool = keys_incomplete; let _: &usize = state_bytes; let _: &usize = model_bytes; let _: &Option<api::MemoryUsage> = memory; let _: &api::Index = released_index; let _: &usize = log_bytes; let _: &usize = log_limit; let _: &u16 = level; let _: &u128 = state_hash; let _: &Vec<api::MemberStatus> = members; let _: &Vec<api::MemberStatus> = observers; let _: &Option<String> = trouble; let _: &Option<api::Certificates> = certificates; let _: &Vec<api::CertificateStatus> = redis_certificates; let _: &Option<api::DiscoveryStatus> = discovery; }
     } }
     fn _2(a: &api::Status) { let _: Option<(usize, &api::NodeId)> = <api::Status>::quota(a); }
     fn _traits() where api::Status: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Serialize + std::fmt::Debug + std::hash::Hash + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
@@ -1770,6 +1777,7 @@ const _: () = {
     use api::host::Requester as _;
     fn _1<S: api::host::Requester>(a: &mut S) { let _: () = <S as api::host::Requester>::doubtful(a); }
     fn _2<S: api::host::Requester>(a: S, b: api::Refusal) { let _: () = <S as api::host::Requester>::refuse(a, b); }
+    fn _3<S: api::host::Requester>(a: &S) { let _: bool = <S as api::host::Requester>::is_measured(a); }
     // `<S as api::host::Requester>::report_drop` takes a type that programs cannot name.
     struct Own<S>(S); impl<S: api::host::Requester> api::host::Requester for Own<S> {
         fn doubtful(self: &mut Self) -> () { unreachable!() }
@@ -1917,12 +1925,13 @@ const _: () = {
     use api::host::Turns as _;
     fn _1<R: api::host::Requester>(a: api::NodeId, b: impl Into<api::host::Driven>, c: bool, d: std::time::Duration) { let _: api::host::Turns<R> = <api::host::Turns<R>>::new(a, b, c, d); }
     fn _2<R: api::host::Requester>(a: api::host::Turns<R>, b: api::host::Recorders) { let _: api::host::Turns<R> = <api::host::Turns<R>>::recorded_by(a, b); }
-    fn _3<R: api::host::Requester>(a: &api::host::Turns<R>) { let _: Option<api::host::Flight> = <api::host::Turns<R>>::flight(a); }
-    fn _4<R: api::host::Requester>(a: &api::host::Turns<R>) { let _: &api::host::Clock = <api::host::Turns<R>>::clock(a); }
-    fn _5<R: api::host::Requester>(a: &api::host::Turns<R>, b: Option<api::Instant>) { let _: std::time::Duration = <api::host::Turns<R>>::max_wait(a, b); }
-    fn _6<R: api::host::Requester>(a: &mut api::host::Turns<R>, b: &mut impl api::host::Adapter<Reply = R>) { let _: Option<api::host::End> = <api::host::Turns<R>>::turn(a, b); }
-    fn _7<R: api::host::Requester>(a: &mut api::host::Turns<R>, b: &mut impl api::host::Adapter<Reply = R>, c: &api::host::End) { let _: () = <api::host::Turns<R>>::finish(a, b, c); }
-    fn _8<R: api::host::Requester>(a: &mut api::host::Turns<R>, b: &api::host::End) { let _: api::host::Unwritten = <api::host::Turns<R>>::finish_recordings(a, b); }
+    // `<api::host::Turns<R>>::on_volume` takes a type that programs cannot name.
+    fn _4<R: api::host::Requester>(a: &api::host::Turns<R>) { let _: Option<api::host::Flight> = <api::host::Turns<R>>::flight(a); }
+    fn _5<R: api::host::Requester>(a: &api::host::Turns<R>) { let _: &api::host::Clock = <api::host::Turns<R>>::clock(a); }
+    fn _6<R: api::host::Requester>(a: &api::host::Turns<R>, b: Option<api::Instant>) { let _: std::time::Duration = <api::host::Turns<R>>::max_wait(a, b); }
+    fn _7<R: api::host::Requester>(a: &mut api::host::Turns<R>, b: &mut impl api::host::Adapter<Reply = R>) { let _: Option<api::host::End> = <api::host::Turns<R>>::turn(a, b); }
+    fn _8<R: api::host::Requester>(a: &mut api::host::Turns<R>, b: &mut impl api::host::Adapter<Reply = R>, c: &api::host::End) { let _: () = <api::host::Turns<R>>::finish(a, b, c); }
+    fn _9<R: api::host::Requester>(a: &mut api::host::Turns<R>, b: &api::host::End) { let _: api::host::Unwritten = <api::host::Turns<R>>::finish_recordings(a, b); }
 };
 #[cfg(feature = "host")]
 const _: () = {
@@ -2119,7 +2128,7 @@ const _: () = {
         api::host::command::Command::Health {} => {}
         api::host::command::Command::Locks {} => {}
         api::host::command::Command::ForceUnlock { name, token, .. } => { let _: &Vec<u8> = name; let _: &Option<u64> = token; }
-        api::host::command::Command::DeletePrefix { prefix, .. } => { let _: &Vec<u8> = prefix; }
+        api::host::command::Command::DeletePrefix { prefix, saves_copy, .. } => { let _: &Vec<u8> = prefix; let _: &bool = saves_copy; }
         api::host::command::Command::Further { 0: _0 } => { let _: &_ = _0; }
         _ => {}
     } }
@@ -2158,21 +2167,22 @@ const _: () = {
     fn _13<S: api::host::command::Operate>(a: &S, b: &api::KeyRange) { let _: Result<api::Position, api::Error> = <S as api::host::command::Operate>::position(a, b); }
     fn _14<S: api::host::command::Operate>(a: &S, b: api::KeyRange, c: api::Position, d: std::time::Duration) { let _: Result<api::Watched, api::Error> = <S as api::host::command::Operate>::watched(a, b, c, d); }
     fn _15<S: api::host::command::Operate>(a: &S) { let _: Result<api::BackupStream, api::Error> = <S as api::host::command::Operate>::backup(a); }
-    fn _16<S: api::host::command::Operate>(a: &S) { let _: Option<api::record::FlightRecording> = <S as api::host::command::Operate>::record(a); }
-    fn _17<S: api::host::command::Operate>(a: &S) { let _: Vec<api::Peer> = <S as api::host::command::Operate>::peers(a); }
-    fn _18<S: api::host::command::Operate>(a: &S) { let _: Result<Vec<api::MemberStatus>, api::Error> = <S as api::host::command::Operate>::members(a); }
-    fn _19<S: api::host::command::Operate>(a: &S) { let _: Option<api::NodeId> = <S as api::host::command::Operate>::leader_id(a); }
-    fn _20<S: api::host::command::Operate>(a: &S) { let _: Result<api::Status, api::Error> = <S as api::host::command::Operate>::status(a); }
-    fn _21<S: api::host::command::Operate>(a: &S) { let _: api::Metrics = <S as api::host::command::Operate>::metrics(a); }
-    fn _22<S: api::host::command::Operate>(a: &S) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::snapshot(a); }
-    fn _23<S: api::host::command::Operate>(a: &S, b: Option<&api::NodeId>, c: std::time::Duration) { let _: Result<(), api::Error> = <S as api::host::command::Operate>::transfer_leadership(a, b, c); }
-    fn _24<S: api::host::command::Operate>(a: &S, b: api::MemberChange, c: std::time::Duration) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::submit_change(a, b, c); }
-    fn _25<S: api::host::command::Operate>(a: &S, b: std::time::Duration) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::recover_accepting_data_loss(a, b); }
-    fn _26<S: api::host::command::Operate>(a: &S) { let _: Result<(), api::host::RenewalError> = <S as api::host::command::Operate>::reload(a); }
-    fn _27<S: api::host::command::Operate>(a: &S) { let _: bool = <S as api::host::command::Operate>::ready(a); }
-    fn _28<S: api::host::command::Operate>(a: &S, b: std::time::Duration) { let _: Result<(), api::Error> = <S as api::host::command::Operate>::wait_ready(a, b); }
-    fn _29<S: api::host::command::Operate>(a: &S) { let _: bool = <S as api::host::command::Operate>::is_stopping(a); }
-    fn _30<S: api::host::command::Operate>(a: &S) { let _: () = <S as api::host::command::Operate>::quit(a); }
+    fn _16<S: api::host::command::Operate>(a: &S) { let _: () = <S as api::host::command::Operate>::note_backup(a); }
+    fn _17<S: api::host::command::Operate>(a: &S) { let _: Option<api::record::FlightRecording> = <S as api::host::command::Operate>::record(a); }
+    fn _18<S: api::host::command::Operate>(a: &S) { let _: Vec<api::Peer> = <S as api::host::command::Operate>::peers(a); }
+    fn _19<S: api::host::command::Operate>(a: &S) { let _: Result<Vec<api::MemberStatus>, api::Error> = <S as api::host::command::Operate>::members(a); }
+    fn _20<S: api::host::command::Operate>(a: &S) { let _: Option<api::NodeId> = <S as api::host::command::Operate>::leader_id(a); }
+    fn _21<S: api::host::command::Operate>(a: &S) { let _: Result<api::Status, api::Error> = <S as api::host::command::Operate>::status(a); }
+    fn _22<S: api::host::command::Operate>(a: &S) { let _: api::Metrics = <S as api::host::command::Operate>::metrics(a); }
+    fn _23<S: api::host::command::Operate>(a: &S) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::snapshot(a); }
+    fn _24<S: api::host::command::Operate>(a: &S, b: Option<&api::NodeId>, c: std::time::Duration) { let _: Result<(), api::Error> = <S as api::host::command::Operate>::transfer_leadership(a, b, c); }
+    fn _25<S: api::host::command::Operate>(a: &S, b: api::MemberChange, c: std::time::Duration) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::submit_change(a, b, c); }
+    fn _26<S: api::host::command::Operate>(a: &S, b: std::time::Duration) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::recover_accepting_data_loss(a, b); }
+    fn _27<S: api::host::command::Operate>(a: &S) { let _: Result<(), api::host::RenewalError> = <S as api::host::command::Operate>::reload(a); }
+    fn _28<S: api::host::command::Operate>(a: &S) { let _: bool = <S as api::host::command::Operate>::ready(a); }
+    fn _29<S: api::host::command::Operate>(a: &S, b: std::time::Duration) { let _: Result<(), api::Error> = <S as api::host::command::Operate>::wait_ready(a, b); }
+    fn _30<S: api::host::command::Operate>(a: &S) { let _: bool = <S as api::host::command::Operate>::is_stopping(a); }
+    fn _31<S: api::host::command::Operate>(a: &S) { let _: () = <S as api::host::command::Operate>::quit(a); }
     struct Own<S>(S); impl<S: api::host::command::Operate> api::host::command::Operate for Own<S> {
         fn id(self: &Self) -> &api::NodeId { unreachable!() }
         fn submit(self: &Self, command: api::Command) -> Result<api::Outcome, api::Error> { unreachable!() }
@@ -2986,9 +2996,10 @@ const _: () = {
     fn _4(a: &api::record::FlightRecording) { let _: &str = <api::record::FlightRecording>::why(a); }
     fn _5(a: &api::record::FlightRecording) { let _: (u64, u64) = <api::record::FlightRecording>::taken(a); }
     fn _6(a: &api::record::FlightRecording) { let _: &[api::NodeId] = <api::record::FlightRecording>::peers(a); }
-    fn _7(a: &mut api::record::FlightRecording, b: api::record::FlightRecording) { let _: Result<(), api::record::FlightRecording> = <api::record::FlightRecording>::merge(a, b); }
-    fn _8(a: &api::record::FlightRecording) { let _: Vec<(u64, api::record::Note)> = <api::record::FlightRecording>::notes(a); }
-    fn _9(a: &api::record::FlightRecording) { let _: Vec<(u64, u64)> = <api::record::FlightRecording>::detailed(a); }
+    fn _7(a: &api::record::FlightRecording) { let _ = <api::record::FlightRecording>::hosts(a); }
+    fn _8(a: &mut api::record::FlightRecording, b: api::record::FlightRecording) { let _: Result<(), api::record::FlightRecording> = <api::record::FlightRecording>::merge(a, b); }
+    fn _9(a: &api::record::FlightRecording) { let _: Vec<(u64, api::record::Note)> = <api::record::FlightRecording>::notes(a); }
+    fn _10(a: &api::record::FlightRecording) { let _: Vec<(u64, u64)> = <api::record::FlightRecording>::detailed(a); }
     fn _traits() where api::record::FlightRecording: Clone + Eq + PartialEq + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]

@@ -49,13 +49,15 @@ const _: () = {
     fn _3(a: api::builder::Builder, b: impl IntoIterator<Item = api::faults::Fault>) { let _: api::builder::Builder = <api::builder::Builder>::faults(a, b); }
     fn _4(a: api::builder::Builder, b: std::time::Duration) { let _: api::builder::Builder = <api::builder::Builder>::time(a, b); }
     fn _5(a: api::builder::Builder, b: std::time::Duration) { let _: api::builder::Builder = <api::builder::Builder>::longest_fault(a, b); }
-    fn _6(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::seed(a, b); }
-    fn _7(a: api::builder::Builder, b: impl IntoIterator<Item = &'static str>) { let _: api::builder::Builder = <api::builder::Builder>::without(a, b); }
-    fn _8(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::planned_asks(a, b); }
-    fn _9(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::trace(a, b); }
-    fn _10(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::shrink_tries(a, b); }
-    fn _11(a: api::builder::Builder) { let _: Result<api::Sim, api::builder::Impossible> = <api::builder::Builder>::build(a); }
-    fn _12(a: api::builder::Builder, b: &mut dyn api::program::Program) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::builder::Builder>::run(a, b); }
+    fn _6(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::full_quota(a, b); }
+    fn _7(a: api::builder::Builder, b: std::time::Duration) { let _: api::builder::Builder = <api::builder::Builder>::patience(a, b); }
+    fn _8(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::seed(a, b); }
+    fn _9(a: api::builder::Builder, b: impl IntoIterator<Item = &'static str>) { let _: api::builder::Builder = <api::builder::Builder>::without(a, b); }
+    fn _10(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::planned_asks(a, b); }
+    fn _11(a: api::builder::Builder, b: bool) { let _: api::builder::Builder = <api::builder::Builder>::trace(a, b); }
+    fn _12(a: api::builder::Builder, b: u64) { let _: api::builder::Builder = <api::builder::Builder>::shrink_tries(a, b); }
+    fn _13(a: api::builder::Builder) { let _: Result<api::Sim, api::builder::Impossible> = <api::builder::Builder>::build(a); }
+    fn _14(a: api::builder::Builder, b: &mut dyn api::program::Program) { let _: Result<api::builder::Outcome, api::builder::Impossible> = <api::builder::Builder>::run(a, b); }
     fn _traits() where api::builder::Builder: Clone + Send + Sync + Unpin + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "testing")]
@@ -1833,16 +1835,17 @@ const _: () = { use api::testing as _; };
 #[cfg(feature = "testing")]
 const _: () = {
     use api::testing::Cluster as _;
-    fn _1<N: From<diskeyval_core::host::Handle>, F: Future<Output = ()> + 'static>(a: &api::testing::Cluster, b: impl Fn(N) -> F + 'static) { let _: () = <api::testing::Cluster>::on_each_node::<N, F>(a, b); }
-    fn _2<N: From<diskeyval_core::host::Handle>, F: Future<Output = ()> + 'static, G: Future<Output = ()> + 'static>(a: &api::testing::Cluster, b: impl Fn(N) -> F + 'static, c: impl Fn(N) -> G + 'static) { let _: () = <api::testing::Cluster>::roll_out::<N, F, G>(a, b, c); }
-    async fn _3<T>(a: &api::testing::Cluster, b: impl Future<Output = T>) { let _: Option<T> = <api::testing::Cluster>::request::<T>(a, b).await; }
-    fn _4<C: From<diskeyval_core::host::Handle>, F: Future<Output = ()> + 'static>(a: &api::testing::Cluster, b: impl Fn(C) -> F + 'static) { let _: () = <api::testing::Cluster>::on_new_client::<C, F>(a, b); }
-    async fn _5<N: From<diskeyval_core::host::Handle>, F: Future<Output: 'static> + 'static>(a: &api::testing::Cluster, b: impl FnOnce(N) -> F + 'static) { let _: Option<F::Output> = <api::testing::Cluster>::on_leader::<N, F>(a, b).await; }
-    fn _6<T: 'static>(a: &api::testing::Cluster, b: impl Future<Output = T> + 'static) { let _: api::testing::JoinHandle<T> = <api::testing::Cluster>::spawn::<T>(a, b); }
-    async fn _7(a: &api::testing::Cluster) { let _: () = <api::testing::Cluster>::recovered(a).await; }
-    fn _8(a: &api::testing::Cluster) { let _: std::time::Duration = <api::testing::Cluster>::now(a); }
-    async fn _9(a: &api::testing::Cluster, b: std::time::Duration) { let _: () = <api::testing::Cluster>::sleep(a, b).await; }
-    fn _10(a: &api::testing::Cluster) { let _: api::History = <api::testing::Cluster>::history(a); }
+    fn _1(a: &api::testing::Cluster) { let _: api::testing::Cluster = <api::testing::Cluster>::supervised(a); }
+    fn _2<N: From<diskeyval_core::host::Handle>, F: Future<Output = ()> + 'static>(a: &api::testing::Cluster, b: impl Fn(N) -> F + 'static) { let _: () = <api::testing::Cluster>::on_each_node::<N, F>(a, b); }
+    fn _3<N: From<diskeyval_core::host::Handle>, F: Future<Output = ()> + 'static, G: Future<Output = ()> + 'static>(a: &api::testing::Cluster, b: impl Fn(N) -> F + 'static, c: impl Fn(N) -> G + 'static) { let _: () = <api::testing::Cluster>::roll_out::<N, F, G>(a, b, c); }
+    async fn _4<T>(a: &api::testing::Cluster, b: impl Future<Output = T>) { let _: Option<T> = <api::testing::Cluster>::request::<T>(a, b).await; }
+    fn _5<C: From<diskeyval_core::host::Handle>, F: Future<Output = ()> + 'static>(a: &api::testing::Cluster, b: impl Fn(C) -> F + 'static) { let _: () = <api::testing::Cluster>::on_new_client::<C, F>(a, b); }
+    async fn _6<N: From<diskeyval_core::host::Handle>, F: Future<Output: 'static> + 'static>(a: &api::testing::Cluster, b: impl FnOnce(N) -> F + 'static) { let _: Option<F::Output> = <api::testing::Cluster>::on_leader::<N, F>(a, b).await; }
+    fn _7<T: 'static>(a: &api::testing::Cluster, b: impl Future<Output = T> + 'static) { let _: api::testing::JoinHandle<T> = <api::testing::Cluster>::spawn::<T>(a, b); }
+    async fn _8(a: &api::testing::Cluster) { let _: () = <api::testing::Cluster>::recovered(a).await; }
+    fn _9(a: &api::testing::Cluster) { let _: std::time::Duration = <api::testing::Cluster>::now(a); }
+    async fn _10(a: &api::testing::Cluster, b: std::time::Duration) { let _: () = <api::testing::Cluster>::sleep(a, b).await; }
+    fn _11(a: &api::testing::Cluster) { let _: api::History = <api::testing::Cluster>::history(a); }
     fn _traits() where api::testing::Cluster: Clone + Unpin {}
 };
 #[cfg(feature = "testing")]
@@ -1855,6 +1858,11 @@ const _: () = {
     use api::testing::Test as _;
     fn _1<F: Future<Output = ()> + 'static>(a: impl FnOnce(api::testing::Cluster) -> F) { let _: api::testing::Test = <api::testing::Test>::new::<F>(a); }
     fn _traits() where api::testing::Test: Unpin + api::program::Program {}
+};
+#[cfg(feature = "testing")]
+const _: () = {
+    use api::testing::has_crashed as _;
+    fn _1() { let _: bool = api::testing::has_crashed(); }
 };
 #[cfg(feature = "testing")]
 const _: () = { use api::testing::test as _; };
