@@ -350,6 +350,8 @@ mutants! {
     NewcomerRestartsCopies, "newcomer-restarts-copies", "V22", "Each receiver gets a new frozen state, and all others begin again with that.";
     CopyDeposesLeader, "copy-deposes-leader", "V17", "A leader yields because its copy for a new member fills its uplink.";
     DelaysOfACopyAreUrgent, "delays-of-a-copy-are-urgent", "V17", "A leader yields because its copies make round trips longer than an election timeout.";
+    CopyTeachesNoPatience, "copy-teaches-no-patience", "V20", "Each leader is lost because its copy delays its heartbeats.";
+    EverySilenceIsADelay, "every-silence-is-a-delay", "V21", "A node learns patience from the silence of a leader that sends no copy.";
     WaitForASnapshotIsForgotten, "wait-for-a-snapshot-is-forgotten", "V20", "A node learns nothing from records that its snapshot has delayed.";
     LearnerBreaksOffItsCopy, "learner-breaks-off-its-copy", "A5", "A learner closes its link to a leader that its own copy makes slow.";
     StuckCopyExcuses, "stuck-copy-excuses", "V16", "A slow leader stays while it has a learner that takes no bytes.";

@@ -68,6 +68,7 @@ impl World<'_> {
     fn see_arrival(&mut self, from: Party, to: usize, marks: &[Mark]) {
         if let Party::Node(from) = from {
             self.conduct.leaders.arrives(from, to);
+            marks.iter().for_each(|(_, kind)| self.conduct.pressure.arrives(from, to, *kind));
         }
         let role = self.nodes[to].last.map_or(0, |vitals| vitals.role as usize);
         for (number, kind) in marks {

@@ -91,6 +91,6 @@ impl Conduct {
         members: Option<&Members>,
     ) -> Checked {
         let leads = self.leaders.turn(turn, names, members);
-        leads.and(self.upgrades.turn(turn, has_led, names)).and(self.pressure.turn(turn))
+        leads.and(self.upgrades.turn(turn, has_led, names)).and(self.pressure.turn(turn, members))
     }
 }

@@ -49,6 +49,7 @@ impl Common {
     /// Notes a message of the leader.
     #[inline]
     pub(super) fn hears_leader(&mut self, leader: &NodeId) {
+        self.note_contact();
         self.election.leader_contact = Some(self.now);
         self.election.failover.is_released = false;
         let has_declared = self.peers.without_lease_reads.contains(leader);

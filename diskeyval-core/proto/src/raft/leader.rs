@@ -375,6 +375,9 @@ impl Leader {
         if !follower.linked || progress.incarnation != incarnation {
             return Ok(());
         }
+        if common.is_beside_copy() && common.configuration().counts(from, incarnation) {
+            common.note_silence(progress.last_contact);
+        }
         (progress.last_contact, progress.is_forwarding) = (Some(common.now), false);
         match *pledge {
             Pledge::Appended { matched, .. } => {

@@ -227,6 +227,10 @@ impl Raft {
     pub(crate) fn link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.common.is_linked_to(peer, incarnation);
         self.common.peers.without_lease_reads.remove(peer);
+        // The first report of a copy comes seconds after the link to its receiver.
+        if self.configuration().has_learners() && !self.configuration().counts(peer, incarnation) {
+            self.expect_copy();
+        }
         match &mut self.role {
             Role::Follower => {}
             Role::Candidate(candidate) => candidate.ask(&mut self.common, peer),

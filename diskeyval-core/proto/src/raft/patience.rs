@@ -7,7 +7,9 @@
 //!    election timeout up to a limit, and is halved every 30 s. A delay above the limit is an outage, and teaches nothing.
 //! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: it needs a voter that keeps
 //!    standing still. The time for which it had waited counts as a delay.
-//! 3. Patience delays what a node starts, and never what it grants. Votes, promises and leases keep the election timeout, so no rule of
+//! 3. A copy fills the uplink of any leader, whose heartbeats then arrive in bursts. So beside a copy, the silence between a leader and a
+//!    voter counts as a delay, once it has ended.
+//! 4. Patience delays what a node starts, and never what it grants. Votes, promises and leases keep the election timeout, so no rule of
 //!    safety depends on patience, and healthy followers replace a sick leader as soon as ever.
 //!
 //! This needs a driver that keeps every deadline. An engine that is driven by hand measures nothing.
@@ -25,6 +27,9 @@ const DELAYS: u32 = 3;
 const MOST_TIMEOUTS: u32 = 8;
 const HALF_LIFE: Duration = Duration::from_secs(30);
 
+/// A sign of a copy counts for so many election timeouts.
+const COPY_TIMEOUTS: u32 = 30;
+
 /// The status reports so many late turns or elections in a row, until there was none for this time.
 const STREAK: u32 = 3;
 const STREAK_ENDS_AFTER: Duration = Duration::from_secs(10);
@@ -38,6 +43,12 @@ pub(super) struct Patience {
     halves_at: Option<Instant>,
     /// When this node last stepped down for the silence of its quorum.
     pub(super) lost_quorum_at: Option<Instant>,
+    /// Until when the leader may be sending a copy.
+    copies_until: Instant,
+    /// The last contact with a leader, unless this node has led since.
+    heard_at: Option<Instant>,
+    /// The longest silence beside that copy that has ended since the last turn.
+    silence: Duration,
     /// The turns that came half an election timeout late, with the delay of the last one.
     late_turns: Streak<Duration>,
     /// The terms whose leader was given up although it ran, with the last of them.
@@ -71,6 +82,9 @@ impl Patience {
             most: settings.applies_later.then_some(most),
             halves_at: None,
             lost_quorum_at: None,
+            copies_until: Instant::ZERO,
+            heard_at: None,
+            silence: Duration::ZERO,
             late_turns: Streak::default(),
             lost_terms: Streak::default(),
         }
@@ -111,6 +125,29 @@ impl Common {
         self.disk_stalls_at().is_some_and(|at| self.now >= at) && !is(Mutant::StallUnnoticed)
     }
 
+    /// Returns `true` if the leader may be sending a copy.
+    #[inline]
+    pub(super) fn is_beside_copy(&self) -> bool {
+        self.now < self.patience.copies_until && !is(Mutant::CopyTeachesNoPatience)
+            || is(Mutant::EverySilenceIsADelay)
+    }
+
+    /// Notes a contact with a leader.
+    #[inline]
+    pub(super) fn note_contact(&mut self) {
+        let heard_at = self.patience.heard_at.replace(self.now);
+        self.note_silence(heard_at);
+    }
+
+    /// Notes the end of a silence of the leader, or of a voter that this node leads.
+    #[inline]
+    pub(super) fn note_silence(&mut self, since: Option<Instant>) {
+        if let Some(since) = since.filter(|_| self.is_beside_copy()) {
+            self.patience.silence =
+                self.patience.silence.max(self.now.since(since + self.settings.heartbeat));
+        }
+    }
+
     /// Notes that the leader of the present term is given up for its silence.
     pub(super) fn note_lost_term(&mut self) {
         if self.patience.lost_terms.last != self.term && self.is_bootstrapped() {
@@ -144,6 +181,10 @@ impl Raft {
         if let Some(due) = due.filter(|due| *due < now) {
             self.note_late_turn(now.since(due));
         }
+        if !self.common.patience.silence.is_zero() {
+            let silence = core::mem::take(&mut self.common.patience.silence);
+            self.note_delay(silence);
+        }
         if self.common.patience.halves_at.is_some_and(|at| at <= now) {
             self.set_patience(self.common.patience.time / 2);
         }
@@ -158,8 +199,16 @@ impl Raft {
         self.note_delay(delay);
     }
 
+    /// Notes that a copy advances, or is about to begin.
+    pub(crate) fn expect_copy(&mut self) {
+        let Common { patience, now, settings, .. } = &mut self.common;
+        patience.copies_until = *now + settings.election_timeout * COPY_TIMEOUTS;
+    }
+
     /// Learns from an election that this node has won.
     pub(super) fn note_election(&mut self) {
+        let heard_at = self.common.patience.heard_at.take();
+        self.common.note_silence(heard_at);
         let Common { patience, now, .. } = &mut self.common;
         let away = patience.lost_quorum_at.take().map(|at| now.since(at));
         if away.is_some() && away <= patience.most && !is(Mutant::FalseAlarmIsForgotten) {
@@ -167,7 +216,7 @@ impl Raft {
         }
     }
 
-    /// Learns from a late turn, or from the time that records have waited for the disk.
+    /// Learns from a late turn, from a silence, or from the time that records have waited for the disk.
     pub(crate) fn note_delay(&mut self, delay: Duration) {
         let Some(most) = self.common.patience.most.filter(|most| delay <= *most) else { return };
         let wanted = most.min(delay * DELAYS);

@@ -2,9 +2,9 @@
 
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use diskeyval_core::inspect::{Claim, Word};
+use diskeyval_core::inspect::{Claim, Members, Word};
 use diskeyval_core::{EntryId, Index, Input, Instant, Limits, RoleName, Term};
 use diskeyval_proto::internal::EngineExt;
 
@@ -19,6 +19,8 @@ const SMALL_MESSAGES: usize = 8 << 10;
 pub(crate) struct Pressure {
     election_timeout: Duration,
     nodes: Vec<Node>,
+    /// There was a learner or a copy, so the silence of a leader or of a follower may count as a delay.
+    has_copied: bool,
 }
 
 /// The times are those of its own clock. As in the engine, that stands still while it shows less than before.
@@ -31,6 +33,9 @@ struct Node {
     /// A record that is not durable, and since when.
     waiting: Option<(u64, Instant)>,
     longest_delay: Duration,
+    /// When it last had a heartbeat from each leader, or a confirmation from each follower, and those for its next turn.
+    heard: BTreeMap<usize, Instant>,
+    arrived: Vec<usize>,
     /// Its last turn as a leader, with its term.
     led: Option<(Instant, Term)>,
     /// The last state that it was sent, with the term of the sender, and the number of those before it has joined. Later, a state may
@@ -49,7 +54,7 @@ impl Hash for Pressure {
 
 impl Pressure {
     pub(super) fn new(election_timeout: Duration) -> Pressure {
-        Pressure { election_timeout, nodes: Vec::new() }
+        Pressure { election_timeout, nodes: Vec::new(), has_copied: false }
     }
 
     pub(super) fn add_node(&mut self) {
@@ -82,6 +87,13 @@ impl Pressure {
             .fold(this.longest_delay, Duration::max);
     }
 
+    /// A message of a kind in [`Word::KINDS`] has arrived.
+    pub(crate) fn arrives(&mut self, from: usize, to: usize, kind: usize) {
+        if matches!(Word::KINDS[kind], "heartbeat" | "confirmed") && !self.nodes[to].arrived.contains(&from) {
+            self.nodes[to].arrived.push(from);
+        }
+    }
+
     pub(crate) fn asks_disk(&mut self, node: usize, operations: usize) {
         let this = &mut self.nodes[node];
         this.asked.extend(core::iter::repeat_n(this.last_turn, operations));
@@ -97,6 +109,8 @@ impl Pressure {
                     u64::from(!this.has_joined && this.state.replace((term, last)) != Some((term, last)));
                 has_state = true;
             }
+            // Reports of progress are of this kind.
+            self.has_copied |= has_state || word.kind() == "ending";
         }
         has_state
     }
@@ -119,8 +133,10 @@ impl Pressure {
     }
 
     /// Checks that a node waits no longer than its delays justify.
-    pub(super) fn turn(&mut self, turn: &Turn<'_>) -> Checked {
+    pub(super) fn turn(&mut self, turn: &Turn<'_>, members: Option<&Members>) -> Checked {
         let (this, patience) = (&mut self.nodes[turn.node], turn.engine.patience());
+        self.has_copied |= members.is_some_and(|members| !members.learners.is_empty());
+        this.measure_silence(turn, self.has_copied);
         this.has_joined |= turn.engine.is_member();
         let (newest, durable) = ((turn.engine.journal().1, this.last_turn), turn.engine.journal_durable());
         this.waiting = this.waiting.into_iter().chain([newest]).find(|(record, _)| *record > durable);
@@ -153,6 +169,26 @@ impl Pressure {
                 "V22",
                 format!("{} was sent {states} states within {terms} new terms", name(node)),
             )),
+        }
+    }
+}
+
+impl Node {
+    fn measure_silence(&mut self, turn: &Turn<'_>, counts: bool) {
+        let now = self.last_turn;
+        if let Some(since) = self.heard.values().min().filter(|_| counts) {
+            self.longest_delay = self.longest_delay.max(now.since(*since));
+        }
+        // The node itself stands for a leader that it has not heard yet.
+        if self.heard.is_empty() {
+            self.heard.insert(turn.node, now);
+        }
+        for from in self.arrived.drain(..) {
+            self.heard.remove(&turn.node);
+            self.heard.insert(from, now);
+        }
+        for (to, _) in turn.words.iter().filter(|(_, word)| matches!(word.claim(), Claim::Heartbeat { .. })) {
+            self.heard.entry(*to).or_insert(now);
         }
     }
 }

@@ -191,8 +191,8 @@ impl Platform<'_, '_> {
         self.fill(&running, LARGE_STATE, 0)?;
         let narrow = self.leader(0).ok_or_else(|| self.stuck("the leader stays"))?;
         let node = self.world.node_of(narrow);
-        // Each other replica, and the new one, gets 64 kB in a second.
-        let rate = 64_000 * u32::try_from(running.len()).expect("few");
+        // Each other replica, and the new one, gets 32 kB in a second.
+        let rate = 32_000 * u32::try_from(running.len()).expect("few");
         self.world.set_uplink(node, Some(Uplink { rate, queue: 0 }));
         self.add(1);
         let (limit, mut open) = (self.world.setting.election_timeout * 100, Vec::new());

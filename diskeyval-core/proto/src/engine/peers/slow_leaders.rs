@@ -118,6 +118,7 @@ impl SlowLeaders {
 
     /// Notes that a copy of the leader has advanced.
     pub(in crate::engine) fn note_copy(&mut self, node: &mut Parts<'_>) {
+        node.raft.expect_copy();
         if !is(Mutant::CopyDeposesLeader) {
             let lasts = node.settings.election_timeout * COPY_TIMEOUTS + LAG_INTERVAL * 2;
             self.round_trips.note_copy(node.now, lasts);
