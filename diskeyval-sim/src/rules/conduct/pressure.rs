@@ -33,9 +33,11 @@ struct Node {
     /// A record that is not durable, and since when.
     waiting: Option<(u64, Instant)>,
     longest_delay: Duration,
-    /// When it last had a heartbeat from each leader, or a confirmation from each follower, and those for its next turn.
-    heard: BTreeMap<usize, Instant>,
-    arrived: Vec<usize>,
+    /// When it last had a heartbeat from each leader, or a confirmation from each follower. A message in a later term may be
+    /// outdated, so it ends no earlier silence.
+    heard: BTreeMap<(Term, usize), Instant>,
+    /// The senders for its next turn, and whether the message was one of those two. Another one can only begin a silence.
+    arrived: Vec<(usize, bool)>,
     /// Its last turn as a leader, with its term.
     led: Option<(Instant, Term)>,
     /// The last state that it was sent, with the term of the sender, and the number of those before it has joined. Later, a state may
@@ -89,9 +91,12 @@ impl Pressure {
 
     /// A message of a kind in [`Word::KINDS`] has arrived.
     pub(crate) fn arrives(&mut self, from: usize, to: usize, kind: usize) {
-        if matches!(Word::KINDS[kind], "heartbeat" | "confirmed") && !self.nodes[to].arrived.contains(&from) {
-            self.nodes[to].arrived.push(from);
-        }
+        let is_beat = match Word::KINDS[kind] {
+            "heartbeat" | "confirmed" => true,
+            "append" | "commit" | "snapshot" => false,
+            _ => return,
+        };
+        self.nodes[to].arrived.push((from, is_beat));
     }
 
     pub(crate) fn asks_disk(&mut self, node: usize, operations: usize) {
@@ -175,20 +180,16 @@ impl Pressure {
 
 impl Node {
     fn measure_silence(&mut self, turn: &Turn<'_>, counts: bool) {
-        let now = self.last_turn;
+        let (now, term) = (self.last_turn, turn.vitals.term);
         if let Some(since) = self.heard.values().min().filter(|_| counts) {
             self.longest_delay = self.longest_delay.max(now.since(*since));
         }
-        // The node itself stands for a leader that it has not heard yet.
-        if self.heard.is_empty() {
-            self.heard.insert(turn.node, now);
-        }
-        for from in self.arrived.drain(..) {
-            self.heard.remove(&turn.node);
-            self.heard.insert(from, now);
+        for (from, is_beat) in self.arrived.drain(..) {
+            let heard = self.heard.entry((term, from)).or_insert(now);
+            *heard = if is_beat { now } else { *heard };
         }
         for (to, _) in turn.words.iter().filter(|(_, word)| matches!(word.claim(), Claim::Heartbeat { .. })) {
-            self.heard.entry(*to).or_insert(now);
+            self.heard.entry((term, *to)).or_insert(now);
         }
     }
 }
