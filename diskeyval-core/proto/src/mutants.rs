@@ -356,6 +356,7 @@ mutants! {
     LearnerBreaksOffItsCopy, "learner-breaks-off-its-copy", "A5", "A learner closes its link to a leader that its own copy makes slow.";
     StuckCopyExcuses, "stuck-copy-excuses", "V16", "A slow leader stays while it has a learner that takes no bytes.";
     OutrunCopyExcuses, "outrun-copy-excuses", "V16", "A narrow leader stays for a copy, although writes fill its uplink.";
+    PatientWithAYieldingLeader, "patient-with-a-yielding-leader", "V16", "Patient followers let a leader that has yielded be elected again.";
     FixedDeadline, "fixed-deadline", "A2", "A voter gives up after `handoverMs`, although a successor is catching up.";
     SurplusVoterStays, "surplus-voter-stays", "A2", "A voter stops with its vote although `voters` was lowered.";
     TemporaryKeepsVote, "temporary-keeps-vote", "A6", "A lasting replica ranks no higher than a temporary one.";

@@ -205,6 +205,16 @@ impl Raft {
         patience.copies_until = *now + settings.election_timeout * COPY_TIMEOUTS;
     }
 
+    /// Waits no longer than a node without delays. A leader that has to yield would otherwise be the first to stand again.
+    pub(crate) fn hurry_election(&mut self) {
+        let common = &mut self.common;
+        let timeout = common.settings.election_timeout;
+        if common.patience.time > timeout && !is(Mutant::PatientWithAYieldingLeader) {
+            let wait = common.prng.once_to_twice(timeout) + timeout * common.election_delay();
+            common.election.election_at = common.election.election_at.min(common.now + wait);
+        }
+    }
+
     /// Learns from an election that this node has won.
     pub(super) fn note_election(&mut self) {
         let heard_at = self.common.patience.heard_at.take();

@@ -51,6 +51,8 @@ pub(in crate::engine) struct SlowLeaders {
     /// The last complaint of each voter, this node included, and when it has arrived.
     complaints: SmallMap<NodeId, (Complaint, Instant)>,
     copies: Copies,
+    /// Until when the last complaint of a whole election timeout counts. Round trips under load vary widely.
+    grave_until: Instant,
     /// The leader has to yield, and this is the time of the next step.
     yields_at: Option<Instant>,
     /// The last leader of which a majority has complained, a complaint, and its time.
@@ -76,6 +78,7 @@ impl SlowLeaders {
         if is_new {
             self.round_trips.forget_leader();
             self.round_trips.forget_copies();
+            self.grave_until = Instant::ZERO;
         }
         if let Some(former) = former.filter(|_| is_new && had_to_yield) {
             node.raft.pass_over(&former, node.now + QUIET);
@@ -100,10 +103,7 @@ impl SlowLeaders {
     /// Returns `true` if this node leads, and a copy that excuses it has advanced since the last call. `fed` counts the chunks for
     /// observers.
     pub(in crate::engine) fn check_copies(&mut self, node: &mut Parts<'_>, fed: u64) -> bool {
-        let timeout = node.settings.election_timeout;
-        let is_grave = self.complaints.iter().any(|(_, (one, at))| {
-            node.now.since(*at) < timeout * COMPLAINT_TIMEOUTS && one.round_trip_ms >= millis(timeout)
-        });
+        let is_grave = node.now < self.grave_until;
         let excuses = match self.copies.check(node.raft, fed) {
             Advance::None => node.raft.configuration().has_learners() && is(Mutant::StuckCopyExcuses),
             Advance::Outrun => !is_grave || is(Mutant::OutrunCopyExcuses),
@@ -177,6 +177,9 @@ impl SlowLeaders {
         };
         self.complaints.retain(|_, (_, at)| now.since(*at) < timeout * COMPLAINT_TIMEOUTS);
         self.complaints.insert(from.clone(), (complaint, now));
+        if complaint.round_trip_ms >= millis(timeout) {
+            self.grave_until = now + timeout * COPY_TIMEOUTS;
+        }
         let is_majority = |least| {
             voters.is_majority(usize::from(is(Mutant::MinorityDeposesLeader)), |id| {
                 self.complaints.get(id).is_some_and(|(one, _)| one.urgency >= least)
@@ -210,6 +213,7 @@ impl SlowLeaders {
             (false, None) => 3,
             (false, Some(_)) => {
                 node.transport.reconnect(leader);
+                node.raft.hurry_election();
                 GRACE_TIMEOUTS
             }
         };
