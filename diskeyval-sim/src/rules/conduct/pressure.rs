@@ -36,6 +36,8 @@ struct Node {
     /// When it last had a heartbeat from each leader, or a confirmation from each follower. A message in a later term may be
     /// outdated, so it ends no earlier silence.
     heard: BTreeMap<(Term, usize), Instant>,
+    /// The earliest of those times before a new link. The node drops what arrives on the link that is replaced.
+    relinked_after: Option<Instant>,
     /// The senders for its next turn, and whether the message was one of those two. Another one can only begin a silence.
     arrived: Vec<(usize, bool)>,
     /// Its last turn as a leader, with its term.
@@ -91,12 +93,17 @@ impl Pressure {
 
     /// A message of a kind in [`Word::KINDS`] has arrived.
     pub(crate) fn arrives(&mut self, from: usize, to: usize, kind: usize) {
+        let this = &mut self.nodes[to];
         let is_beat = match Word::KINDS[kind] {
             "heartbeat" | "confirmed" => true,
             "append" | "commit" | "snapshot" => false,
+            "hello" | "welcome" => {
+                let heard = this.heard.iter().filter(|((_, peer), _)| *peer == from).map(|(_, at)| *at);
+                return this.relinked_after = heard.chain(this.relinked_after).min();
+            }
             _ => return,
         };
-        self.nodes[to].arrived.push((from, is_beat));
+        this.arrived.push((from, is_beat));
     }
 
     pub(crate) fn asks_disk(&mut self, node: usize, operations: usize) {
@@ -181,7 +188,7 @@ impl Pressure {
 impl Node {
     fn measure_silence(&mut self, turn: &Turn<'_>, counts: bool) {
         let (now, term) = (self.last_turn, turn.vitals.term);
-        if let Some(since) = self.heard.values().min().filter(|_| counts) {
+        if let Some(since) = self.heard.values().chain(&self.relinked_after).min().filter(|_| counts) {
             self.longest_delay = self.longest_delay.max(now.since(*since));
         }
         for (from, is_beat) in self.arrived.drain(..) {
