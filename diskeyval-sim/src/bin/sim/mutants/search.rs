@@ -33,7 +33,7 @@ pub(super) enum Space {
     One(Case),
     /// As `sim hunt` runs them: some standard seeds have a further run of another kind.
     Seeds(Range<u64>),
-    /// A kept schedule with each of these values of its noise.
+    /// A kept schedule with each of these numbers added to its noise. The high bits stay, since they say which programs run.
     Noises(String, Range<u64>),
     Disk(By),
 }
@@ -137,11 +137,11 @@ impl Search {
                 let cases = bag.failed.iter().map(|(seed, _)| Case::Seed(*seed)).collect();
                 (cases, rest(seeds.start + bag.seeds..seeds.end).map(Space::Seeds))
             }
-            Space::Noises(name, noises) => {
-                let (failed, next) = self.scan_noises(&name, noises.clone())?;
+            Space::Noises(name, steps) => {
+                let (failed, next) = self.scan_noises(&name, steps.clone())?;
                 let case = |noise| Case::Schedule { name: name.clone(), noise: Some(noise) };
                 let cases = failed.into_iter().map(case).collect();
-                (cases, rest(next..noises.end).map(|rest| Space::Noises(name, rest)))
+                (cases, rest(next..steps.end).map(|rest| Space::Noises(name, rest)))
             }
             Space::Disk(by) => {
                 let first = by.first_violation(None, self.jobs);
@@ -150,14 +150,16 @@ impl Search {
         })
     }
 
-    /// Returns the first values of the noise with which a schedule violates a rule, and the first that was not tried.
-    fn scan_noises(&self, name: &str, noises: Range<u64>) -> Result<(Vec<u64>, u64), Failure> {
+    /// Returns the first values of the noise with which a schedule violates a rule, and the first step that was not tried.
+    fn scan_noises(&self, name: &str, steps: Range<u64>) -> Result<(Vec<u64>, u64), Failure> {
         let plan = kept_plan(name, None)?;
-        let (next, is_found) = (AtomicU64::new(noises.start), AtomicBool::new(false));
+        let own = plan.setting.noise;
+        let (next, is_found) = (AtomicU64::new(steps.start), AtomicBool::new(false));
         let failed = in_parts(self.jobs, |_| {
             let mut plan = plan.clone();
             while !is_found.load(Ordering::Relaxed) {
-                let noise = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|noise| *noise < noises.end)?;
+                let step = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|step| *step < steps.end)?;
+                let noise = own.wrapping_add(step);
                 plan.setting.noise = noise;
                 if run_without(&plan, Wanted::default(), &self.off).violation.is_some() {
                     is_found.store(true, Ordering::Relaxed);
