@@ -32,13 +32,6 @@ impl Child {
         Child { part, command }
     }
 
-    /// A snapshot is written after this number of bytes in the log.
-    #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-    pub(super) fn compact_every(mut self, log: f64) -> Child {
-        self.command.args(["--compact-every", &((log * 1.02) as u64).to_string()]);
-        self
-    }
-
     /// Runs the process, and returns its rows.
     pub(super) fn run(mut self, round: u16) -> Result<Vec<Row>, Failure> {
         let case = self.part.case();

@@ -75,10 +75,6 @@ pub(crate) struct StorageArgs {
     /// The task of a child process
     #[arg(long, value_name = "PART", hide = true, requires = "data")]
     child: Option<Part>,
-
-    /// The log size at which a child process writes a snapshot
-    #[arg(long, value_name = "BYTES", hide = true)]
-    compact_every: Option<u64>,
 }
 
 /// What is measured.
@@ -139,13 +135,9 @@ pub(super) fn run(args: &StorageArgs) -> Result<(), Failure> {
     if args.what.contains(&What::Snapshots) {
         for round in 0..args.rounds {
             progress(format_args!("round {} of {}: writes without a snapshot", round + 1, args.rounds));
-            let quiet = Child::new(Part::Quiet, args, &below(&parent)?).run(round)?;
-            let log = quiet.iter().find(|row| row.metric == writes::LOG_BYTES).and_then(|row| row.value);
-            taken.add(quiet)?;
+            taken.add(Child::new(Part::Quiet, args, &below(&parent)?).run(round)?)?;
             progress(format_args!("round {} of {}: writes with a snapshot", round + 1, args.rounds));
-            let place = below(&parent)?;
-            let child = Child::new(Part::Snapshot, args, &place).compact_every(log.unwrap_or_default());
-            taken.add(child.run(round)?)?;
+            taken.add(Child::new(Part::Snapshot, args, &below(&parent)?).run(round)?)?;
         }
     }
     let compared = compared(&taken);

@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -17,14 +16,11 @@ use super::super::{By, Op};
 use super::{Part, StorageArgs};
 use crate::exit::Failure;
 
-/// The row with the size of the log after all keys are written.
-pub(super) const LOG_BYTES: &str = "log-bytes";
-
-/// A log size that is never reached, so that there is no snapshot.
+/// A growth of the log that is never reached, so that no node writes a snapshot by itself.
 const NEVER: u64 = 1 << 40;
 
-/// The interval between checks whether the snapshot is complete.
-const LOOKS: Duration = Duration::from_millis(10);
+/// The limit of the log. Voters take turns with their snapshots before the log is half full.
+const LOG_LIMIT: u64 = 8 << 30;
 
 impl fmt::Display for Part {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -34,13 +30,12 @@ impl fmt::Display for Part {
 
 pub(super) fn run(part: Part, args: &StorageArgs, data: &Path) -> Result<Vec<Row>, Failure> {
     let failed = |error: Error| Failure::failed(format!("{part}: {error}"));
-    let every = args.compact_every.filter(|_| part == Part::Snapshot);
-    let every = every.map_or(NEVER, |every| every.clamp(64 << 10, NEVER));
     let cluster = Cluster::dev_with(args.nodes.into(), |config| {
         let mut config = durable(config, data);
         if let Some(kept) = &mut config.persistence {
-            kept.compact_every = every;
+            kept.compact_every = NEVER;
         }
+        config.limits.log_bytes = usize::try_from(LOG_LIMIT).unwrap_or(usize::MAX);
         config
     })
     .map_err(Failure::failed)?;
@@ -51,29 +46,27 @@ pub(super) fn run(part: Part, args: &StorageArgs, data: &Path) -> Result<Vec<Row
     let span = Span::of(args.seconds, Duration::ZERO);
     let value = drive::value(VALUE);
     let load = Load { to: To::Node(leader.clone()), op: Op::Put, keys: args.keys, value, span };
-    let is_over = AtomicBool::new(false);
-    let (counted, released) = thread::scope(|scope| {
-        let released = scope.spawn(|| when_released(leader, &is_over));
+    let writers = if part == Part::Snapshot { cluster.nodes() } else { &[] };
+    let (counted, ends) = thread::scope(|scope| {
+        let snapshot = |node: &Node| node.snapshot().map(|_| Instant::now());
+        let writers: Vec<_> = writers.iter().map(|node| scope.spawn(move || snapshot(node))).collect();
         let counted = load.run(By::Calls, args.in_flight.into());
-        is_over.store(true, Ordering::Relaxed);
-        (counted, released.join().unwrap_or_default())
+        let ends = writers.into_iter().map(|writer| writer.join().expect("a snapshot does not panic"));
+        (counted, ends.collect::<Result<Vec<Instant>, Error>>())
     });
+    let durable_after = ends.map_err(failed)?.into_iter().max().map(|end| end - span.begin);
     let counted = counted.map_err(failed)?;
     still_leads(leader, &part)?;
     let cost = Cost::of(cluster.nodes(), leader, &before, PAYLOAD);
     let memory = peak();
-    match (part, released) {
-        (Part::Snapshot, None) => {
-            return Err(Failure::failed(
-                "no snapshot was completed during the measurement: use more --seconds",
-            ));
-        }
-        (Part::Quiet, Some(_)) => {
-            return Err(Failure::failed(
-                "a snapshot was written during the measurement without one: use fewer --seconds",
-            ));
-        }
-        _ => {}
+    if durable_after.is_some_and(|after| after > args.seconds) {
+        return Err(Failure::failed("the snapshots took longer than the measurement: use more --seconds"));
+    }
+    let written: u64 = counters(cluster.nodes()).iter().map(|metrics| metrics.snapshots_taken).sum();
+    if written > writers.len() as u64 {
+        return Err(Failure::failed(
+            "a node wrote a snapshot by itself during the measurement: use fewer --seconds or --keys, or a larger disk",
+        ));
     }
     cluster.end();
     let row = |metric: &str, unit: &str, value| Row::ours(part.case(), metric, unit, 0, value);
@@ -84,24 +77,10 @@ pub(super) fn run(part: Part, args: &StorageArgs, data: &Path) -> Result<Vec<Row
         row("longest-gap", "ms", Some(counted.longest_gap())),
         row("peak-memory", "MiB", memory),
         row("bytes-per-payload-byte", "1", cost.bytes_per_payload_byte),
-        row(LOG_BYTES, "B", Some(filled.log_bytes as f64)),
+        row("log-bytes", "B", Some(filled.log_bytes as f64)),
     ];
-    if let Some(at) = released {
-        rows.push(row("snapshot-durable-after", "ms", Some((at - span.begin).as_secs_f64() * 1e3)));
+    if let Some(after) = durable_after {
+        rows.push(row("snapshot-durable-after", "ms", Some(after.as_secs_f64() * 1e3)));
     }
     Ok(rows)
-}
-
-/// Returns when the leader has compacted its log, which needs a durable snapshot. Both cases check this all
-/// the time, so that they have the same load.
-fn when_released(leader: &Node, is_over: &AtomicBool) -> Option<Instant> {
-    let mut released = None;
-    while !is_over.load(Ordering::Relaxed) {
-        let status = leader.status().ok()?;
-        if status.released_index.0 > 0 && released.is_none() {
-            released = Some(Instant::now());
-        }
-        thread::sleep(LOOKS);
-    }
-    released
 }
