@@ -23,6 +23,7 @@ use diskeyval_proto::internal::SmallSet;
 use super::run::{RECONNECT, finish_replicas};
 use crate::cluster::{Environment, World};
 use crate::schedule::choice::Choices;
+use crate::schedule::plan::extra::Scenario;
 use crate::schedule::steps::{Discovery, HANDOVER, MAX_MEMBERS, VOTERS};
 use crate::trace::notes::name;
 use crate::trace::observe::{Time, Violation};
@@ -68,8 +69,14 @@ pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Vio
     if platform.world.variants.is_disaster {
         platform.world.coverage.count("discovery: the plan is a disaster");
     }
+    // Most clusters survive their disaster, so few runs would try `recover`. The aftermath then takes the majority itself.
+    // Other scenarios may leave names by which new replicas do not find the old ones.
+    let variants = &platform.world.variants;
+    let loses_majority =
+        variants.is_disaster && discovery.scenario == Scenario::Events && !variants.is_of_user();
     let result = match scenarios::run(&mut platform).and_then(|()| platform.finish()) {
         Err(Stop::Disaster) => aftermath::run(&mut platform),
+        Ok(()) if loses_majority => aftermath::run(&mut platform),
         result => result,
     };
     match result {

@@ -144,6 +144,14 @@ fn a_stored_schedule_has_every_fault() {
 }
 
 #[test]
+fn a_survived_disaster_ends_with_a_recovery_and_another_run_does_not() {
+    let name = "a-survived-disaster.schedule";
+    comes_to(name, &replay(name).0, &["discovery: a replica is recovered after a disaster"]);
+    let (ran, _) = replay("voters-are-lowered.schedule");
+    assert!(ran.coverage.unhit().contains(&"discovery: a disaster has taken the majority".to_owned()));
+}
+
+#[test]
 fn stored_schedules_have_load_and_a_quota() {
     let name = "load-at-a-quota.schedule";
     let wanted = [
