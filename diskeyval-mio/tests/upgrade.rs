@@ -221,6 +221,11 @@ fn from_0_1_5_a_cluster_is_upgraded_under_load_and_can_go_back() {
     upgrade_and_go_back();
 }
 
+#[test]
+fn from_0_1_6_a_cluster_is_upgraded_under_load_and_can_go_back() {
+    upgrade_and_go_back();
+}
+
 /// The steps of the manual. The ten old replicas have the first ports, and the ten new ones the others.
 #[test]
 fn from_0_1_3_ten_replicas_are_upgraded_in_a_rollout() {
@@ -295,6 +300,11 @@ fn from_0_1_5_thirteen_replicas_are_upgraded_under_load_and_go_back() {
     upgrade_thirteen_replicas();
 }
 
+#[test]
+fn from_0_1_6_thirteen_replicas_are_upgraded_under_load_and_go_back() {
+    upgrade_thirteen_replicas();
+}
+
 /// Upgrades a cluster with observers under load, and takes the upgrade back.
 fn upgrade_thirteen_replicas() {
     let (dir, ports, old) = (Scratch::new(), ports::<13>(), Cluster::new(true).old);
@@ -348,6 +358,11 @@ fn from_0_1_5_nodes_serve_a_new_client_with_a_prefix() {
     serve_a_new_client();
 }
 
+#[test]
+fn from_0_1_6_nodes_serve_a_new_client_with_a_prefix() {
+    serve_a_new_client();
+}
+
 fn serve_a_new_client() {
     let cluster = Cluster::new(true);
     let _old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));
@@ -377,9 +392,19 @@ fn serve_a_new_client() {
     assert_eq!(counted, Ok(300));
 }
 
-/// Only the new code packs its keys. Both count the same bytes for the quota, so a full store fits after a rollback, too.
+/// That release does not pack its keys.
 #[test]
 fn from_0_1_5_a_full_store_has_the_same_state_before_and_after_a_rollback() {
+    roll_back_a_full_store();
+}
+
+#[test]
+fn from_0_1_6_a_full_store_has_the_same_state_before_and_after_a_rollback() {
+    roll_back_a_full_store();
+}
+
+/// All releases count the same bytes for the quota, so a full store fits after a rollback, too.
+fn roll_back_a_full_store() {
     let cluster = Cluster { more: &["--state-bytes", "2Mi"], ..Cluster::new(true) };
     let programs = [NEW, &cluster.old, NEW].map(Path::new);
     let mut nodes = [0, 1, 2].map(|which| cluster.start(programs[which], which));

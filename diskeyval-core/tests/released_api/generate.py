@@ -1,6 +1,6 @@
 """Writes `tests/released_api/names.rs` of each package from the sources of a release.
 
-    python3 diskeyval-core/tests/released_api/generate.py DIRECTORY_OF_THE_RELEASE
+    python3 diskeyval-core/tests/released_api/generate.py DIRECTORY_OF_THE_RELEASE [OTHER_ROOT_FOR_THE_OUTPUT]
 
 The output names every public path, and uses every function, field, variant and trait with its released signature.
 Rustdoc's JSON output is the source. A stable compiler writes it with RUSTC_BOOTSTRAP, which this script sets.
@@ -320,10 +320,12 @@ def type_params(generics: Json) -> list[Json]:
 
 
 def document(release: Path, package: str, features: str) -> Crate:
-    """Documents a package. The core only exports what its parts define, so those are documented with it."""
+    """Documents a package. The core and the simulator export what their nested crates define, so those are documented with them."""
     target = Path(os.environ.get("CARGO_TARGET_DIR", release / "target"))
     has_host = "host" in features or "dev-certs" in features
-    names = ["proto", *["redis", "host"] * has_host, "core"] if package == "core" else [package]
+    has_processes = features in ("processes", "conformance")
+    parts = {"core": ["proto", *["redis", "host"] * has_host], "sim": ["checker", *["conformance"] * has_processes]}
+    names = [*parts.get(package, []), package]
     command = ["cargo", "doc", "--quiet", "--locked", "--lib", "--no-deps", "--no-default-features"]
     command += [f"--package=diskeyval-{name}" for name in names]
     # The simulator is a dependency of its own tests, to which its name would refer here.
@@ -356,18 +358,19 @@ def source(package: str, crates: list[tuple[str, Crate]], of_core: dict[str, str
     return "\n".join(lines) + "\n"
 
 
-def main(release: Path) -> None:
-    root = Path(__file__).resolve().parents[3]
+def main(release: Path, root: Path) -> None:
     of_core = document(release, "core", "dev-certs,inspect,ring").public_paths("diskeyval_core")
     for package, sets in FEATURES.items():
         known = tomllib.loads((release / f"diskeyval-{package}" / "Cargo.toml").read_text())["features"]
         sets = [features for features in sets if all(one in known for one in features.split(",") if one)]
         crates = [(features, document(release, package, features)) for features in sets]
         text = source(package, crates, {} if package == "core" else of_core)
-        (root / f"diskeyval-{package}" / "tests" / "released_api" / "names.rs").write_text(text)
+        folder = root / f"diskeyval-{package}" / "tests" / "released_api"
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / "names.rs").write_text(text)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
+    if len(sys.argv) not in (2, 3):
         sys.exit(__doc__)
-    main(Path(sys.argv[1]))
+    main(Path(sys.argv[1]), Path(sys.argv[2]) if len(sys.argv) == 3 else Path(__file__).resolve().parents[3])

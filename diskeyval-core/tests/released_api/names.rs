@@ -145,7 +145,10 @@ const _: () = {
     fn _traits() where api::ClientConfig: Clone + Send + Sync + Unpin + serde::Deserialize<'static> + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe {}
 };
 #[cfg(feature = "host")]
-const _: () = { fn _0(a: api::ClientConfig, b: impl AsRef<std::path::Path>, c: impl AsRef<std::path::Path>, d: impl AsRef<std::path::Path>) { let _: Result<api::ClientConfig, api::ConfigError> = <api::ClientConfig>::tls_files_at(a, b, c, d); } };
+const _: () = {
+    fn _0() { let _: Result<api::ClientConfig, api::ConfigError> = <api::ClientConfig>::from_env(); }
+    fn _1(a: api::ClientConfig, b: impl AsRef<std::path::Path>, c: impl AsRef<std::path::Path>, d: impl AsRef<std::path::Path>) { let _: Result<api::ClientConfig, api::ConfigError> = <api::ClientConfig>::tls_files_at(a, b, c, d); }
+};
 const _: () = {
     use api::ClientEngine as _;
     fn _1(a: api::ClientSettings, b: api::Seed) { let _: api::ClientEngine = <api::ClientEngine>::open(a, b); }
@@ -336,7 +339,7 @@ const _: () = {
 const _: () = {
     use api::Discovery as _;
     fn _shape(a: &api::Discovery) { match a {
-        api::Discovery { names, voters, replace_after, zone, host_name, machine, temporary, handover, .. } => { let _: &Vec<api::Address> = names; let _: &usize = voters; let _: &std::time::Duration = replace_after; let _: &Option<String> = zone; let _: &Option<String> = host_name; let _: &Option<String> = machine; let _: &bool = temporary; let _: &std::time::Duration = handover; }
+        api::Discovery { names, voters, replace_after, zone, host_name, machine, temporary, handover, stop_grace, .. } => { let _: &Vec<api::Address> = names; let _: &usize = voters; let _: &std::time::Duration = replace_after; let _: &Option<String> = zone; let _: &Option<String> = host_name; let _: &Option<String> = machine; let _: &bool = temporary; let _: &std::time::Duration = handover; let _: &Option<std::time::Duration> = stop_grace; }
     } }
     fn _2() { let _: &'static str = <api::Discovery>::DRAWN_ID; }
     fn _3(a: &str) { let _: Result<api::Discovery, api::ConfigError> = <api::Discovery>::at(a); }
@@ -2175,14 +2178,16 @@ const _: () = {
     fn _21<S: api::host::command::Operate>(a: &S) { let _: Result<api::Status, api::Error> = <S as api::host::command::Operate>::status(a); }
     fn _22<S: api::host::command::Operate>(a: &S) { let _: api::Metrics = <S as api::host::command::Operate>::metrics(a); }
     fn _23<S: api::host::command::Operate>(a: &S) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::snapshot(a); }
-    fn _24<S: api::host::command::Operate>(a: &S, b: Option<&api::NodeId>, c: std::time::Duration) { let _: Result<(), api::Error> = <S as api::host::command::Operate>::transfer_leadership(a, b, c); }
-    fn _25<S: api::host::command::Operate>(a: &S, b: api::MemberChange, c: std::time::Duration) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::submit_change(a, b, c); }
-    fn _26<S: api::host::command::Operate>(a: &S, b: std::time::Duration) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::recover_accepting_data_loss(a, b); }
-    fn _27<S: api::host::command::Operate>(a: &S) { let _: Result<(), api::host::RenewalError> = <S as api::host::command::Operate>::reload(a); }
-    fn _28<S: api::host::command::Operate>(a: &S) { let _: bool = <S as api::host::command::Operate>::ready(a); }
-    fn _29<S: api::host::command::Operate>(a: &S, b: std::time::Duration) { let _: Result<(), api::Error> = <S as api::host::command::Operate>::wait_ready(a, b); }
-    fn _30<S: api::host::command::Operate>(a: &S) { let _: bool = <S as api::host::command::Operate>::is_stopping(a); }
-    fn _31<S: api::host::command::Operate>(a: &S) { let _: () = <S as api::host::command::Operate>::quit(a); }
+    fn _24<S: api::host::command::Operate>(a: &S, b: api::host::command::Awaited<'_>) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::snapshot_while(a, b); }
+    fn _25<S: api::host::command::Operate>(a: &S, b: Option<&api::NodeId>, c: std::time::Duration) { let _: Result<(), api::Error> = <S as api::host::command::Operate>::transfer_leadership(a, b, c); }
+    fn _26<S: api::host::command::Operate>(a: &S, b: api::MemberChange, c: std::time::Duration) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::submit_change(a, b, c); }
+    fn _27<S: api::host::command::Operate>(a: &S, b: api::MemberChange, c: std::time::Duration, d: api::host::command::Awaited<'_>) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::submit_change_while(a, b, c, d); }
+    fn _28<S: api::host::command::Operate>(a: &S, b: std::time::Duration) { let _: Result<u64, api::Error> = <S as api::host::command::Operate>::recover_accepting_data_loss(a, b); }
+    fn _29<S: api::host::command::Operate>(a: &S) { let _: Result<(), api::host::RenewalError> = <S as api::host::command::Operate>::reload(a); }
+    fn _30<S: api::host::command::Operate>(a: &S) { let _: bool = <S as api::host::command::Operate>::ready(a); }
+    fn _31<S: api::host::command::Operate>(a: &S, b: std::time::Duration) { let _: Result<(), api::Error> = <S as api::host::command::Operate>::wait_ready(a, b); }
+    fn _32<S: api::host::command::Operate>(a: &S) { let _: bool = <S as api::host::command::Operate>::is_stopping(a); }
+    fn _33<S: api::host::command::Operate>(a: &S) { let _: () = <S as api::host::command::Operate>::quit(a); }
     struct Own<S>(S); impl<S: api::host::command::Operate> api::host::command::Operate for Own<S> {
         fn id(self: &Self) -> &api::NodeId { unreachable!() }
         fn submit(self: &Self, command: api::Command) -> Result<api::Outcome, api::Error> { unreachable!() }
