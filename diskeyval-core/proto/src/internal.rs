@@ -185,6 +185,7 @@ extend!(RequestExt for Request {
 extend!(SettingsExt for Settings {
     fn apply_later(&mut self) { self.applies_later = true }
     fn set_joins(&mut self) { self.joins = true }
+    fn set_simulated_version(&mut self) { self.version = crate::types::ProgramVersion::SIMULATED }
 });
 
 extend!(StatusExt for Status {

@@ -28,6 +28,7 @@ pub(crate) mod status;
 mod stored_status;
 mod time;
 mod update;
+mod version;
 
 pub use activity::Activity;
 #[cfg(any(test, feature = "record"))]
@@ -84,3 +85,4 @@ pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
 pub(crate) use update::PreviousEnd;
 pub use update::{BadPosition, Cause, Lifetime, Position, Update};
+pub(crate) use version::ProgramVersion;

@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use diskeyval_core::{Engine, Input, Instant, Seed, Term};
 use diskeyval_host::simulation::Driver;
-use diskeyval_proto::internal::EngineExt;
+use diskeyval_proto::internal::{EngineExt, SettingsExt};
 
 use super::disks::Log;
 use super::{Due, Time, World};
@@ -51,6 +51,7 @@ impl World<'_> {
         this.frozen = false;
         let life = this.life;
         let mut settings = this.settings.clone();
+        settings.set_simulated_version();
         // The older program does not start with a directory of a later format, so the operator starts the present one.
         this.is_old = now < this.old_until && this.disk.superblock_format() < 2;
         if this.is_old {

@@ -5,7 +5,7 @@ mod phase;
 use alloc::string::ToString;
 use core::time::Duration;
 
-use crate::types::{Description, Incarnation, Index, Limits, NodeId, Settings, StorageKind};
+use crate::types::{Description, Incarnation, Index, Limits, NodeId, ProgramVersion, Settings, StorageKind};
 pub(super) use phase::{Ending, Phase};
 
 /// The identity of this node.
@@ -14,6 +14,7 @@ pub(super) struct Own {
     pub(super) id: NodeId,
     pub(super) incarnation: Incarnation,
     pub(super) boot: u128,
+    pub(super) version: ProgramVersion,
     pub(super) description: Description,
 }
 
@@ -23,11 +24,11 @@ impl Own {
         let description = Description {
             host_name: discovery.and_then(|discovery| discovery.host_name.clone()),
             zone: discovery.and_then(|discovery| discovery.zone.clone()),
-            version: Some(env!("CARGO_PKG_VERSION").into()),
+            version: Some(settings.version.to_string()),
             address: settings.own_address.to_string(),
             secrets: Default::default(),
         };
-        Own { id: settings.node_id.clone(), incarnation, boot, description }
+        Own { id: settings.node_id.clone(), incarnation, boot, version: settings.version, description }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The full recorder: every input of every turn, and a hash of its effects.
 
+use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::digest::Digest;
@@ -22,8 +23,7 @@ pub struct FullRecorder {
 impl FullRecorder {
     /// Creates the recorder for an engine with these settings and this seed. Also returns the first bytes of its file.
     pub fn new(settings: &Settings, seed: &Seed) -> (FullRecorder, Vec<u8>) {
-        let start =
-            Start { program: env!("CARGO_PKG_VERSION").into(), seed: seed.0, settings: settings.clone() };
+        let start = Start { program: settings.version.to_string(), seed: seed.0, settings: settings.clone() };
         let (mut plain, mut file) = (Vec::new(), Format::Full.start());
         put(&mut plain, &Record::Start(serde_json::to_string(&start).expect("settings have a JSON form")));
         pack(&plain, &mut file);

@@ -276,6 +276,9 @@ struct StoredSettings {
     hold_level: bool,
     clients: Vec<ClientAccess>,
     limits: Limits,
+    /// Stored as [`Start::program`].
+    #[serde(skip)]
+    version: crate::types::ProgramVersion,
     highest_protocol: Option<u16>,
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     applies_later: bool,

@@ -13,7 +13,7 @@ use super::{BadRecording, Broken, Recorder};
 use crate::engine::Engine;
 use crate::io::Input;
 use crate::prng::Seed;
-use crate::types::{Instant, Settings};
+use crate::types::{Instant, ProgramVersion, Settings};
 
 /// The result of one replayed turn.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,10 +97,12 @@ impl<'f> Replay<'f> {
             Some(_) => return Err(BadRecording::content()),
             None => return Err(records.unpacker.too_short()),
         };
+        // The recorded messages name the version that has written them.
+        let version = ProgramVersion::parse(&program).unwrap_or_default();
         Ok(Replay {
             records,
             program,
-            engine: Engine::open(settings.clone(), Seed(seed)),
+            engine: Engine::open(Settings { version, ..settings.clone() }, Seed(seed)),
             rules: Rules::new(&settings),
             settings,
             inputs: Vec::new(),

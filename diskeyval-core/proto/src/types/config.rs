@@ -20,7 +20,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::types::{ConfigError, Level, NodeId};
+use crate::types::{ConfigError, Level, NodeId, ProgramVersion};
 pub use address::Address;
 pub use alone::without_cluster;
 pub use clients::{ClientAccess, ClientConfig, ClientSettings};
@@ -470,6 +470,7 @@ impl Config {
             hold_level: self.hold_level,
             clients: self.clients.clone(),
             limits: self.limits.fitted(),
+            version: ProgramVersion::default(),
             highest_protocol: None,
             applies_later: false,
         })
@@ -542,6 +543,8 @@ pub struct Settings {
     pub(crate) hold_level: bool,
     pub(crate) clients: Vec<ClientAccess>,
     pub(crate) limits: Limits,
+    /// The version that the node reports. The simulator and a replay set another than that of this program.
+    pub(crate) version: ProgramVersion,
     /// The highest version of the protocol to speak, for tests with older programs.
     pub(crate) highest_protocol: Option<u16>,
     /// The driver begins a turn whenever one is due, so a turn can leave committed entries to the next.

@@ -3,10 +3,9 @@
 
 use core::time::Duration;
 
-use crate::engine::peers::peer_facts::VERSION;
 use crate::raft::Raft;
 use crate::transport::{Service, Transport};
-use crate::types::{Index, Instant, NodeId, StorageKind};
+use crate::types::{Index, Instant, NodeId, ProgramVersion, StorageKind};
 
 /// A memory-only leader reports what all members hold each time it has applied so many bytes of log. A log of this size stays in
 /// the caches of a processor.
@@ -75,8 +74,14 @@ impl Announced {
 
     /// Tells a newly linked peer. Without these messages, it assumes that there is room, that nobody watches, and that this node
     /// uses lease reads.
-    pub(in crate::engine) fn tell(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
-        let program = Service::Program { version: VERSION, uses_lease_reads: raft.uses_lease_reads() };
+    pub(in crate::engine) fn tell(
+        &self,
+        peer: &NodeId,
+        version: ProgramVersion,
+        raft: &Raft,
+        transport: &mut Transport,
+    ) {
+        let program = Service::Program { version: version.0, uses_lease_reads: raft.uses_lease_reads() };
         transport.send_service(peer, program, &[]);
         if self.disk_full {
             transport.send_service(peer, Service::Room { is_full: true }, &[]);

@@ -1,29 +1,14 @@
 //! What members tell each other for their status: the version of each program, and the lags that the leader sees. A member that lags
 //! sends its observers away.
 
-use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::raft::Raft;
 use crate::small::SmallMap;
 use crate::transport::{Service, Transport};
-use crate::types::{Instant, NodeId, Term};
-
-/// The major, minor and patch version of this program.
-pub(in crate::engine) const VERSION: [u16; 3] = [
-    number(env!("CARGO_PKG_VERSION_MAJOR")),
-    number(env!("CARGO_PKG_VERSION_MINOR")),
-    number(env!("CARGO_PKG_VERSION_PATCH")),
-];
-
-const fn number(text: &str) -> u16 {
-    match u16::from_str_radix(text, 10) {
-        Ok(number) => number,
-        Err(_) => panic!("a part of a version is a small number"),
-    }
-}
+use crate::types::{Instant, NodeId, ProgramVersion, Term};
 
 /// How often a leader looks at the lags.
 pub(in crate::engine) const LAG_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,7 +19,7 @@ type Lags = Vec<(NodeId, Option<u64>)>;
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct PeerFacts {
     /// The versions of linked members.
-    versions: SmallMap<NodeId, [u16; 3]>,
+    versions: SmallMap<NodeId, ProgramVersion>,
     /// The last report of a leader, this node included, with its term. A cluster whose members keep up has no reports.
     lags: (Term, Lags),
     look_at: Instant,
@@ -42,7 +27,7 @@ pub(in crate::engine) struct PeerFacts {
 
 impl PeerFacts {
     pub(in crate::engine) fn note_version(&mut self, peer: &NodeId, version: [u16; 3]) {
-        self.versions.insert(peer.clone(), version);
+        self.versions.insert(peer.clone(), ProgramVersion(version));
     }
 
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
@@ -52,7 +37,7 @@ impl PeerFacts {
     /// Returns the version of a linked member. Earlier releases tell only the version of their protocol.
     pub(in crate::engine) fn version_of(&self, peer: &NodeId, transport: &Transport) -> Option<String> {
         match (self.versions.get(peer), transport.version_of(peer)) {
-            (Some([major, minor, patch]), _) => Some(format!("{major}.{minor}.{patch}")),
+            (Some(version), _) => Some(version.to_string()),
             (None, 1 | 2) => Some("0.1.0".into()),
             (None, 3) => Some("0.1.1 or 0.1.2".into()),
             (None, _) => None,

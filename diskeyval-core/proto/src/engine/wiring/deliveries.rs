@@ -26,7 +26,7 @@ impl Engine {
                 if self.state.kv.members().is_some_and(|members| !members.names(&peer, incarnation)) {
                     self.introduce_to(&peer);
                 }
-                self.announced.tell(&peer, &self.raft, &mut self.transport);
+                self.announced.tell(&peer, self.own.version, &self.raft, &mut self.transport);
                 self.rosters.link_up(&peer, &mut self.transport);
                 self.peer_facts.tell(&peer, &self.raft, &mut self.transport);
                 self.state.quota.link_up(

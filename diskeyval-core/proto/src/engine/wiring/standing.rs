@@ -189,7 +189,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
         quota_bytes: engine.state.quota.own(),
         matched: engine.raft.is_leader().then_some(last.index),
         heard: None,
-        version: Some(env!("CARGO_PKG_VERSION").into()),
+        version: engine.own.description.version.clone(),
         lag: lag(&engine.own.id, own_part),
         snapshot_bytes: engine.snapshots.received_bytes(),
         zone: engine.autopilot.zone_of(engine.facts(), &engine.own.id),
