@@ -509,7 +509,7 @@ pub enum Event {
         revision: u64,
     },
     /// A file of this node was corrupted on disk. The node rewrites it from memory and quarantines the old
-    /// file.
+    /// file. A superblock is repaired in place.
     #[doc(alias = "corruption")]
     Rotten(Damage),
     /// A file of this node is corrupted. The node does not vote, replicate or serve, and keeps its files,

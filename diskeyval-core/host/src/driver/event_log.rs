@@ -5,7 +5,7 @@
 
 use diskeyval_proto::identity::Identity;
 use diskeyval_proto::internal::{Hosts, StatusExt};
-use diskeyval_proto::{CloseReason, DialError, Event, Instant, NodeId, Status};
+use diskeyval_proto::{CloseReason, DialError, Event, FileName, Instant, NodeId, Status};
 use tracing::{debug, error, info, warn};
 
 use super::problem_log::ProblemLog;
@@ -114,6 +114,9 @@ impl EventLog {
             }
             Event::Resync { revision } => {
                 info!(target: log::EVENTS, %node, revision, "the state was replaced by a snapshot")
+            }
+            Event::Rotten(damage) if damage.file == FileName::Superblock => {
+                warn!(target: log::EVENTS, %node, %damage, "a file is corrupted: it is written again from memory")
             }
             Event::Rotten(damage) => {
                 warn!(target: log::EVENTS, %node, %damage, "a file is corrupted: it was quarantined, and is written again from memory")

@@ -2,6 +2,7 @@
 
 mod damaged;
 mod disk;
+mod disk_errors;
 pub(crate) mod harness;
 mod inspect;
 mod lifecycle;

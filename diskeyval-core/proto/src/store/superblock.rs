@@ -32,7 +32,7 @@ const MAX_GENERATION: u64 = 1 << 62;
 const MAGIC: [u8; 8] = *b"dkvsuper";
 /// The number of bytes before the body.
 pub(super) const HEADER: usize = 8 + 2 + 2 + 4;
-const SLOT: usize = BLOCK_LEN;
+pub(super) const SLOT: usize = BLOCK_LEN;
 
 /// The content of a slot.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -554,7 +554,11 @@ impl Wal {
         };
         self.snapshot.snapshot_busy -= u32::from(of_snapshot.is_some());
         let writing = self.snapshot.writing.as_ref().map(|writing| writing.writer.number);
-        self.metrics.persistence_save_failures += u64::from(result.is_err());
+        let is_cancelled = of_snapshot.is_some() && of_snapshot != writing;
+        // The scrub may read a file that a snapshot has just removed. It counts real corruption itself.
+        if result.is_err() && !is_cancelled && !matches!(purpose, Purpose::Scrub) {
+            self.metrics.persistence_save_failures += 1;
+        }
         if self.fault.is_some() {
             // A completed sync says nothing about an earlier write that failed.
             return;
@@ -577,8 +581,7 @@ impl Wal {
             (Err(DiskError::Full | DiskError::TooManyOpen), Purpose::Reserve) => {
                 self.room.reserve_is_refused = true
             }
-            // That snapshot was cancelled.
-            (Err(_), _) if of_snapshot.is_some() && of_snapshot != writing => {}
+            (Err(_), _) if is_cancelled => {}
             (Err(DiskError::Full | DiskError::TooManyOpen), _) if of_snapshot.is_some() => {
                 self.abort_snapshot()
             }

@@ -406,11 +406,11 @@ metrics! {
     commits_applied,
     /// Flushes of the log that were synced to disk. 0 in memory-only mode.
     persistence_saves,
-    /// Disk operations that failed, for example on a full disk.
+    /// Writes, syncs and removals of files that failed, for example on a full disk.
     persistence_save_failures,
     /// Read operations at the start.
     persistence_loads,
-    /// Corrupted files found by the scrub, while the node runs.
+    /// Corrupted or unreadable files found by the scrub, while the node runs.
     persistence_load_failures,
     /// Bytes of log and snapshots written to disk.
     persistence_bytes_written,

@@ -299,7 +299,7 @@ fn run() -> Recording {
     trio.rot(snapshot.expect("a snapshot is there"), 100);
     trio.rot(FileName::Superblock, 100);
     let rotten = trio.nodes[0].events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
-    assert_eq!(rotten, 2, "each is told");
+    assert_eq!(rotten, 3, "each corruption is reported");
     for n in 0..40 {
         trio.write(0, 800 + n, 3_400);
     }

@@ -325,8 +325,13 @@ fn while_it_runs(
     }
     trio.run(40_000);
     let told = trio.nodes[0].events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
-    if told != trio.nodes[0].directory.set_aside() {
-        return Err(format!("D2: {told} times rot was told, and another number of files was set aside"));
+    // The superblock is repaired in place.
+    let to_quarantine = if file == FileName::Superblock { 0 } else { told };
+    if to_quarantine != trio.nodes[0].directory.set_aside() {
+        let quarantined = trio.nodes[0].directory.set_aside();
+        return Err(format!(
+            "D2: {told} corruptions were reported, and {quarantined} files were quarantined"
+        ));
     }
     if let Some(fault) = &trio.nodes[0].halted {
         return Err(format!("D2: it halts: {fault}"));
@@ -339,7 +344,7 @@ fn while_it_runs(
         return Err("D2: the next life is damaged".into());
     }
     check_keys(trio, bed)?;
-    Ok(if told > 0 { "healed, and set aside" } else { "written over, or never read" })
+    Ok(if to_quarantine > 0 { "healed, and set aside" } else { "written over, or never read" })
 }
 
 /// Calls a function for every kind of damage.

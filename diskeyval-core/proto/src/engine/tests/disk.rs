@@ -15,7 +15,7 @@ fn settings() -> Settings {
 }
 
 /// Starts a single-node cluster.
-fn start(folder: Folder, run: u64) -> Node {
+pub(super) fn start(folder: Folder, run: u64) -> Node {
     Node::start(settings(), folder, run)
 }
 
@@ -429,7 +429,12 @@ fn corruption_is_repaired_while_a_node_runs() {
                     _ => None,
                 })
                 .collect();
-            assert_eq!(aside, healed, "{file} byte {at}: {told:#?}");
+            // The superblock is repaired in place.
+            assert_eq!(
+                aside,
+                if file == FileName::Superblock { 0 } else { healed },
+                "{file} byte {at}: {told:#?}"
+            );
             let node = node.restart();
             assert_eq!((node.halted.clone(), node.keys()), (None, 3), "{file} byte {at}");
         }

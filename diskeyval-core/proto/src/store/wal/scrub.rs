@@ -2,7 +2,7 @@
 //!
 //! Whatever is corrupted, the node still has the state and the entries after the snapshot in memory. So it
 //! writes a new snapshot, and a new segment with all entries after that. The superblock then no longer names
-//! the former files, and the corrupted one is quarantined.
+//! the former files, and the corrupted one is quarantined. The superblock itself is repaired in place.
 
 use alloc::string::String;
 use core::time::Duration;
@@ -33,10 +33,10 @@ pub(super) struct Scrub {
     place: Place,
     next_at: Instant,
     asked: bool,
-    /// The corruption that was found and is not repaired yet.
+    /// The corruption of a segment or snapshot that is not repaired yet. The scrub pauses meanwhile.
     rot: Option<Damage>,
-    /// Whether it was reported.
-    told: bool,
+    /// The last corruption of any file, until the engine takes it for its event.
+    unreported: Option<Damage>,
     heal_at: Instant,
 }
 
@@ -59,7 +59,7 @@ impl Scrub {
             next_at: now + PAUSE,
             asked: false,
             rot: None,
-            told: false,
+            unreported: None,
             heal_at: now,
         }
     }
@@ -102,31 +102,40 @@ impl Wal {
         let DiskDone::Read(bytes) = done else { return };
         let place = core::mem::replace(&mut self.scrub.place, Place::Superblock);
         let next = match place {
-            Place::Superblock => self.look_at_slots(&bytes),
+            Place::Superblock => Ok(self.look_at_slots(&bytes)),
             Place::Segment { number, at, len } => self.look_at_segment(number, at, len, &bytes),
             Place::Snapshot(number, reader) => self.look_at_snapshot(number, reader, bytes),
         };
         match next {
             Ok(place) => self.scrub.place = place,
             Err(damage) => {
-                self.metrics.persistence_load_failures += 1;
-                self.scrub.rot = Some(damage);
-                self.scrub.told = false;
+                self.scrub.rot = Some(damage.clone());
+                self.report_corruption(damage);
             }
         }
     }
 
-    fn look_at_slots(&mut self, bytes: &[u8]) -> Result<Place, Damage> {
-        let rotten =
-            Names::decode_both(bytes).iter().position(|slot| slot.as_ref() != Ok(&self.superblock.names));
-        if let Some(rotten) = rotten
-            && self.superblock.naming.is_none()
+    fn report_corruption(&mut self, damage: Damage) {
+        self.metrics.persistence_load_failures += 1;
+        self.scrub.unreported = Some(damage);
+    }
+
+    fn look_at_slots(&mut self, bytes: &[u8]) -> Place {
+        let slots = Names::decode_both(bytes);
+        if self.superblock.naming.is_none()
+            && let Some(wrong) = slots.iter().position(|slot| slot.as_ref() != Ok(&self.superblock.names))
         {
             // The next change of the superblock writes both slots.
-            self.superblock.rotten_slot = Some(rotten as u64);
+            self.superblock.rotten_slot = Some(wrong as u64);
             self.superblock.rename = true;
+            // A slot that is valid, but older, is no corruption.
+            if let Some(invalid) = slots.iter().position(Result::is_err) {
+                let at = (invalid * superblock::SLOT) as u64;
+                let what = String::from("this slot is not valid");
+                self.report_corruption(Damage { file: FileName::Superblock, at, what });
+            }
         }
-        Ok(self.first_segment_from(0))
+        self.first_segment_from(0)
     }
 
     /// Returns the first named segment with this number or a higher one; after the last one comes the
@@ -193,9 +202,7 @@ impl Wal {
 
     /// Returns corruption that was not reported yet.
     pub(in crate::store) fn take_corruption(&mut self) -> Option<Damage> {
-        let rot = self.scrub.rot.clone().filter(|_| !self.scrub.told)?;
-        self.scrub.told = true;
-        Some(rot)
+        self.scrub.unreported.take()
     }
 
     /// Returns whether the snapshot is corrupted, so that a new one is needed.
