@@ -100,8 +100,12 @@ impl<'c> Steps<'c> {
         let (mut count, mut revision) = (0, None);
         while count < ops.len() {
             let done = self.write(&ops[count..])?;
-            (count..).zip(&done.results).for_each(|(place, result)| each(place, result));
-            (count, revision) = (count + done.results.len(), Some(done.revision));
+            // A check that fails ends its batch, so the operations after it are sent again. The first is never skipped.
+            for result in done.results.iter().take_while(|result| **result != OpResult::Skipped) {
+                each(count, result);
+                count += 1;
+            }
+            revision = Some(done.revision);
         }
         Ok(revision)
     }

@@ -34,7 +34,8 @@ enum Write {
 #[derive(Clone, Debug)]
 enum Action {
     Write(Write),
-    /// Programs write between the steps of the deletion: one list comes before each of its calls, and one after.
+    /// Programs write between the steps of the deletion: one list comes before each of its views, and one before and after each
+    /// of its batches.
     DeletePrefix {
         saves_copy: bool,
         meanwhile: Vec<Vec<Write>>,
@@ -56,7 +57,7 @@ fn write() -> impl Strategy<Value = Write> {
 fn action() -> impl Strategy<Value = Action> {
     prop_oneof![
         8 => write().prop_map(Action::Write),
-        3 => (prop::bool::weighted(0.8), vec(vec(write(), 0..3), 0..5))
+        3 => (prop::bool::weighted(0.8), vec(vec(write(), 0..3), 0..6))
             .prop_map(|(saves_copy, meanwhile)| Action::DeletePrefix { saves_copy, meanwhile }),
         1 => Just(Action::Snapshot),
         5 => any::<prop::sample::Index>().prop_map(Action::Undo),
@@ -87,7 +88,11 @@ struct Deletion {
     has_copy: bool,
 }
 
-impl Observed<'_> {
+impl<'n> Observed<'n> {
+    fn new(node: &'n Node, lease: &'n diskeyval_mio::Lease, prefix: String) -> Observed<'n> {
+        Observed { node, lease, prefix, states: RefCell::default(), meanwhile: RefCell::default() }
+    }
+
     fn key(&self, key: usize) -> String {
         format!("{}{key}", self.prefix)
     }
@@ -206,11 +211,15 @@ impl Operate for Observed<'_> {
         Ok(result)
     }
 
+    fn view(&self) -> Result<View, Error> {
+        self.let_programs_write();
+        Operate::view(self.node)
+    }
+
     forward! {
         id() -> &NodeId;
         submit(command: Command) -> Result<Outcome, Error>;
         get_with(key: Bytes, read: Read) -> Result<Option<Versioned>, Error>;
-        view() -> Result<View, Error>;
         view_with(read: Read) -> Result<View, Error>;
         watched(range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
         backup() -> Result<BackupStream, Error>;
@@ -231,25 +240,47 @@ impl Operate for Observed<'_> {
     }
 }
 
-#[test]
-fn each_key_is_restored_exactly_or_listed() {
-    let dir = Scratch::new();
+fn start(dir: &Scratch) -> (Node, diskeyval_mio::Lease) {
     let mut config = Config::new("n1").expect("a name").listen("127.0.0.1", 0).alone().persist(dir.path());
     (config.limits.history_bytes, config.proposal_timeout) = (HISTORY_BYTES, PATIENCE);
     let node = Node::start(config).expect("it starts");
     node.wait_ready(PATIENCE).expect("it serves");
     let lease = node.lease(Duration::from_secs(86_400)).expect("it serves");
+    (node, lease)
+}
+
+/// The deletion checks that the first key is still absent. That check fails, and ends the batch before the other keys.
+#[test]
+fn a_key_that_goes_and_comes_during_a_deletion_keeps_no_other_from_being_restored() {
+    let dir = Scratch::new();
+    let (node, lease) = start(&dir);
+    let observed = Observed::new(&node, &lease, "p/".into());
+    (0..KEYS).for_each(|key| observed.write(Write::Set(key)));
+    let values = || {
+        Vec::from_iter(observed.states.borrow().iter().map(|states| states[states.len() - 1].value.clone()))
+    };
+    let before = values();
+
+    // The keys are listed by now. The first view measures them, and the second is saved.
+    let mut meanwhile = vec![vec![], vec![Write::Delete(0)], vec![Write::Set(0), Write::Set(1)]];
+    meanwhile.resize(12, vec![Write::Flood]);
+    let deletion = observed.delete_prefix(true, meanwhile).expect("keys are deleted");
+    observed.write(Write::Set(3));
+    let written_since = values()[3].clone();
+    assert!(observed.undo(&deletion), "the history has forgotten the deletion");
+    // The last values of the first two keys are unknown, and older ones must not come back.
+    assert_eq!(values(), [None, None, before[2].clone(), written_since]);
+}
+
+#[test]
+fn each_key_is_restored_exactly_or_listed() {
+    let dir = Scratch::new();
+    let (node, lease) = start(&dir);
     let (cases, sources) = (RefCell::new(0..), RefCell::new([false; 2]));
     let mut runner = TestRunner::new(Cases { cases: 100, failure_persistence: None, ..Cases::default() });
     let ran = runner.run(&vec(action(), 10..30), |actions| {
         let prefix = format!("{}/", cases.borrow_mut().next().expect("a number"));
-        let observed = Observed {
-            node: &node,
-            lease: &lease,
-            prefix,
-            states: RefCell::default(),
-            meanwhile: RefCell::default(),
-        };
+        let observed = Observed::new(&node, &lease, prefix);
         let mut deletions = Vec::new();
         observed.write(Write::Delete(0));
         for action in actions {
