@@ -4,7 +4,6 @@
 //! not in the file system, where it may lead to another directory by now.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use diskeyval_proto::Status;
@@ -21,8 +20,18 @@ static LOCKED: Mutex<Vec<Arc<DataDirectory>>> = Mutex::new(Vec::new());
 #[derive(Debug)]
 pub(crate) struct DataDirectory {
     pub(crate) files: OpenDirectory,
-    /// At the last check, its path led elsewhere.
-    is_displaced: AtomicBool,
+    /// The result of the last check.
+    location: Mutex<Location>,
+}
+
+/// Where the directory of a node is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Location {
+    AtItsPath,
+    /// It was renamed, or a mount hides it. It still exists, so the node never leaves it.
+    Displaced,
+    /// It no longer exists, and its path leads to no directory that could replace it.
+    Removed,
 }
 
 /// Lists a directory as locked, until this is dropped.
@@ -31,7 +40,7 @@ pub(super) struct Listing(pub(super) Arc<DataDirectory>);
 
 impl Listing {
     pub(super) fn new(files: OpenDirectory) -> Listing {
-        let directory = Arc::new(DataDirectory { files, is_displaced: AtomicBool::new(false) });
+        let directory = Arc::new(DataDirectory { files, location: Mutex::new(Location::AtItsPath) });
         lock(&LOCKED).push(directory.clone());
         Listing(directory)
     }
@@ -49,28 +58,37 @@ impl DataDirectory {
         lock(&LOCKED).iter().rfind(|directory| directory.files.path() == path).cloned()
     }
 
-    /// Checks whether the path still leads to this directory, and warns when that ends. May block.
-    pub(super) fn check_path(&self) {
-        let is_displaced = !self.files.is_at_its_path();
+    /// Notes the result of a check, and warns of a new problem.
+    pub(super) fn set_location(&self, location: Location) {
+        let previous = std::mem::replace(&mut *lock(&self.location), location);
         // A mount hides the control socket, too, so the log may be all that an operator has.
-        if !self.is_displaced.swap(is_displaced, Ordering::Relaxed) && is_displaced {
-            warn!(target: log::FILES, "{}", self.displacement());
+        if location != previous
+            && let Some(problem) = self.problem()
+        {
+            warn!(target: log::FILES, "{problem}");
         }
     }
 
     /// Adds the result of the last check to the troubles of a node.
     pub(crate) fn add_to(&self, status: &mut Status) {
-        if self.is_displaced.load(Ordering::Relaxed) {
+        if let Some(problem) = self.problem() {
             let other = status.trouble.take().map(|other| format!("; {other}")).unwrap_or_default();
-            status.trouble = Some(self.displacement() + &other);
+            status.trouble = Some(problem + &other);
         }
     }
 
-    fn displacement(&self) -> String {
-        format!(
-            "the path {} no longer leads to the directory that this node has locked, as after a late mount. The node goes on in its \
-             directory, but a restart would use the path: see the runbook \"A volume was mounted late\" before you restart a node",
-            self.files.path().display()
-        )
+    fn problem(&self) -> Option<String> {
+        let path = self.files.path().display();
+        match *lock(&self.location) {
+            Location::AtItsPath => None,
+            Location::Displaced => Some(format!(
+                "the path {path} no longer leads to the directory that this node has locked, as after a late mount. The node goes on in \
+                 its directory, but a restart would use the path: see the runbook \"A volume was mounted late\" before you restart a node"
+            )),
+            Location::Removed => Some(format!(
+                "the directory {path} was removed: create it again, empty and writable for this node, which then writes its files back. \
+                 Until then, a restart loses the data of this node"
+            )),
+        }
     }
 }

@@ -7,13 +7,14 @@ use std::process;
 use std::sync::Arc;
 
 use diskeyval_proto::FileName;
+use tracing::warn;
 
-use super::data_directory::{DataDirectory, Listing};
+use super::data_directory::{DataDirectory, Listing, Location};
 use super::deleted::Deleted;
 use super::open_directory::{Access, OpenDirectory};
 use super::permissions::{self, cannot_use};
 use crate::takeover::take_over;
-use crate::{StartError, VolumeGauge};
+use crate::{StartError, VolumeGauge, log};
 
 /// The name of the lock file, which always stays. Releases up to 0.1.5 lock only this file, and not every system can lock a directory.
 const LOCK: &str = "lock";
@@ -89,14 +90,42 @@ impl Directory {
         })
     }
 
-    /// Creates the lock file again if it was removed, since only that file keeps an older release out. May block.
-    pub(super) fn restore_lock_file(&mut self) {
-        // After a failure, the next call tries again.
-        if matches!(self.files().entry(LOCK), Ok(None))
-            && let Ok(restored) = lock_file(self.files())
-        {
-            self.lock_file = restored;
+    /// Restores the locks after a removal, and checks whether the path still leads to this directory. May block.
+    pub(super) fn check(&mut self) -> Location {
+        // No file can be created in a removed directory. After any failure, the next call tries again.
+        let is_removed = self.restore_lock_file().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+        let location = if is_removed && self.adopt_path().is_err() {
+            Location::Removed
+        } else if self.files().is_at_its_path() {
+            Location::AtItsPath
+        } else {
+            Location::Displaced
+        };
+        self.shared().set_location(location);
+        location
+    }
+
+    /// Creates the lock file again if it was removed, since only that file keeps an older release out.
+    fn restore_lock_file(&mut self) -> io::Result<()> {
+        if self.files().entry(LOCK)?.is_none() {
+            self.lock_file = lock_file(self.files())?;
         }
+        Ok(())
+    }
+
+    /// Locks the directory that is now at the path, and uses it in place of the removed one, unless it has the files of a node.
+    fn adopt_path(&mut self) -> io::Result<()> {
+        let found = OpenDirectory::open(self.files().path())?;
+        // Checked before locking, to leave a directory with data untouched, and again since a node may have run there meanwhile.
+        check_unused(&found)?;
+        let locks = (found.try_lock()?, lock_file(&found)?);
+        check_unused(&found)?;
+        found.sync()?;
+        (self._directory_lock, self.lock_file) = locks;
+        self.files().replace_by(found);
+        let path = self.files().path().display();
+        warn!(target: log::FILES, "the directory {path} was removed and created again; this node writes its files back");
+        Ok(())
     }
 
     pub(crate) fn shared(&self) -> &Arc<DataDirectory> {
@@ -130,6 +159,12 @@ pub(crate) fn end_restore(files: &OpenDirectory) -> io::Result<()> {
 /// Returns whether a restore into this directory has begun, and not ended.
 pub(crate) fn is_half_restored(files: &OpenDirectory) -> io::Result<bool> {
     Ok(files.entry(RESTORING)?.is_some())
+}
+
+/// Fails if a directory has files of a node, or a restore has begun there.
+fn check_unused(files: &OpenDirectory) -> io::Result<()> {
+    let is_used = files.names()?.iter().any(|name| name == RESTORING || FileName::parse(name).is_some());
+    if is_used { Err(ErrorKind::DirectoryNotEmpty.into()) } else { Ok(()) }
 }
 
 fn open_or_create(path: &str) -> Result<OpenDirectory, StartError> {

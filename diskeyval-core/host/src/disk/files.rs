@@ -9,6 +9,7 @@ use bytes::Bytes;
 use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName, Instant};
 use tracing::warn;
 
+use crate::disk::data_directory::Location;
 use crate::disk::deferred_close::DeferredClose;
 use crate::disk::directory::{quarantine_name, unfinished_name};
 use crate::disk::open_directory::{Access, OpenDirectory};
@@ -93,6 +94,13 @@ impl DiskBackend for Files {
     }
 }
 
+impl Drop for Files {
+    /// Closing a removed file would lose its content.
+    fn drop(&mut self) {
+        self.restore_removed();
+    }
+}
+
 impl Files {
     /// Carries out operations in this directory.
     pub fn new(directory: Directory) -> Files {
@@ -119,8 +127,7 @@ impl Files {
         // A removed file that is still open is neither listed nor free.
         if now >= self.measure_at && self.removed.is_idle() {
             self.measure_at = now + MEASURE_INTERVAL;
-            self.directory.shared().check_path();
-            self.directory.restore_lock_file();
+            self.restore_removed();
             let copies = self.directory.deleted().prune(u64::MAX);
             if let (Some(free), Ok(files)) = (self.directory.files().free_bytes(), self.list()) {
                 self.directory
@@ -158,6 +165,8 @@ impl Files {
     /// Creates a file of zeros. It gets its name when it is complete and durable, so a crash leaves either
     /// the whole file or none.
     fn create(&mut self, file: FileName, size: u64) -> io::Result<()> {
+        // In a removed directory this would fail, and the node would halt.
+        self.restore_removed();
         let (name, unfinished) = (file.to_string(), unfinished_name(file));
         if self.directory.files().entry(&name)?.is_some() {
             return Err(ErrorKind::AlreadyExists.into());
@@ -222,12 +231,8 @@ impl Files {
 
     fn read(&mut self, file: FileName, at: u64, len: usize) -> io::Result<Bytes> {
         let found = self.find(file)?.file.metadata()?;
-        if is_deleted(&found)
-            && let Err(error) = self.restore_deleted(file)
-        {
-            warn!(target: log::FILES, %file, %error, "this file was removed by another process while it is in use, and cannot be restored");
-            // The file can still be read. An incomplete copy only takes space.
-            let _ = self.directory.files().remove(&unfinished_name(file));
+        if is_deleted(&found) {
+            self.restore_removed();
         }
         let open = self.find(file)?;
         // Allocate no more than the file contains.
@@ -248,8 +253,24 @@ impl Files {
         Ok(bytes.into())
     }
 
-    /// Restores a file that another program has removed while it was open, before its content is lost.
-    fn restore_deleted(&mut self, file: FileName) -> io::Result<()> {
+    /// Writes back all open files that another program has removed, before their content is lost. The scrub finds that other files
+    /// are missing, and the node writes those again from memory.
+    fn restore_removed(&mut self) {
+        if self.directory.check() == Location::Removed {
+            return;
+        }
+        let removed =
+            self.open.iter().filter(|(_, open)| open.file.metadata().is_ok_and(|found| is_deleted(&found)));
+        for file in removed.map(|(file, _)| *file).collect::<Vec<_>>() {
+            if let Err(error) = self.restore_file(file) {
+                warn!(target: log::FILES, %file, %error, "this file was removed by another process while it is in use, and cannot be restored");
+                // The file can still be read. An incomplete copy only takes space.
+                let _ = self.directory.files().remove(&unfinished_name(file));
+            }
+        }
+    }
+
+    fn restore_file(&mut self, file: FileName) -> io::Result<()> {
         let unfinished = unfinished_name(file);
         let mut copy = self.directory.files().file(&unfinished, Access::Replace)?;
         let mut bytes = vec![0; CHUNK];
@@ -267,8 +288,7 @@ impl Files {
         self.directory.files().sync()?;
         warn!(target: log::FILES, %file, "this file was removed by another process while it is in use; it is restored");
         // Everything in the copy is durable.
-        self.open.remove(&file);
-        self.cache_open(file, copy);
+        self.open.insert(file, OpenFile { file: copy, dirty: false, used: self.uses });
         Ok(())
     }
 

@@ -79,6 +79,8 @@ mod tests {
                 directory.check_writable()?;
                 assert!(directory.entry("below/b")?.is_none() && directory.free_bytes() != Some(0));
                 assert!(directory.is_at_its_path() && directory.path() == scratch.path());
+                directory.replace_by(<$kind>::open(scratch.path())?);
+                assert_eq!(directory.names()?, ["below"]);
                 directory.try_lock().map(drop)
             }
         };

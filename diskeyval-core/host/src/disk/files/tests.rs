@@ -528,3 +528,114 @@ fn a_file_that_is_removed_while_open_is_restored() {
     assert_eq!(found, DiskDone::Read(Bytes::from_static(b"kept too")));
     assert_eq!(scratch.names(), [SEGMENT.to_string()]);
 }
+
+/// A node whose superblock and segment are open, in the subdirectory `data`.
+#[cfg(unix)]
+struct Running {
+    files: Files,
+    data: std::path::PathBuf,
+    _parent: Scratch,
+}
+
+#[cfg(unix)]
+impl Running {
+    fn new() -> Running {
+        let parent = Scratch::new();
+        let data = parent.0.path().join("data");
+        let mut files = Files::new(Directory::open(data.to_str().expect("text")).expect("free"));
+        for op in [create(FileName::Superblock, 8), create(SEGMENT, 8), write(SEGMENT, 0, &[b"kept"])] {
+            files.perform(op).expect("it works");
+        }
+        Running { files, data, _parent: parent }
+    }
+
+    /// Lets the node check its directory, and returns the result.
+    fn location(&mut self) -> Location {
+        assert_eq!(self.files.perform(read(SEGMENT, 0, 4)), bytes(b"kept"));
+        self.files.directory.check()
+    }
+
+    fn names(&self) -> Vec<String> {
+        let mut names = OpenDirectory::open(&self.data).and_then(|data| data.names()).expect("a directory");
+        names.sort();
+        names
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_directory_that_is_removed_and_created_again_gets_all_files_back() {
+    let mut node = Running::new();
+    let copies = node.files.directory.deleted();
+    fs::remove_dir_all(&node.data).expect("it is there");
+    assert_eq!(node.location(), Location::Removed);
+    fs::create_dir(&node.data).expect("a directory");
+    assert_eq!(node.location(), Location::AtItsPath);
+    assert_eq!(node.names(), ["lock", "superblock", "wal-0000000000000001"]);
+
+    // The locks, and the parts that share the directory, have moved too.
+    fs::remove_file(node.data.join("lock")).expect("it is there");
+    let second = Directory::open(node.data.to_str().expect("text"));
+    assert!(matches!(second, Err(StartError::DirectoryInUse { .. })), "{second:?}");
+    let copy = copies.new_file(1);
+    copy.create().expect("a file");
+    assert!(copy.path().exists());
+}
+
+/// The periodic check comes too late for these two.
+#[cfg(unix)]
+#[test]
+fn a_new_file_and_the_end_of_the_node_find_a_recreated_directory_at_once() {
+    for ends in [false, true] {
+        let mut node = Running::new();
+        node.location();
+        fs::remove_dir_all(&node.data).and_then(|()| fs::create_dir(&node.data)).expect("a new directory");
+        assert_eq!(node.files.perform(write(SEGMENT, 4, &[b" too"])), DONE);
+        if ends {
+            drop(node.files);
+        } else {
+            assert_eq!(node.files.perform(create(FileName::Segment(2), 8)), DONE);
+        }
+        assert_eq!(fs::read(node.data.join(SEGMENT.to_string())).expect("it is back"), b"kept too");
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_recreated_directory_with_other_data_is_left_alone() {
+    for name in ["superblock", "snapshot-0000000000000007", "restoring"] {
+        let mut node = Running::new();
+        fs::remove_dir_all(&node.data).and_then(|()| fs::create_dir(&node.data)).expect("a new directory");
+        fs::write(node.data.join(name), "other").expect("a file");
+        assert_eq!(node.location(), Location::Removed);
+        assert_eq!(node.names(), [name]);
+        assert_eq!(fs::read(node.data.join(name)).expect("a file"), b"other");
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_recreated_directory_that_another_process_has_locked_is_left_alone() {
+    let mut node = Running::new();
+    fs::remove_dir_all(&node.data).expect("it is there");
+    let _other = Directory::open(node.data.to_str().expect("text")).expect("free");
+    assert_eq!(node.location(), Location::Removed);
+    assert_eq!(node.names(), ["lock"]);
+}
+
+#[cfg(unix)]
+#[test]
+fn a_renamed_directory_is_never_left() {
+    let mut node = Running::new();
+    let renamed = node.data.with_file_name("renamed");
+    fs::rename(&node.data, &renamed).and_then(|()| fs::create_dir(&node.data)).expect("a new directory");
+    for name in ["lock".into(), SEGMENT.to_string()] {
+        fs::remove_file(renamed.join(name)).expect("it is there");
+    }
+    assert_eq!(node.location(), Location::Displaced);
+    assert!(
+        node.names().is_empty()
+            && renamed.join("lock").exists()
+            && renamed.join(SEGMENT.to_string()).exists()
+    );
+}

@@ -4,6 +4,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rustix::fs::{
@@ -12,21 +13,32 @@ use rustix::fs::{
 use rustix::io::Errno;
 
 use super::{Access, Entry};
+use crate::sync::lock;
 
 /// An open directory. A name may lead into a subdirectory.
 #[derive(Debug)]
 pub(crate) struct OpenDirectory {
     path: PathBuf,
-    descriptor: File,
+    descriptor: Mutex<Arc<File>>,
 }
 
 impl OpenDirectory {
     pub(crate) fn open(path: &Path) -> io::Result<OpenDirectory> {
-        Ok(OpenDirectory { path: path.into(), descriptor: File::open(path)? })
+        Ok(OpenDirectory { path: path.into(), descriptor: Mutex::new(File::open(path)?.into()) })
     }
 
     pub(crate) fn subdirectory(&self, name: &str) -> io::Result<OpenDirectory> {
-        Ok(OpenDirectory { path: self.path.join(name), descriptor: self.file(name, Access::Read)? })
+        let descriptor = Mutex::new(self.file(name, Access::Read)?.into());
+        Ok(OpenDirectory { path: self.path.join(name), descriptor })
+    }
+
+    /// Directs all later operations to another directory, which was opened at the same path.
+    pub(crate) fn replace_by(&self, other: OpenDirectory) {
+        *lock(&self.descriptor) = other.descriptor();
+    }
+
+    fn descriptor(&self) -> Arc<File> {
+        lock(&self.descriptor).clone()
     }
 
     /// Returns the path at which this directory was opened. It is for messages.
@@ -36,7 +48,7 @@ impl OpenDirectory {
 
     /// Returns `false` if the path now leads to another directory, or to none.
     pub(crate) fn is_at_its_path(&self) -> bool {
-        match (self.descriptor.metadata(), fs::metadata(&self.path)) {
+        match (self.descriptor().metadata(), fs::metadata(&self.path)) {
             (Ok(own), Ok(found)) => (own.dev(), own.ino()) == (found.dev(), found.ino()),
             (_, Err(error)) => error.kind() != ErrorKind::NotFound,
             (Err(_), _) => true,
@@ -58,7 +70,7 @@ impl OpenDirectory {
     }
 
     pub(crate) fn check_writable(&self) -> io::Result<()> {
-        Ok(accessat(&self.descriptor, ".", rustix::fs::Access::WRITE_OK, AtFlags::empty())?)
+        Ok(accessat(self.descriptor(), ".", rustix::fs::Access::WRITE_OK, AtFlags::empty())?)
     }
 
     pub(crate) fn file(&self, name: &str, access: Access) -> io::Result<File> {
@@ -70,13 +82,13 @@ impl OpenDirectory {
             Access::Replace => OFlags::RDWR | OFlags::CREATE | OFlags::TRUNC,
             Access::CreateNew => OFlags::RDWR | OFlags::CREATE | OFlags::EXCL,
         };
-        let open = || openat(&self.descriptor, name, flags | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR);
+        let open = || openat(self.descriptor(), name, flags | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR);
         Ok(rustix::io::retry_on_intr(open)?.into())
     }
 
     /// Creates a subdirectory that only its owner can use, unless it exists, and makes it durable.
     pub(crate) fn create_subdirectory(&self, name: &str) -> io::Result<()> {
-        match mkdirat(&self.descriptor, name, Mode::RWXU) {
+        match mkdirat(self.descriptor(), name, Mode::RWXU) {
             Ok(()) => self.sync(),
             Err(Errno::EXIST) => Ok(()),
             Err(error) => Err(error.into()),
@@ -96,7 +108,7 @@ impl OpenDirectory {
 
     /// Returns `None` if there is no such entry. Follows a symbolic link.
     pub(crate) fn entry(&self, name: &str) -> io::Result<Option<Entry>> {
-        let found = match statat(&self.descriptor, name, AtFlags::empty()) {
+        let found = match statat(self.descriptor(), name, AtFlags::empty()) {
             Err(Errno::NOENT) => return Ok(None),
             found => found?,
         };
@@ -108,17 +120,18 @@ impl OpenDirectory {
     }
 
     pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        Ok(renameat(&self.descriptor, from, &self.descriptor, to)?)
+        let directory = self.descriptor();
+        Ok(renameat(&directory, from, &directory, to)?)
     }
 
     pub(crate) fn remove(&self, name: &str) -> io::Result<()> {
-        Ok(unlinkat(&self.descriptor, name, AtFlags::empty())?)
+        Ok(unlinkat(self.descriptor(), name, AtFlags::empty())?)
     }
 
     /// Makes the creation and removal of files durable. Some file systems (shared folders of virtual machines, and some in user
     /// space) do not support that, and their error does not mention it.
     pub(crate) fn sync(&self) -> io::Result<()> {
-        self.descriptor.sync_all().map_err(|error| match error.kind() {
+        self.descriptor().sync_all().map_err(|error| match error.kind() {
             ErrorKind::InvalidInput | ErrorKind::Unsupported => {
                 let why = format!(
                     "this file system cannot fsync a directory, so a crash could lose files ({error})"
@@ -132,7 +145,7 @@ impl OpenDirectory {
     /// Returns the bytes that this user can still write, if the system tells.
     pub(crate) fn free_bytes(&self) -> Option<u64> {
         // Some file systems in user space report only zeros.
-        let found = fstatvfs(&self.descriptor).ok().filter(|found| found.f_blocks > 0)?;
+        let found = fstatvfs(self.descriptor()).ok().filter(|found| found.f_blocks > 0)?;
         Some(found.f_bavail.saturating_mul(found.f_frsize))
     }
 }

@@ -22,6 +22,9 @@ impl OpenDirectory {
         OpenDirectory::open(&self.path.join(name))
     }
 
+    /// Does nothing: the path leads to the other directory already.
+    pub(crate) fn replace_by(&self, _: OpenDirectory) {}
+
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }
