@@ -21,12 +21,15 @@ const BLOCK: usize = 4096;
 const LAST_GENERATIONS: std::ops::RangeInclusive<u128> = (1 << 30) - 1..=1 << 30;
 
 const KEPT: [(FileName, &str); 3] = [
-    (FileName::Superblock, include_str!("../golden/superblock.hex")),
-    (FileName::Segment(1), include_str!("../golden/wal-0000000000000001.hex")),
-    (FileName::Snapshot(4), include_str!("../golden/snapshot-0000000000000004.hex")),
+    (FileName::Superblock, include_str!("../../diskeyval-core/proto/tests/golden/superblock.hex")),
+    (FileName::Segment(1), include_str!("../../diskeyval-core/proto/tests/golden/wal-0000000000000001.hex")),
+    (
+        FileName::Snapshot(4),
+        include_str!("../../diskeyval-core/proto/tests/golden/snapshot-0000000000000004.hex"),
+    ),
 ];
 
-const VOID: &str = include_str!("../golden/superblock-void.hex");
+const VOID: &str = include_str!("../../diskeyval-core/proto/tests/golden/superblock-void.hex");
 
 /// Returns the stored files of a node.
 pub fn kept() -> Files {

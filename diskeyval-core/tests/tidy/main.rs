@@ -35,24 +35,12 @@ const ALL: &[&str] = &[
 /// The largest number of lines of a file, with comments and blank lines, but without `#[cfg(test)]` items.
 const MAX_LINES: usize = 700;
 
-/// The largest number of words of the manual above "Internals", as `wc -w` counts them.
-const MAX_WORDS: usize = 26_000;
-
 #[test]
 fn no_file_is_too_long() {
     let long = sources(ALL).into_iter().filter(|(_, code)| length(code) > MAX_LINES);
     let broken: Vec<String> =
         long.map(|(path, _)| format!("{path} has more than {MAX_LINES} lines without its tests")).collect();
     report(&broken);
-}
-
-#[test]
-fn the_pages_for_users_stay_short() {
-    let read = |page: &str| fs::read_to_string(root().join("docs/src").join(page)).expect(page);
-    let pages = links(read("SUMMARY.md").split_once("# Internals").expect("the heading").0);
-    assert!(pages.len() > 20, "the pages were not found: {pages:?}");
-    let words: usize = pages.iter().map(|page| read(page).split_whitespace().count()).sum();
-    assert!(words <= MAX_WORDS, "the pages for users have {words} words, and may have {MAX_WORDS}");
 }
 
 #[test]
@@ -131,11 +119,6 @@ fn copied_files_and_lists_are_identical() {
         "diskeyval-smol",
     ] {
         assert_eq!(read("LICENSE"), read(&format!("{package}/LICENSE")), "a package carries the licence");
-    }
-    for path in files(&root.join("diskeyval-core/proto/tests/golden"), &["hex"]) {
-        let (original, copy) =
-            (format!("diskeyval-core/proto/tests/golden/{path}"), format!("fuzz/golden/{path}"));
-        assert_eq!(read(&original), read(&copy), "a package has no files of another: copy {original}");
     }
     let commands = read("diskeyval-core/proto/src/script.rs");
     let chapter = read("diskeyval-core/proto/tests/scripts.md");

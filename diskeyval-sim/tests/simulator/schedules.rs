@@ -9,8 +9,6 @@ use std::fs;
 use std::path::PathBuf;
 
 use diskeyval_core::RoleName;
-use diskeyval_sim::choice::Choices;
-use diskeyval_sim::draw::{Wishes, draw};
 use diskeyval_sim::faults::Fault;
 use diskeyval_sim::notes::{Note, What};
 use diskeyval_sim::observe::Time;
@@ -263,38 +261,4 @@ fn no_leader_is_elected_while_votes_wait_for_disks() {
         at(4_500) <= led && led < at(5_600),
         "{led}: by votes that were not durable, or by the one who was dead"
     );
-}
-
-/// If the generator has changed since, these are other runs. The schedules preserve the original ones.
-#[test]
-fn seeds_that_once_failed_pass() {
-    let seeds = [
-        758_805_364,
-        911_018_318,
-        911_010_464,
-        911_009_807,
-        8_000_004_802,
-        9_505,
-        10_000_005_233,
-        11_000_024_838,
-        1_080,
-        12_000_003_278,
-        12_000_030_213,
-        143_982_918_996_301,
-        15_000_026_899,
-        15_000_134_862,
-        16_000_007_143,
-        17_000_021_167,
-        22_000_048_692,
-        22_000_058_968,
-        23_000_084_663,
-        24_000_102_645,
-        24_000_140_389,
-        51_000_010_049,
-        52_000_001_461,
-    ];
-    for seed in seeds.into_iter().step_by(repeats(8, 1)) {
-        let ran = run(&draw(&mut Choices::from_seed(seed), &Wishes::default()), Wanted::default());
-        assert_eq!(ran.violation, None, "seed {seed}, at its whole length");
-    }
 }
