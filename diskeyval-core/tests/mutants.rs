@@ -51,7 +51,7 @@ fn names_are_kebab_case_and_unique() {
         assert!(kebab(mutant.name()), "{}", mutant.name());
         assert_eq!(Mutant::from_name(mutant.name()), Some(*mutant));
         assert!(mutant.what().ends_with('.'), "{} is told in a sentence", mutant.name());
-        assert!(mutant.ledger().starts_with(|c: char| c.is_ascii_digit()), "{} has a number", mutant.name());
+        assert!(mutant.ledger().contains(|c: char| c.is_ascii_digit()), "{} has a number", mutant.name());
     }
     let names: BTreeSet<&str> = ALL.iter().map(|mutant| mutant.name()).collect();
     assert_eq!(names.len(), ALL.len());

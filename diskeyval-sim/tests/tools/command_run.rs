@@ -216,3 +216,11 @@ fn a_hunt_prints_its_coverage_and_a_summary() {
     let alone = prints(0, &["hunt", "--seeds", seeds, "--time", "2s", "--jobs", "1"]);
     assert_eq!(word_after(&alone, "digest of all runs "), digest, "threads change nothing");
 }
+
+#[test]
+fn an_event_that_no_seed_reaches_fails_a_hunt_only_on_request() {
+    let printed = prints(0, &["hunt", "--seeds", "1..2"]);
+    assert!(printed.contains("never reached: ") && printed.ends_with("no rule is violated\n"), "{printed}");
+    let printed = prints(1, &["hunt", "--seeds", "1..2", "--require-coverage"]);
+    assert!(printed.contains("never reached: "), "{printed}");
+}

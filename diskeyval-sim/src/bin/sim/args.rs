@@ -127,8 +127,8 @@ const HUNT_HELP: &str = "\
 Examples:
   sim hunt --seeds 0..2000
   sim hunt --seeds 5000.. --time-limit 10m    as many seeds as fit into ten minutes
-The last lines are a table of everything that came about; what never did is reported, and counts as a failure if
-all faults were wanted and there were at least 1000 seeds.";
+The last lines are a table of the events that the runs have reached, and a list of those that none has reached.
+Only a violation fails a hunt, unless you add --require-coverage.";
 
 const CHECK_HELP: &str = "\
 Examples:
@@ -145,12 +145,13 @@ const MUTANTS_HELP: &str = "\
 Examples:
   sim mutants
   sim mutants --only no-read-round --trace trace.txt
-  sim mutants --recorded
+  sim mutants --recorded --search-for 20s
   sim mutants --only silence-shrinks --seeds 9223372036854775808..9223372036854785808    discovery alone
 Each mutant is a wrong behaviour with a name, compiled into the core by its feature `mutants`. `cargo sim` has that
 feature; without it, this command builds itself again from its sources.
 A hint is the case that found a mutant last. If it misses, --recorded searches on: first in cases of its kind (seeds,
-values of the schedule's noise, crash states or corruption), then in all other kinds. Only a mutant that survives fails.";
+values of the schedule's noise, crash states or corruption), then in all other kinds. Only a mutant that survives fails.
+--renew replaces such a hint by an exact schedule where it can, which a change of timing does not make stale.";
 
 const IMAGES_HELP: &str = "\
 Examples:
@@ -225,6 +226,9 @@ pub(crate) struct HuntArgs {
     /// Stop after this many seeds that fail.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) failures: usize,
+    /// Also fail if an expected event was never reached. The rarest events need several thousand seeds.
+    #[arg(long, conflicts_with_all = ["nodes", "time", "faults"])]
+    pub(crate) require_coverage: bool,
 }
 
 #[derive(clap::Args)]
@@ -330,7 +334,10 @@ pub(crate) struct MutantsArgs {
     /// The same, and rewrite the hints that miss.
     #[arg(long, conflicts_with_all = ["recorded", "by", "explore", "table", "seed", "file", "shrink"])]
     pub(crate) renew: bool,
-    /// The file of the hints; `recorded.txt` of the sources otherwise.
+    /// Give up a mutant after searching for this real time: 20s, 5m. With 0s, only its hint is tried.
+    #[arg(long, value_name = "SPAN", value_parser = parse_real_time, conflicts_with = "explore")]
+    pub(crate) search_for: Option<Duration>,
+    /// The file of the hints, beside which --renew writes its schedules; `recorded.txt` of the sources otherwise.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["by", "explore", "table", "seed", "file"])]
     pub(crate) hints: Option<PathBuf>,
     /// For each mutant, print which rule finds it first, and whether others find it without that rule.
@@ -411,15 +418,19 @@ fn parse_time(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses a duration like [`parse_span`], with minutes and hours.
-fn parse_limit(text: &str) -> Result<Duration, String> {
+fn parse_real_time(text: &str) -> Result<Duration, String> {
     let long = [("m", 60), ("h", 3600)].into_iter().find_map(|(unit, seconds)| {
         let number: u32 = text.strip_suffix(unit)?.parse().ok()?;
         Some(Duration::from_secs(seconds) * number)
     });
-    let limit = match long {
-        Some(limit) => limit,
-        None => parse_span(text).map_err(|error| format!("{error}, 5m or 1h"))?,
-    };
+    match long {
+        Some(span) => Ok(span),
+        None => parse_span(text).map_err(|error| format!("{error}, 5m or 1h")),
+    }
+}
+
+fn parse_limit(text: &str) -> Result<Duration, String> {
+    let limit = parse_real_time(text)?;
     if limit.is_zero() {
         return Err("the time limit must be greater than 0: use for example 300s, 5m or 1h".into());
     }

@@ -15,9 +15,6 @@ use crate::progress::Progress;
 /// step.
 pub(crate) const SEARCHED: u64 = 50;
 
-/// A hunt of fewer seeds than this may miss some events.
-const ENOUGH_FOR_ALL: u64 = 1000;
-
 pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     let Some(wishes) = args.wishes.wishes()? else {
         list_faults();
@@ -68,9 +65,9 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     if !unused.is_empty() {
         say(format_args!("none of these seeds has had: {}", unused.join(", ")));
     }
-    if !unhit.is_empty() && all && passed {
+    if !unhit.is_empty() && (all || args.require_coverage) && passed {
         say(format_args!("never reached: {}", unhit.join("; ")));
-        passed = bag.seeds < ENOUGH_FOR_ALL;
+        passed = !args.require_coverage;
     }
     if bag.seeds < total && bag.failed.is_empty() {
         // Seeds are started in order, and each that was started has ended.

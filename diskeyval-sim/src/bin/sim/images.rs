@@ -47,13 +47,7 @@ pub(crate) fn images(args: &ImagesArgs) -> Result<ExitCode, Failure> {
 }
 
 /// Checks the images on several threads.
-pub(crate) fn on_all_cores(
-    recording: &Recording,
-    jobs: usize,
-    every: u64,
-    only: Option<u64>,
-    enough: usize,
-) -> Tally {
+fn on_all_cores(recording: &Recording, jobs: usize, every: u64, only: Option<u64>, enough: usize) -> Tally {
     let mut tally = Tally::default();
     let parts = in_parts(jobs, |part| enumerate(recording, Wanted { every, part, only, enough }));
     parts.into_iter().for_each(|part| tally.add(part));

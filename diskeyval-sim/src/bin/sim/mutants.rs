@@ -5,11 +5,15 @@ mod armed;
 #[cfg(feature = "mutants")]
 mod disk;
 #[cfg(feature = "mutants")]
+mod exact;
+#[cfg(feature = "mutants")]
 mod explored;
 #[cfg(feature = "mutants")]
 mod hints;
 #[cfg(feature = "mutants")]
 mod search;
+#[cfg(feature = "mutants")]
+mod time_limit;
 
 #[cfg(not(feature = "mutants"))]
 use std::process::ExitCode;

@@ -72,7 +72,7 @@ pub(crate) fn default_wanted() -> Wanted {
 }
 
 /// Checks the cases on several threads.
-pub(crate) fn rot_on_all_cores(beds: &[Bed], jobs: usize, wanted: &Wanted) -> Tally {
+fn rot_on_all_cores(beds: &[Bed], jobs: usize, wanted: &Wanted) -> Tally {
     let mut tally = Tally::default();
     let parts = in_parts(jobs, |part| rot_all(beds, &Wanted { part, ..*wanted }));
     parts.into_iter().for_each(|part| tally.add(part));

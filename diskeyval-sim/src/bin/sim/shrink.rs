@@ -58,11 +58,7 @@ pub(crate) fn write_failing(
     out: Option<&std::path::Path>,
     replay: &str,
 ) -> Result<ExitCode, Failure> {
-    let text = plan.to_string();
-    let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
-    // The message of a panic may have several lines.
-    let comment = |line: &str| format!("# {}\n", line.trim_start_matches("# "));
-    let text = format!("{first}\n{}{rest}", head.lines().map(comment).collect::<String>());
+    let text = with_comment(plan, head);
     match out {
         None => say(text.trim_end()),
         Some(file) => {
@@ -76,4 +72,13 @@ pub(crate) fn write_failing(
         }
     }
     Ok(ExitCode::from(VIOLATED))
+}
+
+/// Returns the text of a plan, with a comment after its first line.
+pub(crate) fn with_comment(plan: &Plan, head: &str) -> String {
+    let text = plan.to_string();
+    let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
+    // The message of a panic may have several lines.
+    let comment = |line: &str| format!("# {}\n", line.trim_start_matches("# "));
+    format!("{first}\n{}{rest}", head.lines().map(comment).collect::<String>())
 }

@@ -54,7 +54,7 @@ fn find(name: &str) -> Result<Mutant, Failure> {
 }
 
 fn search(mutant: Mutant, args: &MutantsArgs) -> Search {
-    Search { mutant, jobs: jobs(args.jobs), off: Vec::new() }
+    Search { mutant, jobs: jobs(args.jobs), off: Vec::new(), search_for: args.search_for }
 }
 
 /// Searches for each mutant, and prints lines in the format of the hints.
@@ -71,7 +71,8 @@ fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> 
             None if hints.is_some() => Space::around(hint.as_ref(), &args.seeds),
             None => vec![Space::Seeds(args.seeds.range())],
         };
-        let Killed { case, rule, hits } = match search(mutant, args).through(spaces)? {
+        let search = search(mutant, args);
+        let killed = match search.through(spaces)? {
             Fate::Killed(killed) => killed,
             Fate::Survives(hits) => {
                 match hits {
@@ -82,15 +83,15 @@ fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> 
                 continue;
             }
         };
-        let line = format!("{name:<30} {case:>6} {rule:<7} ({hits} times wrong)");
-        say(&line);
-        match (&mut hints, &case) {
-            (Some(hints), _) if hint.as_ref() != Some(&case) => {
+        say(line(mutant, &killed));
+        match (&mut hints, &killed.case) {
+            (Some(hints), case) if hint.as_ref() != Some(case) => {
                 let former = hint.map_or("missing".into(), |hint| hint.to_string());
-                stale.push(format!("stale hint of {name}: {former}; found by {case}"));
+                let mut report = format!("stale hint of {name}: {former}; found by {case}");
                 if args.renew {
-                    hints.renew(mutant, line)?;
+                    report += &renew(hints, &search, &killed)?;
                 }
+                stale.push(report);
             }
             (None, Case::Seed(seed)) => seeds.push(seeds_until(*seed, args)),
             _ => {}
@@ -111,6 +112,25 @@ fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> 
     }
     say(format_args!("killed {}/{}", chosen.len() - surviving.len(), chosen.len()));
     Ok(if surviving.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(VIOLATED) })
+}
+
+fn line(mutant: Mutant, Killed { case, rule, hits }: &Killed) -> String {
+    format!("{:<30} {case:>6} {rule:<7} ({hits} times wrong)", mutant.name())
+}
+
+/// Rewrites a hint, as an exact schedule if one is found. Returns the end of the report.
+fn renew(hints: &mut Hints, search: &Search, killed: &Killed) -> Result<String, Failure> {
+    let mutant = search.mutant;
+    // An interruption of the next step must not lose this case.
+    hints.renew(mutant, line(mutant, killed))?;
+    let Some(plan) = search.exact_plan(&killed.case)? else {
+        return Ok("; no exact schedule was found, so this hint can go stale again".into());
+    };
+    let case = hints.store_plan(mutant, &plan)?;
+    let (rule, hits) = search.armed(|| search.violated(&case));
+    let exact = Killed { case, rule: rule?.expect("a plan is the same run each time"), hits };
+    hints.renew(mutant, line(mutant, &exact))?;
+    Ok(format!("; now the exact {}", exact.case))
 }
 
 /// Returns how many seeds a search has taken. A further run of another kind belongs to its standard seed.

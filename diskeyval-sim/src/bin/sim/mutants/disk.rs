@@ -2,11 +2,15 @@
 
 use diskeyval_sim::images::{self, rot};
 
-use crate::images::on_all_cores;
-use crate::rot::{default_wanted, rot_on_all_cores};
+use super::time_limit::TimeLimit;
+use crate::hunt::in_parts;
+use crate::rot::default_wanted;
 
 /// Used in place of a rule: while the run was recorded, a node did not recover from a crash.
 const RUN: &str = "run";
+
+/// A search of all cases looks at the time this often.
+const SLICES: u64 = 32;
 
 /// A kind of numbered cases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,35 +20,65 @@ pub(super) enum By {
 }
 
 impl By {
-    /// Checks all cases, or only one. Returns the number of the first that fails, and its rule.
-    pub(super) fn first_violation(self, only: Option<u64>, jobs: usize) -> Option<(u64, String)> {
+    /// Checks one case. Returns its number and the rule if it fails.
+    pub(super) fn check(self, number: u64) -> Option<(u64, String)> {
+        self.first_violation(
+            &[Slice { only: Some(number), every: 1, part: (0, 1) }],
+            1,
+            TimeLimit::start(None),
+        )
+    }
+
+    /// Checks all cases until one fails. Returns its number and the rule.
+    pub(super) fn search(self, jobs: usize, limit: TimeLimit) -> Option<(u64, String)> {
+        // All cases take minutes, and most mutants fail at many neighbouring cases.
+        let sample = Slice { only: None, every: 101, part: (0, 1) };
+        let all = (0..SLICES).map(|slice| Slice { only: None, every: 1, part: (slice, SLICES) });
+        self.first_violation(&Vec::from_iter([sample].into_iter().chain(all)), jobs, limit)
+    }
+
+    fn first_violation(self, slices: &[Slice], jobs: usize, limit: TimeLimit) -> Option<(u64, String)> {
+        let search = |check: &(dyn Fn(Slice) -> Option<(u64, String)> + Sync)| {
+            let mut slices = slices.iter().take_while(|_| limit.has_time());
+            slices.find_map(|slice| {
+                in_parts(jobs, |part| check(slice.divide(part))).into_iter().flatten().min()
+            })
+        };
+        // With a mutant, the run itself may fail.
         match self {
-            By::Images => by_images(only, jobs),
-            By::Rot => by_rot(only, jobs),
+            By::Images => {
+                let Ok(recording) = images::record() else { return Some((0, RUN.into())) };
+                search(&|Slice { only, every, part }| {
+                    let tally =
+                        images::enumerate(&recording, images::Wanted { every, part, only, enough: 1 });
+                    tally.failed.first().map(|failed| (failed.image, rule(&failed.what)))
+                })
+            }
+            By::Rot => {
+                let Ok(beds) = rot::beds() else { return Some((0, RUN.into())) };
+                search(&|Slice { only, every, part }| {
+                    let tally = rot::rot(&beds, &rot::Wanted { only, every, part, ..default_wanted() });
+                    tally.failed.first().map(|failed| (failed.case, rule(&failed.what)))
+                })
+            }
         }
     }
 }
 
-fn by_images(only: Option<u64>, jobs: usize) -> Option<(u64, String)> {
-    // With a mutant, the run itself may fail.
-    let recording = match images::record() {
-        Ok(recording) => recording,
-        Err(_) => return Some((0, RUN.into())),
-    };
-    let tally = on_all_cores(&recording, jobs, 1, only, 1);
-    tally.failed.first().map(|failed| (failed.image, rule(&failed.what)))
+/// Cases that are checked without a look at the time.
+#[derive(Clone, Copy)]
+struct Slice {
+    only: Option<u64>,
+    every: u64,
+    /// Its number, and the number of all parts.
+    part: (u64, u64),
 }
 
-fn by_rot(only: Option<u64>, jobs: usize) -> Option<(u64, String)> {
-    let beds = match rot::beds() {
-        Ok(beds) => beds,
-        Err(_) => return Some((0, RUN.into())),
-    };
-    // All cases take minutes, and most mutants fail at many neighbouring bytes.
-    [101, 1].into_iter().find_map(|every| {
-        let tally = rot_on_all_cores(&beds, jobs, &rot::Wanted { only, every, ..default_wanted() });
-        tally.failed.first().map(|failed| (failed.case, rule(&failed.what)))
-    })
+impl Slice {
+    /// Returns the share of one thread.
+    fn divide(self, (thread, threads): (u64, u64)) -> Slice {
+        Slice { part: (self.part.0 * threads + thread, self.part.1 * threads), ..self }
+    }
 }
 
 /// Returns the name of the rule at the beginning of a message.

@@ -2,7 +2,7 @@
 
 use core::fmt;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{self, Path, PathBuf};
 
 use diskeyval_core::mutants::Mutant;
 use diskeyval_sim::plan::Plan;
@@ -10,6 +10,7 @@ use diskeyval_sim::plan::Plan;
 use super::disk::By;
 use crate::exit::Failure;
 use crate::run::read_plan;
+use crate::shrink::with_comment;
 
 const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/bin/sim/mutants/recorded.txt");
 const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/schedules");
@@ -59,12 +60,29 @@ impl Hints {
             .map_err(|error| Failure::of_file(&self.file, error))
     }
 
+    /// Stores a plan that finds a mutant, and returns its case.
+    pub(super) fn store_plan(&self, mutant: Mutant, plan: &Plan) -> Result<Case, Failure> {
+        let mut name = format!("mutant-{}.schedule", mutant.name());
+        if self.file != Path::new(RECORDED) {
+            let beside = self.file.with_file_name(&name);
+            name = path::absolute(&beside)
+                .map_err(|error| Failure::of_file(&beside, error))?
+                .display()
+                .to_string();
+        }
+        let file = Path::new(SCHEDULES).join(&name);
+        let text =
+            with_comment(plan, &format!("The hint of the mutant `{}`: {}", mutant.name(), mutant.what()));
+        fs::write(&file, text).map_err(|error| Failure::of_file(&file, error))?;
+        Ok(Case::Schedule { name, noise: None })
+    }
+
     fn place(&self, mutant: Mutant) -> Option<usize> {
         self.lines.iter().position(|line| line.split_whitespace().next() == Some(mutant.name()))
     }
 }
 
-/// Reads a kept schedule. With another noise it is not exact.
+/// Reads a kept schedule, and replaces its noise if one is given.
 pub(super) fn kept_plan(name: &str, noise: Option<u64>) -> Result<Plan, Failure> {
     let mut plan = read_plan(&Path::new(SCHEDULES).join(name))?;
     plan.setting.noise = noise.unwrap_or(plan.setting.noise);

@@ -3,6 +3,7 @@
 use core::ops::Range;
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::borrow::Cow;
+use std::time::Duration;
 
 use diskeyval_core::mutants::{Mutant, arm, hits};
 use diskeyval_sim::draw::{FIRST_UNDER_LOAD, Wishes};
@@ -12,6 +13,7 @@ use diskeyval_sim::{procedures, replicas};
 
 use super::disk::By;
 use super::hints::{Case, kept_plan};
+use super::time_limit::TimeLimit;
 use crate::args::SeedsToTry;
 use crate::exit::{Failure, say};
 use crate::hunt::{SEARCHED, in_parts};
@@ -69,6 +71,8 @@ pub(super) struct Search {
     pub(super) jobs: usize,
     /// Rules that are ignored in seeds and schedules.
     pub(super) off: Vec<&'static str>,
+    /// The real time after which the mutant counts as surviving.
+    pub(super) search_for: Option<Duration>,
 }
 
 /// How a mutant was found.
@@ -86,13 +90,17 @@ pub(super) enum Fate {
 }
 
 impl Search {
-    /// Searches one space after the other, each on all threads.
+    /// Searches one space after the other, each on all threads. A hint is tried whatever the time limit is.
     pub(super) fn through(&self, spaces: Vec<Space>) -> Result<Fate, Failure> {
+        let limit = TimeLimit::start(self.search_for);
         let mut all_hits = 0;
         for space in spaces {
             let (mut rest, mut unsound) = (Some(space), 0);
-            while let Some(space) = rest.take().filter(|_| unsound < MOST_UNSOUND) {
-                let (suspects, hits) = self.armed(|| self.scan(space));
+            while let Some(space) = rest.take()
+                && unsound < MOST_UNSOUND
+                && (limit.has_time() || matches!(space, Space::One(_)))
+            {
+                let (suspects, hits) = self.armed(|| self.scan(space, limit));
                 all_hits += hits;
                 let cases;
                 (cases, rest) = suspects?;
@@ -112,7 +120,7 @@ impl Search {
     }
 
     /// Calls `work` with the mutant active, and counts how often the mutant acts.
-    fn armed<T>(&self, work: impl FnOnce() -> T) -> (T, u64) {
+    pub(super) fn armed<T>(&self, work: impl FnOnce() -> T) -> (T, u64) {
         arm(Some(self.mutant));
         let done = (work(), hits());
         arm(None);
@@ -120,7 +128,7 @@ impl Search {
     }
 
     /// Returns the first cases of a space that may violate a rule, and the rest of the space.
-    fn scan(&self, space: Space) -> Result<(Vec<Case>, Option<Space>), Failure> {
+    fn scan(&self, space: Space, limit: TimeLimit) -> Result<(Vec<Case>, Option<Space>), Failure> {
         let rest = |rest: Range<u64>| (!rest.is_empty()).then_some(rest);
         Ok(match space {
             Space::One(case) => (vec![case], None),
@@ -133,31 +141,36 @@ impl Search {
                     searched: SEARCHED,
                     off: self.off.clone(),
                 };
-                let bag = hunt(&quarry, &|_| true);
+                let bag = hunt(&quarry, &|_| limit.has_time());
                 let cases = bag.failed.iter().map(|(seed, _)| Case::Seed(*seed)).collect();
                 (cases, rest(seeds.start + bag.seeds..seeds.end).map(Space::Seeds))
             }
             Space::Noises(name, steps) => {
-                let (failed, next) = self.scan_noises(&name, steps.clone())?;
+                let (failed, next) = self.scan_noises(&name, steps.clone(), limit)?;
                 let case = |noise| Case::Schedule { name: name.clone(), noise: Some(noise) };
                 let cases = failed.into_iter().map(case).collect();
                 (cases, rest(next..steps.end).map(|rest| Space::Noises(name, rest)))
             }
             Space::Disk(by) => {
-                let first = by.first_violation(None, self.jobs);
+                let first = by.search(self.jobs, limit);
                 (first.map(|(number, _)| Case::Disk(by, number)).into_iter().collect(), None)
             }
         })
     }
 
     /// Returns the first values of the noise with which a schedule violates a rule, and the first step that was not tried.
-    fn scan_noises(&self, name: &str, steps: Range<u64>) -> Result<(Vec<u64>, u64), Failure> {
+    fn scan_noises(
+        &self,
+        name: &str,
+        steps: Range<u64>,
+        limit: TimeLimit,
+    ) -> Result<(Vec<u64>, u64), Failure> {
         let plan = kept_plan(name, None)?;
         let own = plan.setting.noise;
         let (next, is_found) = (AtomicU64::new(steps.start), AtomicBool::new(false));
         let failed = in_parts(self.jobs, |_| {
             let mut plan = plan.clone();
-            while !is_found.load(Ordering::Relaxed) {
+            while !is_found.load(Ordering::Relaxed) && limit.has_time() {
                 let step = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|step| *step < steps.end)?;
                 let noise = own.wrapping_add(step);
                 plan.setting.noise = noise;
@@ -174,7 +187,7 @@ impl Search {
     }
 
     /// Runs a case, and returns the rule that it violates.
-    fn violated(&self, case: &Case) -> Result<Option<Cow<'static, str>>, Failure> {
+    pub(super) fn violated(&self, case: &Case) -> Result<Option<Cow<'static, str>>, Failure> {
         let ran = match case {
             Case::Seed(seed) => {
                 let wanted = Wanted { history: true, ..Wanted::default() };
@@ -184,7 +197,7 @@ impl Search {
                 run_without(&kept_plan(name, *noise)?, Wanted::default(), &self.off)
             }
             Case::Disk(by, number) => {
-                return Ok(by.first_violation(Some(*number), 1).map(|(_, rule)| rule.into()));
+                return Ok(by.check(*number).map(|(_, rule)| rule.into()));
             }
         };
         Ok(ran.violation.map(|violation| violation.rule.into()))
