@@ -86,8 +86,9 @@ impl DataDirectory {
                  its directory, but a restart would use the path: see the runbook \"A volume was mounted late\" before you restart a node"
             )),
             Location::Removed => Some(format!(
-                "the directory {path} was removed: create it again, empty and writable for this node, which then writes its files back. \
-                 Until then, a restart loses the data of this node"
+                "the directory {path} was removed: create it again, writable for this node, which then writes its files back. If a \
+                 directory with other data has that path now, move it away first. Until then, a stop loses the data of this node, and \
+                 the disk counts as full once the node needs a new file"
             )),
         }
     }

@@ -26,8 +26,9 @@ pub trait DiskBackend: Send + 'static {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError>;
 }
 
-/// The number of files that stay open, unless more have data that is not durable yet.
-const MAX_OPEN: usize = 8;
+/// The number of files that stay open, however low the limit of the process is.
+#[cfg(any(unix, test))]
+const MIN_OPEN: usize = 8;
 
 /// How much of a new file is filled at a time, and the largest size of combined writes.
 const CHUNK: usize = 1 << 20;
@@ -43,6 +44,8 @@ const QUOTA_ADVICE: &str = "a disk quota is exceeded, and a node cannot see a qu
 pub struct Files {
     directory: Directory,
     open: BTreeMap<FileName, OpenFile>,
+    /// The number of files that stay open, unless more have data that is not durable yet. Only an open file survives a removal.
+    max_open: usize,
     uses: u64,
     /// A buffer to combine writes to adjacent places.
     write_buffer: Vec<u8>,
@@ -108,6 +111,7 @@ impl Files {
         Files {
             directory,
             open,
+            max_open: max_open_files(),
             uses: 0,
             write_buffer: Vec::new(),
             removed,
@@ -137,10 +141,14 @@ impl Files {
         }
     }
 
-    /// Repeats an operation that lacks room: once removed files are closed, and then without the copies of deleted keys.
+    /// Repeats an operation that lacks room: once removed files are closed, then with fewer open files, or without the copies of
+    /// deleted keys.
     fn with_room<T>(&mut self, mut operation: impl FnMut(&mut Files) -> io::Result<T>) -> io::Result<T> {
         let mut done = operation(self);
         if done.as_ref().is_err_and(lacks_space_or_descriptors) && self.removed.wait() {
+            done = operation(self);
+        }
+        if done.as_ref().is_err_and(|error| too_many_open(error).is_some()) && self.close_one() {
             done = operation(self);
         }
         if done.as_ref().is_err_and(is_full) && self.directory.deleted().make_room() {
@@ -165,8 +173,10 @@ impl Files {
     /// Creates a file of zeros. It gets its name when it is complete and durable, so a crash leaves either
     /// the whole file or none.
     fn create(&mut self, file: FileName, size: u64) -> io::Result<()> {
-        // In a removed directory this would fail, and the node would halt.
-        self.restore_removed();
+        if self.restore_removed() == Location::Removed {
+            // After any other error the node halts, and closes the last copy of its files. After this one, it tries again.
+            return Err(ErrorKind::StorageFull.into());
+        }
         let (name, unfinished) = (file.to_string(), unfinished_name(file));
         if self.directory.files().entry(&name)?.is_some() {
             return Err(ErrorKind::AlreadyExists.into());
@@ -255,9 +265,10 @@ impl Files {
 
     /// Writes back all open files that another program has removed, before their content is lost. The scrub finds that other files
     /// are missing, and the node writes those again from memory.
-    fn restore_removed(&mut self) {
-        if self.directory.check() == Location::Removed {
-            return;
+    fn restore_removed(&mut self) -> Location {
+        let location = self.directory.check();
+        if location == Location::Removed {
+            return location;
         }
         let removed =
             self.open.iter().filter(|(_, open)| open.file.metadata().is_ok_and(|found| is_deleted(&found)));
@@ -268,6 +279,7 @@ impl Files {
                 let _ = self.directory.files().remove(&unfinished_name(file));
             }
         }
+        location
     }
 
     fn restore_file(&mut self, file: FileName) -> io::Result<()> {
@@ -343,7 +355,7 @@ impl Files {
     }
 
     fn cache_open(&mut self, name: FileName, file: File) {
-        while self.open.len() >= MAX_OPEN && self.close_one() {}
+        while self.open.len() >= self.max_open && self.close_one() {}
         self.uses += 1;
         self.open.insert(name, OpenFile { file, dirty: false, used: self.uses });
     }
@@ -369,6 +381,15 @@ fn segment(name: &FileName) -> Option<u64> {
 
 fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
+}
+
+/// Returns a sixteenth of the file descriptors of this process. With the usual 1024, that covers the files of nearly every node.
+fn max_open_files() -> usize {
+    #[cfg(unix)]
+    if let Some(limit) = rustix::process::getrlimit(rustix::process::Resource::Nofile).current {
+        return usize::try_from(limit / 16).unwrap_or(usize::MAX).max(MIN_OPEN);
+    }
+    usize::MAX
 }
 
 /// Returns whether the disk is full, or too many files are open.

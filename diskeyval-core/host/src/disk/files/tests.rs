@@ -268,7 +268,8 @@ fn foreign_files_are_neither_listed_nor_changed() {
 fn files_are_reopened_when_needed() {
     let dir = Scratch::new();
     let mut files = dir.files();
-    let count = 3 * MAX_OPEN as u64;
+    files.max_open = MIN_OPEN;
+    let count = 3 * MIN_OPEN as u64;
     for number in 1..=count {
         assert_eq!(files.perform(create(FileName::Segment(number), 8)), DONE);
         assert_eq!(
@@ -289,7 +290,7 @@ fn files_are_reopened_when_needed() {
         assert_eq!(found, Ok(DiskDone::Read(number.to_le_bytes().to_vec().into())));
     }
     assert_eq!(files.perform(create(FileName::Snapshot(1), 1)), DONE);
-    assert!(files.open_files() <= MAX_OPEN);
+    assert!(files.open_files() <= MIN_OPEN);
 }
 
 /// The current segment, the file that reserves space, and the next segment.
@@ -297,15 +298,16 @@ fn files_are_reopened_when_needed() {
 fn the_files_for_the_next_writes_stay_open() {
     let dir = Scratch::new();
     let mut files = dir.files();
-    for number in 1..=3 * MAX_OPEN as u64 {
+    files.max_open = MIN_OPEN;
+    for number in 1..=3 * MIN_OPEN as u64 {
         assert_eq!(files.perform(create(FileName::Segment(number), 8)), DONE);
     }
-    for number in 1..=2 * MAX_OPEN as u64 {
+    for number in 1..=2 * MIN_OPEN as u64 {
         assert!(files.perform(read(FileName::Segment(number), 0, 8)).is_ok());
     }
-    let newest = (3 * MAX_OPEN as u64 - 2)..=3 * MAX_OPEN as u64;
+    let newest = (3 * MIN_OPEN as u64 - 2)..=3 * MIN_OPEN as u64;
     assert!(newest.into_iter().all(|number| files.open.contains_key(&FileName::Segment(number))));
-    assert!(files.open_files() <= MAX_OPEN);
+    assert!(files.open_files() <= MIN_OPEN);
 }
 
 // ---- Directories --------------------------------------------------------------------------------------
@@ -580,6 +582,30 @@ fn a_directory_that_is_removed_and_created_again_gets_all_files_back() {
     let copy = copies.new_file(1);
     copy.create().expect("a file");
     assert!(copy.path().exists());
+}
+
+#[cfg(unix)]
+#[test]
+fn a_log_of_many_segments_survives_the_removal_of_its_directory() {
+    let mut node = Running::new();
+    for number in 2..=14 {
+        assert_eq!(node.files.perform(create(FileName::Segment(number), 8)), DONE);
+    }
+    let before = node.names();
+    fs::remove_dir_all(&node.data).and_then(|()| fs::create_dir(&node.data)).expect("a new directory");
+    assert_eq!(node.location(), Location::AtItsPath);
+    assert_eq!(node.names(), before);
+}
+
+/// Any other error would halt the node.
+#[cfg(unix)]
+#[test]
+fn a_new_file_waits_for_a_removed_directory_as_for_room() {
+    let mut node = Running::new();
+    fs::remove_dir_all(&node.data).expect("it is there");
+    assert_eq!(node.files.perform(create(FileName::Snapshot(2), 8)), Err(DiskError::Full));
+    fs::create_dir(&node.data).expect("a directory");
+    assert_eq!(node.files.perform(create(FileName::Snapshot(2), 8)), DONE);
 }
 
 /// The periodic check comes too late for these two.
