@@ -35,5 +35,5 @@ def main(sim: str, hints: Path) -> None:
 if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory(prefix="with a space ") as folder:
         main(sys.argv[1], Path(folder) / "hints.txt")

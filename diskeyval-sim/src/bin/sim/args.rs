@@ -334,7 +334,7 @@ pub(crate) struct MutantsArgs {
     /// The same, and rewrite the hints that miss.
     #[arg(long, conflicts_with_all = ["recorded", "by", "explore", "table", "seed", "file", "shrink"])]
     pub(crate) renew: bool,
-    /// Give up a mutant after searching for this real time: 20s, 5m. With 0s, only its hint is tried.
+    /// Give up a mutant after searching for this real time: 20s, 5m. `--recorded --search-for 0s` tries only the hints.
     #[arg(long, value_name = "SPAN", value_parser = parse_real_time, conflicts_with = "explore")]
     pub(crate) search_for: Option<Duration>,
     /// The file of the hints, beside which --renew writes its schedules; `recorded.txt` of the sources otherwise.

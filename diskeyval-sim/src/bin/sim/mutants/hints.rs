@@ -20,7 +20,7 @@ const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/schedules");
 pub(super) enum Case {
     /// Written `12`.
     Seed(u64),
-    /// A kept schedule: `file:NAME`, or `file:NAME@12` with another noise than its own.
+    /// A kept schedule: `file:NAME`, or `file:NAME@12` with another noise than its own. `file:./NAME` lies beside the hints.
     Schedule { name: String, noise: Option<u64> },
     /// Written `image:12` or `rot:12`.
     Disk(By, u64),
@@ -29,6 +29,8 @@ pub(super) enum Case {
 /// A file with one line for each mutant: its name, a [`Case`], and remarks.
 pub(super) struct Hints {
     file: PathBuf,
+    /// The absolute path of the file's folder, with a final slash. A hint writes it as `./`.
+    folder: String,
     lines: Vec<String>,
 }
 
@@ -37,14 +39,16 @@ impl Hints {
     pub(super) fn read(file: Option<&Path>) -> Result<Hints, Failure> {
         let file = file.unwrap_or(Path::new(RECORDED));
         let text = fs::read_to_string(file).map_err(|error| Failure::of_file(file, error))?;
-        Ok(Hints { file: file.into(), lines: text.lines().map(Into::into).collect() })
+        let absolute = path::absolute(file).map_err(|error| Failure::of_file(file, error))?;
+        let folder = format!("{}/", absolute.parent().unwrap_or(&absolute).display());
+        Ok(Hints { file: file.into(), folder, lines: text.lines().map(Into::into).collect() })
     }
 
     /// Returns the hint of a mutant, if it has a line.
     pub(super) fn of(&self, mutant: Mutant) -> Result<Option<Case>, Failure> {
         let Some(place) = self.place(mutant) else { return Ok(None) };
         let word = self.lines[place].split_whitespace().nth(1).unwrap_or_default();
-        Case::parse(word).map(Some).ok_or_else(|| {
+        Case::parse(&word.replace("file:./", &format!("file:{}", self.folder))).map(Some).ok_or_else(|| {
             let why = format!("line {}: {word:?} is no hint", place + 1);
             Failure::of_input(&self.file, why, "use a seed, image:N, rot:N, file:NAME or file:NAME@NOISE")
         })
@@ -52,6 +56,7 @@ impl Hints {
 
     /// Replaces or adds the line of a mutant. Writes the file at once, so that an interrupted search loses nothing.
     pub(super) fn renew(&mut self, mutant: Mutant, line: String) -> Result<(), Failure> {
+        let line = line.replace(&format!("file:{}", self.folder), "file:./");
         match self.place(mutant) {
             Some(place) => self.lines[place] = line,
             None => self.lines.push(line),
@@ -64,11 +69,7 @@ impl Hints {
     pub(super) fn store_plan(&self, mutant: Mutant, plan: &Plan) -> Result<Case, Failure> {
         let mut name = format!("mutant-{}.schedule", mutant.name());
         if self.file != Path::new(RECORDED) {
-            let beside = self.file.with_file_name(&name);
-            name = path::absolute(&beside)
-                .map_err(|error| Failure::of_file(&beside, error))?
-                .display()
-                .to_string();
+            name.insert_str(0, &self.folder);
         }
         let file = Path::new(SCHEDULES).join(&name);
         let text =
