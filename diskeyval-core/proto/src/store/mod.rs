@@ -368,4 +368,27 @@ mod tests {
         assert_eq!(gate.release(&store.durable()), ["at once"]);
         assert!(store.take_ops().is_empty());
     }
+
+    /// The node takes such a wait for a delay of its disk, and grows more patient. Nobody waits for a seal.
+    #[test]
+    fn the_wait_of_a_record_for_a_snapshot_is_reported_but_not_that_of_a_seal() {
+        let delay = Duration::from_millis(100);
+        for is_seal in [false, true] {
+            let mut folder = folder::Folder::default();
+            let mut store = folder.open(Origin::of("n", crate::types::Incarnation(1)), Duration::MAX);
+            let _ = store.record(|| Record::Ballot { term: Term(1), vote: None });
+            folder.settle(&mut store);
+            store.begin_snapshot(EntryId::default());
+            let (op, create_snapshot) = store.take_ops().remove(0);
+            if is_seal {
+                store.seal();
+            } else {
+                let _ = store.record(|| Record::Ballot { term: Term(2), vote: None });
+            }
+            assert!(!store.take_ops().is_empty() && store.busy_since().is_some(), "a flush is on its way");
+            store.wake(Instant::ZERO + delay);
+            let waited = store.done(op, folder.perform(&create_snapshot));
+            assert_eq!(waited, if is_seal { None } else { Some(delay) });
+        }
+    }
 }
