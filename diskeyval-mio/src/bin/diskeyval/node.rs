@@ -140,13 +140,14 @@ impl Starting {
         if let Some(address) = node.redis_sentinel_addr() {
             log::notice(&format!("sentinel {address}"));
         }
-        if !discovers {
-            say_how_to_join(&node, &host, advertised);
-        }
         hangups.reload(&node).map_err(|error| cannot("heed signals", &error))?;
         // The log reports each leader, unless its level hides that.
         let reports_leaders = has_prompt && !tracing::enabled!(Level::INFO);
         watch(&node, &self.session, reports_leaders, discovers).map_err(no_thread)?;
+        // After `watch`, which would otherwise miss an admission that follows this advice at once.
+        if !discovers {
+            say_how_to_join(&node, &host, advertised);
+        }
         report_catching_up(&node).map_err(no_thread)?;
         // The thread that reads commands may have ended.
         let _ = ready.send(());
