@@ -40,7 +40,8 @@ fn state(process: &str) -> Option<char> {
 fn the_lock_is_held_until_all_signalled_processes_have_ended() {
     let (_dir, node) = serving();
     // The step is an orphan from the start, and cleans up until it gets a line.
-    let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM; sleep 600 & echo started >&2; wait"#;
+    // Its child reports the start: just after the fork, that child would still have the trap, and would lose the signal.
+    let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM; sh -c "echo started >&2; exec sleep 600" & wait"#;
     let mut job = node.job(&format!("exec 3<&0; (sh -c '{step}' &); exec sleep 600"));
     signal(&job, Signal::TERM);
     job.error("cleaning");
