@@ -52,8 +52,8 @@ pub fn whole_frame(scene: &Scene, chance: &mut Unstructured<'_>) -> Result<Vec<u
             writer.reason()?;
         }
         4 => writer.kind(4),
-        5..=7 => writer.directive()?,
-        8 | 9 => writer.pledge()?,
+        5..=7 => writer.leader_message()?,
+        8 | 9 => writer.durable_message()?,
         10 => writer.service(0..=21)?,
         _ if writer.chance.ratio(1, 2)? => writer.client()?,
         _ if writer.chance.ratio(1, 2)? => writer.of_replicas()?,
@@ -375,7 +375,7 @@ impl Writer<'_, '_, '_> {
         self.any_kind(2).map(drop)
     }
 
-    fn directive(&mut self) -> Result<()> {
+    fn leader_message(&mut self) -> Result<()> {
         self.kind(5);
         let kind = self.any_kind(5)?;
         self.term()?;
@@ -407,7 +407,7 @@ impl Writer<'_, '_, '_> {
         Ok(())
     }
 
-    fn pledge(&mut self) -> Result<()> {
+    fn durable_message(&mut self) -> Result<()> {
         self.kind(6);
         let kind = self.any_kind(5)?;
         self.term()?;

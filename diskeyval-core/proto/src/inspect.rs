@@ -15,7 +15,7 @@ use core::fmt;
 
 use bytes::Bytes;
 
-use crate::raft::{Directive, Pledge, Received};
+use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::transport::{Frame, FrameDecoder, Service};
 use crate::types::{
     Batch, ClusterId, Command, Content, Entry, EntryId, Incarnation, Index, LeaseId, MAX_FRAME, NodeId,
@@ -189,8 +189,10 @@ impl Word {
             | Frame::Ping
             | Frame::Probe(_)
             | Frame::ProbeDetails(_) => true,
-            Frame::Raft(Received::Directive(Directive::Heartbeat(heartbeat), _)) => heartbeat.round == 0,
-            Frame::Raft(Received::Pledge(Pledge::Confirmed { round, .. })) => *round == 0,
+            Frame::Raft(Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), _)) => {
+                heartbeat.round == 0
+            }
+            Frame::Raft(Received::DurableMessage(DurableMessage::Confirmed { round, .. })) => *round == 0,
             Frame::Service(service, _) => service.is_routine(),
             Frame::Goodbye { .. } | Frame::Removed { .. } | Frame::Raft(_) | Frame::Client(_) => false,
         }
@@ -204,40 +206,40 @@ impl Word {
     /// Returns the content.
     pub fn claim(&self) -> Claim {
         match &self.frame {
-            Frame::Raft(Received::Directive(directive, entries)) => match directive {
-                Directive::Append(append) => Claim::Append {
+            Frame::Raft(Received::LeaderMessage(leader_message, entries)) => match leader_message {
+                LeaderMessage::Append(append) => Claim::Append {
                     term: append.term,
                     prev: append.prev,
                     entries: entries.len() as u64,
                     commit: append.commit,
                 },
-                Directive::Commit { term, commit } => Claim::Commit { term: *term, commit: *commit },
-                Directive::Heartbeat(heartbeat) => Claim::Heartbeat {
+                LeaderMessage::Commit { term, commit } => Claim::Commit { term: *term, commit: *commit },
+                LeaderMessage::Heartbeat(heartbeat) => Claim::Heartbeat {
                     term: heartbeat.term,
                     commit: heartbeat.commit,
                     round: heartbeat.round,
                 },
-                Directive::TimeoutNow { term } => Claim::TimeoutNow { term: *term },
-                Directive::Offer { term } => Claim::Offer { term: *term },
-                Directive::Snapshot(chunk) => Claim::Snapshot {
+                LeaderMessage::TimeoutNow { term } => Claim::TimeoutNow { term: *term },
+                LeaderMessage::Offer { term } => Claim::Offer { term: *term },
+                LeaderMessage::Snapshot(chunk) => Claim::Snapshot {
                     term: chunk.term,
                     last: chunk.last,
                     offset: chunk.offset,
                     done: chunk.done,
                 },
             },
-            Frame::Raft(Received::Pledge(pledge)) => match *pledge {
-                Pledge::VoteRequest(ref request) => Claim::VoteRequest {
+            Frame::Raft(Received::DurableMessage(durable_message)) => match *durable_message {
+                DurableMessage::VoteRequest(ref request) => Claim::VoteRequest {
                     term: request.term,
                     pre: request.pre,
                     last: request.last,
                     handed_over: request.handed_over,
                 },
-                Pledge::VoteReply { term, pre, granted } => Claim::VoteReply { term, pre, granted },
-                Pledge::Appended { term, matched } => Claim::Appended { term, matched },
-                Pledge::Conflict { term, probed, .. } => Claim::Conflict { term, probed },
-                Pledge::Confirmed { term, round, .. } => Claim::Confirmed { term, round },
-                Pledge::Received { term, last, offset, .. } => Claim::Received { term, last, offset },
+                DurableMessage::VoteReply { term, pre, granted } => Claim::VoteReply { term, pre, granted },
+                DurableMessage::Appended { term, matched } => Claim::Appended { term, matched },
+                DurableMessage::Conflict { term, probed, .. } => Claim::Conflict { term, probed },
+                DurableMessage::Confirmed { term, round, .. } => Claim::Confirmed { term, round },
+                DurableMessage::Received { term, last, offset, .. } => Claim::Received { term, last, offset },
             },
             Frame::Service(service, _) => match *service {
                 Service::Write { seq, attempt } => Claim::Write { seq, attempt },

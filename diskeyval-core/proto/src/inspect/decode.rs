@@ -99,12 +99,12 @@ fn encode_frame(frame: &Frame) -> Bytes {
         Frame::Ping => wire::write_ping(&mut out),
         Frame::Client(message) => wire::write_client(&mut out, message),
         Frame::Removed { by } => wire::write_removed(&mut out, by),
-        Frame::Raft(Received::Directive(directive, entries)) => {
-            let message = Outgoing::Directive(directive, entries.len());
+        Frame::Raft(Received::LeaderMessage(leader_message, entries)) => {
+            let message = Outgoing::LeaderMessage(leader_message, entries.len());
             wire::write_raft(&mut out, message, entries.iter().map(|entry| &entry.bytes));
         }
-        Frame::Raft(Received::Pledge(pledge)) => {
-            wire::write_raft(&mut out, Outgoing::Pledge(pledge), core::iter::empty());
+        Frame::Raft(Received::DurableMessage(durable_message)) => {
+            wire::write_raft(&mut out, Outgoing::DurableMessage(durable_message), core::iter::empty());
         }
         Frame::Service(service, payload) => wire::write_service(&mut out, service, &payload),
     }

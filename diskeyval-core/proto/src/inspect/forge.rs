@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use crate::raft::{Append, Directive, Heartbeat, Outgoing, Pledge, SnapshotChunk, VoteRequest};
+use crate::raft::{Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, SnapshotChunk, VoteRequest};
 use crate::transport::wire::{self, Hello, VERSIONS};
 use crate::transport::{Service, WriteRejection};
 use crate::types::{
@@ -46,12 +46,12 @@ fn bytes(write: impl FnOnce(&mut BytesMut)) -> Bytes {
     out.freeze()
 }
 
-fn pledge(pledge: Pledge) -> Bytes {
-    bytes(|out| wire::write_raft(out, Outgoing::Pledge(pledge), core::iter::empty()))
+fn durable_message(message: DurableMessage) -> Bytes {
+    bytes(|out| wire::write_raft(out, Outgoing::DurableMessage(message), core::iter::empty()))
 }
 
-fn directive(directive: Directive, entries: Vec<Bytes>) -> Bytes {
-    bytes(|out| wire::write_raft(out, Outgoing::Directive(directive, entries.len()), entries.iter()))
+fn leader_message(message: LeaderMessage, entries: Vec<Bytes>) -> Bytes {
+    bytes(|out| wire::write_raft(out, Outgoing::LeaderMessage(message, entries.len()), entries.iter()))
 }
 
 /// Returns the hash of the initial members that a node with these settings sends.
@@ -88,49 +88,64 @@ pub fn confirm() -> Bytes {
 
 /// Returns a vote, requested or not.
 pub fn vote(term: Term, pre: bool) -> Bytes {
-    pledge(Pledge::VoteReply { term, pre, granted: true })
+    durable_message(DurableMessage::VoteReply { term, pre, granted: true })
 }
 
 /// Returns a vote request.
 pub fn vote_request(term: Term, last: EntryId) -> Bytes {
     let configuration = EntryId::default();
-    pledge(Pledge::VoteRequest(VoteRequest { term, pre: false, last, handed_over: true, configuration }))
+    durable_message(DurableMessage::VoteRequest(VoteRequest {
+        term,
+        pre: false,
+        last,
+        handed_over: true,
+        configuration,
+    }))
 }
 
 /// Returns a vote request that claims to know newer members and to come from a leadership transfer. Its log
 /// is empty, so no node votes for it.
 pub fn claim(term: Term, configuration: EntryId) -> Bytes {
     let last = EntryId::default();
-    pledge(Pledge::VoteRequest(VoteRequest { term, pre: false, last, handed_over: true, configuration }))
+    durable_message(DurableMessage::VoteRequest(VoteRequest {
+        term,
+        pre: false,
+        last,
+        handed_over: true,
+        configuration,
+    }))
 }
 
 /// Returns an acknowledgement of entries that may never have been received.
 pub fn appended(term: Term, matched: Index) -> Bytes {
-    pledge(Pledge::Appended { term, matched })
+    durable_message(DurableMessage::Appended { term, matched })
 }
 
 /// Returns a rejection of an append.
 pub fn conflict(term: Term, probed: Index, hint: EntryId) -> Bytes {
-    pledge(Pledge::Conflict { term, probed, hint })
+    durable_message(DurableMessage::Conflict { term, probed, hint })
 }
 
 /// Returns the confirmation of a round that may never have been sent.
 pub fn confirmed(term: Term, round: u64) -> Bytes {
-    pledge(Pledge::Confirmed { term, round, compared: Some((Index(1), 0)) })
+    durable_message(DurableMessage::Confirmed { term, round, compared: Some((Index(1), 0)) })
 }
 
 /// Returns an append message with one empty entry after `prev`.
 pub fn append(term: Term, log: ClusterId, prev: EntryId, of_term: Term) -> Bytes {
     let configuration = EntryId::default();
     let append = Append { term, log, configuration, prev, commit: Index(u64::MAX) };
-    directive(Directive::Append(append), alloc::vec![Entry::new(of_term, Payload::Noop).bytes])
+    leader_message(LeaderMessage::Append(append), alloc::vec![Entry::new(of_term, Payload::Noop).bytes])
 }
 
 /// Returns an append message that no leader sends, because its entry has a later term. It claims to know
 /// newer members.
 pub fn malformed_append(term: Term, log: ClusterId, configuration: EntryId, prev: EntryId) -> Bytes {
     let append = Append { term, log, configuration, prev, commit: Index(u64::MAX) };
-    directive(Directive::Append(append), alloc::vec![Entry::new(Term(u64::MAX), Payload::Noop).bytes])
+    leader_message(
+        LeaderMessage::Append(append),
+        alloc::vec![Entry::new(Term(u64::MAX), Payload::Noop).bytes],
+    )
 }
 
 /// Returns a heartbeat that claims that everything is committed.
@@ -143,14 +158,14 @@ pub fn heartbeat(term: Term, round: u64) -> Bytes {
         compare_at: Index(1),
         verdict: None,
     };
-    directive(Directive::Heartbeat(heartbeat), Vec::new())
+    leader_message(LeaderMessage::Heartbeat(heartbeat), Vec::new())
 }
 
 /// Returns a part of a snapshot, or of arbitrary bytes.
 pub fn piece(term: Term, log: ClusterId, last: EntryId, offset: u64, done: bool, bytes: Bytes) -> Bytes {
     let configuration = EntryId::default();
-    directive(
-        Directive::Snapshot(SnapshotChunk {
+    leader_message(
+        LeaderMessage::Snapshot(SnapshotChunk {
             term,
             log,
             configuration,
@@ -166,12 +181,12 @@ pub fn piece(term: Term, log: ClusterId, last: EntryId, offset: u64, done: bool,
 
 /// Returns a progress report for a snapshot that may never have been sent.
 pub fn received(term: Term, transfer_id: u64, last: EntryId, offset: u64) -> Bytes {
-    pledge(Pledge::Received { term, transfer_id, last, offset })
+    durable_message(DurableMessage::Received { term, transfer_id, last, offset })
 }
 
 /// Returns a reset permission, which only a damaged node may receive.
 pub fn offer(term: Term) -> Bytes {
-    directive(Directive::Offer { term }, Vec::new())
+    leader_message(LeaderMessage::Offer { term }, Vec::new())
 }
 
 /// Returns a read index, requested or not.

@@ -5,7 +5,7 @@ use core::fmt::{Formatter, Result, Write};
 use bytes::Bytes;
 
 use super::{Said, What};
-use crate::raft::{Directive, Pledge, Received};
+use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::transport::{Frame, Hello, Service};
 use crate::types::{Command, Entry, Expect, Incarnation, NodeId};
 
@@ -21,8 +21,10 @@ pub(super) fn frame(f: &mut Formatter<'_>, frame: &Frame) -> Result {
         Frame::ProbeDetails(details) => write!(f, "I know {} addresses", details.addresses.len()),
         Frame::Ping => f.write_str("ping"),
         Frame::Client(message) => write!(f, "client {message:?}"),
-        Frame::Raft(Received::Directive(directive, entries)) => self::directive(f, directive, entries),
-        Frame::Raft(Received::Pledge(pledge)) => self::pledge(f, pledge),
+        Frame::Raft(Received::LeaderMessage(leader_message, entries)) => {
+            self::leader_message(f, leader_message, entries)
+        }
+        Frame::Raft(Received::DurableMessage(durable_message)) => self::durable_message(f, durable_message),
         Frame::Service(service, payload) => self::service(f, service, payload),
     }
 }
@@ -47,9 +49,9 @@ fn hello(f: &mut impl Write, kind: &str, hello: &Hello) -> Result {
     write!(f, "{kind}{founded}{}", if hello.damaged { " damaged" } else { "" })
 }
 
-fn directive(f: &mut impl Write, directive: &Directive, entries: &[Entry]) -> Result {
-    match directive {
-        Directive::Append(append) => {
+fn leader_message(f: &mut impl Write, message: &LeaderMessage, entries: &[Entry]) -> Result {
+    match message {
+        LeaderMessage::Append(append) => {
             write!(f, "append t{} prev={} commit={} [", append.term, append.prev, append.commit)?;
             // A forged message may start at an arbitrary index.
             let mut index = append.prev.index;
@@ -61,13 +63,13 @@ fn directive(f: &mut impl Write, directive: &Directive, entries: &[Entry]) -> Re
             }
             f.write_str("]")
         }
-        Directive::Commit { term, commit } => write!(f, "commit t{term} {commit}"),
-        Directive::Heartbeat(heartbeat) => {
+        LeaderMessage::Commit { term, commit } => write!(f, "commit t{term} {commit}"),
+        LeaderMessage::Heartbeat(heartbeat) => {
             write!(f, "heartbeat t{} commit={} round={}", heartbeat.term, heartbeat.commit, heartbeat.round)
         }
-        Directive::TimeoutNow { term } => write!(f, "timeout-now t{term}"),
-        Directive::Offer { term } => write!(f, "offer t{term}: begin anew"),
-        Directive::Snapshot(chunk) => {
+        LeaderMessage::TimeoutNow { term } => write!(f, "timeout-now t{term}"),
+        LeaderMessage::Offer { term } => write!(f, "offer t{term}: begin anew"),
+        LeaderMessage::Snapshot(chunk) => {
             let end = chunk.offset.saturating_add(chunk.bytes.len() as u64);
             write!(f, "snapshot t{} last={} {}..{end}", chunk.term, chunk.last, chunk.offset)?;
             f.write_str(if chunk.done { " done" } else { "" })
@@ -75,21 +77,23 @@ fn directive(f: &mut impl Write, directive: &Directive, entries: &[Entry]) -> Re
     }
 }
 
-fn pledge(f: &mut impl Write, pledge: &Pledge) -> Result {
-    match pledge {
-        Pledge::VoteRequest(request) => {
+fn durable_message(f: &mut impl Write, message: &DurableMessage) -> Result {
+    match message {
+        DurableMessage::VoteRequest(request) => {
             let kind = if request.pre { "pre-vote-request" } else { "vote-request" };
             let handed = if request.handed_over { " handed over" } else { "" };
             write!(f, "{kind} t{} last={}{handed}", request.term, request.last)
         }
-        Pledge::VoteReply { term, pre, granted } => {
+        DurableMessage::VoteReply { term, pre, granted } => {
             let kind = if *pre { "pre-vote" } else { "vote" };
             write!(f, "{kind} t{term} {}", if *granted { "granted" } else { "refused" })
         }
-        Pledge::Appended { term, matched } => write!(f, "appended t{term} matched={matched}"),
-        Pledge::Conflict { term, probed, hint } => write!(f, "conflict t{term} probed={probed} hint={hint}"),
-        Pledge::Confirmed { term, round, .. } => write!(f, "confirmed t{term} round={round}"),
-        Pledge::Received { term, last, offset, .. } => {
+        DurableMessage::Appended { term, matched } => write!(f, "appended t{term} matched={matched}"),
+        DurableMessage::Conflict { term, probed, hint } => {
+            write!(f, "conflict t{term} probed={probed} hint={hint}")
+        }
+        DurableMessage::Confirmed { term, round, .. } => write!(f, "confirmed t{term} round={round}"),
+        DurableMessage::Received { term, last, offset, .. } => {
             write!(f, "received t{term} last={last} ..{offset}")
         }
     }

@@ -3,7 +3,7 @@
 use super::Transition;
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
-use crate::raft::message::{Pledge, VoteRequest};
+use crate::raft::message::{DurableMessage, VoteRequest};
 use crate::small::SmallSet;
 use crate::types::{Configuration, Incarnation, NodeId, Term};
 
@@ -79,7 +79,7 @@ impl Candidate {
             handed_over: self.handed_over,
             configuration: common.configuration().entry(),
         };
-        common.pledge_with_ballot(peer, Pledge::VoteRequest(request));
+        common.send_after_ballot(peer, DurableMessage::VoteRequest(request));
     }
 
     /// Counts a vote. It must belong to the current round, come from a voter, and counts only once.

@@ -22,7 +22,7 @@ use super::{Outgoing, Raft, Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
-use crate::raft::message::Directive;
+use crate::raft::message::LeaderMessage;
 use crate::raft::read_index::Requester;
 use crate::small::SmallSort;
 use crate::types::{
@@ -397,8 +397,8 @@ impl Leader {
     fn send_timeout_now(&mut self, common: &mut Common) {
         let Some(to) = self.most_advanced(common) else { return };
         self.lease.end();
-        let word = Directive::TimeoutNow { term: common.term };
-        common.send(to, Outgoing::Directive(word, 0));
+        let word = LeaderMessage::TimeoutNow { term: common.term };
+        common.send(to, Outgoing::LeaderMessage(word, 0));
     }
 }
 

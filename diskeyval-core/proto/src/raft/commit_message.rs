@@ -21,7 +21,7 @@ use crate::raft::common::Common;
 #[cfg(any(test, feature = "inspect"))]
 use crate::raft::leader::Follower;
 use crate::raft::leader::Leader;
-use crate::raft::message::{AppendHeader, Directive};
+use crate::raft::message::{AppendHeader, LeaderMessage};
 use crate::raft::progress::{Progress, Replication};
 use crate::raft::{Raft, Role};
 use crate::types::{EntryId, Index, Instant, NodeId};
@@ -66,7 +66,7 @@ impl Leader {
                 match progress.awaited_in_flight(common, peer).filter(|_| !is(Mutant::SlowFollowerWaits)) {
                     Some(prev) if is_due => {
                         progress.told_commit = prev.index;
-                        common.send_directive(peer, Directive::Append(header.after(prev)));
+                        common.send_leader_message(peer, LeaderMessage::Append(header.after(prev)));
                     }
                     prev => is_postponed |= prev.is_some(),
                 }
@@ -80,7 +80,7 @@ impl Leader {
                 || is_awaited(common, peer, progress, self.commit_messages.awaited)
             {
                 progress.told_commit = commit;
-                common.send_directive(peer, Directive::Commit { term: common.term, commit });
+                common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
             } else if !progress.is_held(common.now) {
                 is_postponed = true;
             }

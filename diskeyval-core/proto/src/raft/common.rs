@@ -10,7 +10,7 @@ use crate::raft::Raft;
 use crate::raft::change::ReconfigureError;
 use crate::raft::failover::Failover;
 use crate::raft::log::Log;
-use crate::raft::message::{Directive, Outgoing, Pledge};
+use crate::raft::message::{DurableMessage, LeaderMessage, Outgoing};
 use crate::raft::patience::Patience;
 use crate::raft::read_index::Requester;
 use crate::raft::settings::RaftSettings;
@@ -157,7 +157,7 @@ pub(super) struct Outbox {
 pub(super) enum Claim {
     /// A message to a peer, with the incarnation that is linked. Another process may have replaced it when
     /// the message is released.
-    ToPeer(NodeId, Option<Incarnation>, Pledge),
+    ToPeer(NodeId, Option<Incarnation>, DurableMessage),
     /// The vote of a candidate for itself.
     OwnVote(Term),
     /// The entries of the current term, up to this index, in a leader's own log.
@@ -476,24 +476,24 @@ impl Common {
         }
     }
 
-    /// Sends a directive. It need not wait for the disk.
-    pub(super) fn send_directive(&mut self, to: &NodeId, directive: Directive) {
-        self.send(to.clone(), Outgoing::Directive(directive, 0));
+    /// Sends a leader message. It need not wait for the disk.
+    pub(super) fn send_leader_message(&mut self, to: &NodeId, message: LeaderMessage) {
+        self.send(to.clone(), Outgoing::LeaderMessage(message, 0));
     }
 
-    /// Sends a pledge once the current term and vote are durable.
-    pub(super) fn pledge_with_ballot(&mut self, to: &NodeId, pledge: Pledge) {
-        let receipt = match pledge {
-            Pledge::VoteReply { granted: true, .. } => {
+    /// Sends a durable message once the current term and vote are durable.
+    pub(super) fn send_after_ballot(&mut self, to: &NodeId, message: DurableMessage) {
+        let receipt = match message {
+            DurableMessage::VoteReply { granted: true, .. } => {
                 self.awaited(&self.ballot.ballot_receipt, Mutant::VoteBeforeDurable)
             }
             _ => self.ballot.ballot_receipt.clone(),
         };
-        self.disk.gate.hold(receipt.promise(self.claim(to.clone(), pledge)));
+        self.disk.gate.hold(receipt.promise(self.claim(to.clone(), message)));
     }
 
     /// Counts the leader's own entries once they are durable.
-    pub(super) fn pledge_own_entries(&mut self, last: Index) {
+    pub(super) fn acknowledge_own_entries_when_durable(&mut self, last: Index) {
         let receipt = self.awaited(&self.disk.log_receipt, Mutant::CountsOwnVolatile);
         self.disk.gate.hold(receipt.promise(Claim::OwnEntries(self.term, last)));
     }
@@ -506,24 +506,24 @@ impl Common {
 
     /// Sends the acknowledgement of this turn. If a node installs a snapshot while it knows no leader, it
     /// acknowledges once it follows the leader of its term.
-    pub(super) fn pledge_acknowledgement(&mut self) {
+    pub(super) fn acknowledge_when_durable(&mut self) {
         let Some(leader) = self.leader.clone() else {
             self.outbox.acknowledge.take_if(|_| is(Mutant::AckNeedsLeaderAtOnce));
             return;
         };
         if let Some(matched) = self.outbox.acknowledge.take() {
-            let pledge = Pledge::Appended { term: self.term, matched };
+            let message = DurableMessage::Appended { term: self.term, matched };
             // An acknowledgement without new entries still states that this node has entered the term, so
             // term and vote must be durable, too.
             let both = self.disk.log_receipt.and(&self.ballot.ballot_receipt);
             let receipt = self.awaited(&both, Mutant::AckBeforeDurable);
-            self.disk.gate.hold(receipt.promise(self.claim(leader, pledge)));
+            self.disk.gate.hold(receipt.promise(self.claim(leader, message)));
         }
     }
 
-    fn claim(&self, to: NodeId, pledge: Pledge) -> Claim {
+    fn claim(&self, to: NodeId, message: DurableMessage) -> Claim {
         let incarnation = self.peers.links.get(&to).copied();
-        Claim::ToPeer(to, incarnation, pledge)
+        Claim::ToPeer(to, incarnation, message)
     }
 
     /// Returns `true` if another incarnation of the peer is linked now.

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::{Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
-use crate::raft::message::{Append, Directive, Heartbeat, Pledge, VoteRequest};
+use crate::raft::message::{Append, DurableMessage, Heartbeat, LeaderMessage, VoteRequest};
 use crate::raft::snapshot::SnapshotMessage;
 use crate::types::{
     CloseReason, ClusterId, Entry, EntryId, Fault, Incarnation, Index, NodeId, Payload, Term,
@@ -27,23 +27,23 @@ pub(super) fn check(
     common: &mut Common,
     from: &NodeId,
     incarnation: Incarnation,
-    directive: &Directive,
+    message: &LeaderMessage,
     entries: &[Entry],
 ) -> Result<Acceptance, CloseReason> {
-    let term = directive.term();
+    let term = message.term();
     if term < common.term {
         // The sender learns from this reply that its term is over.
-        let stale = Pledge::Confirmed { term: common.term, round: 0, compared: None };
-        common.pledge_with_ballot(from, stale);
+        let stale = DurableMessage::Confirmed { term: common.term, round: 0, compared: None };
+        common.send_after_ballot(from, stale);
         return Ok(Acceptance::Ignore);
     }
-    let its_configuration = match directive {
-        Directive::Append(append) => append.configuration,
-        Directive::Heartbeat(heartbeat) => heartbeat.configuration,
-        Directive::Snapshot(chunk) => chunk.configuration,
-        Directive::Commit { .. } | Directive::TimeoutNow { .. } => EntryId::default(),
+    let its_configuration = match message {
+        LeaderMessage::Append(append) => append.configuration,
+        LeaderMessage::Heartbeat(heartbeat) => heartbeat.configuration,
+        LeaderMessage::Snapshot(chunk) => chunk.configuration,
+        LeaderMessage::Commit { .. } | LeaderMessage::TimeoutNow { .. } => EntryId::default(),
         // Only a damaged node receives reset permissions, and this node does not present itself as one.
-        Directive::Offer { .. } => return Err(CloseReason::OutOfPlace),
+        LeaderMessage::Offer { .. } => return Err(CloseReason::OutOfPlace),
     };
     let is_our_leader = term == common.term && common.leader.as_ref() == Some(from);
     if !is_our_leader && !common.accepts_from(from, incarnation, its_configuration) {
@@ -55,10 +55,10 @@ pub(super) fn check(
     }
     // A late `TimeoutNow` was given up by its sender, and others may still follow a leader.
     let is_in_time = is_our_leader && common.follows_a_living_leader();
-    if matches!(directive, Directive::TimeoutNow { .. }) && !is_in_time {
+    if matches!(message, LeaderMessage::TimeoutNow { .. }) && !is_in_time {
         return Ok(Acceptance::Ignore);
     }
-    if let Directive::Append(append) = directive {
+    if let LeaderMessage::Append(append) = message {
         let is_well_formed = is_well_formed(append, entries);
         mutate!(is_well_formed, MalformedAppend => true);
         if !is_well_formed {
@@ -66,7 +66,7 @@ pub(super) fn check(
         }
         check_log_id(common, append.log, append.term)?;
     }
-    if let Directive::Snapshot(chunk) = directive {
+    if let LeaderMessage::Snapshot(chunk) = message {
         let known = (Index(1)..=Index::MAX_KEPT).contains(&chunk.last.index) && chunk.last.term <= chunk.term;
         if !known || chunk.offset.checked_add(chunk.bytes.len() as u64).is_none() {
             return Err(CloseReason::Malformed);
@@ -81,24 +81,24 @@ pub(super) fn check(
 }
 
 /// Handles a message of our leader.
-pub(super) fn handle_directive(
+pub(super) fn receive_leader_message(
     common: &mut Common,
     from: &NodeId,
-    directive: Directive,
+    message: LeaderMessage,
     entries: Vec<Entry>,
 ) -> Option<Transition> {
     common.hears_leader(from);
     common.rearm_election();
-    match directive {
-        Directive::Append(append) => append_entries(common, from, &append, entries),
-        Directive::Commit { commit, .. } => common.raise_commit(commit),
-        Directive::Heartbeat(heartbeat) => confirm(common, from, &heartbeat),
-        Directive::TimeoutNow { .. } => return Some(Transition::Campaign(true)),
+    match message {
+        LeaderMessage::Append(append) => append_entries(common, from, &append, entries),
+        LeaderMessage::Commit { commit, .. } => common.raise_commit(commit),
+        LeaderMessage::Heartbeat(heartbeat) => confirm(common, from, &heartbeat),
+        LeaderMessage::TimeoutNow { .. } => return Some(Transition::Campaign(true)),
         // The engine assembles the snapshot, because it has the state.
-        Directive::Snapshot(chunk) => {
+        LeaderMessage::Snapshot(chunk) => {
             common.outbox.snapshots.push(SnapshotMessage::Chunk { from: from.clone(), chunk });
         }
-        Directive::Offer { .. } => {}
+        LeaderMessage::Offer { .. } => {}
     }
     None
 }
@@ -142,8 +142,8 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         // out.
         let below = EntryId { index: Index(append.prev.index.0.saturating_sub(1)), term: append.prev.term };
         let hint = common.log.last_not_above(below);
-        let conflict = Pledge::Conflict { term: common.term, probed: append.prev.index, hint };
-        common.pledge_with_ballot(from, conflict);
+        let conflict = DurableMessage::Conflict { term: common.term, probed: append.prev.index, hint };
+        common.send_after_ballot(from, conflict);
         return;
     }
     let longer = common.log.last().index > index && common.commit <= index;
@@ -209,8 +209,8 @@ fn confirm(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) {
         return;
     }
     let compared = common.checkpoints.at(heartbeat.compare_at).map(|own| (own.at, own.hash));
-    let confirmed = Pledge::Confirmed { term: common.term, round: heartbeat.round, compared };
-    common.pledge_with_ballot(from, confirmed);
+    let confirmed = DurableMessage::Confirmed { term: common.term, round: heartbeat.round, compared };
+    common.send_after_ballot(from, confirmed);
 }
 
 /// What a node has done with the request of a candidate.
@@ -282,7 +282,7 @@ fn may_pre_vote(common: &Common, from: &NodeId, incarnation: Incarnation, reques
 
 fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: bool) {
     let term = if granted { request.term } else { common.term };
-    common.pledge_with_ballot(from, Pledge::VoteReply { term, pre: request.pre, granted });
+    common.send_after_ballot(from, DurableMessage::VoteReply { term, pre: request.pre, granted });
 }
 
 /// The tests go through a complete decision table for votes.
@@ -320,12 +320,14 @@ mod tests {
             handed_over,
             configuration: EntryId::default(),
         };
-        let asked = raft.receive(&id(from), Received::Pledge(Pledge::VoteRequest(request)));
+        let asked = raft.receive(&id(from), Received::DurableMessage(DurableMessage::VoteRequest(request)));
         assert_eq!(asked, Ok(()));
         while raft.settle() {}
         let replies: Vec<_> = raft.take_outgoing().collect();
         match replies.as_slice() {
-            [(_, Outgoing::Pledge(Pledge::VoteReply { term, granted, .. }))] => (*term, *granted),
+            [(_, Outgoing::DurableMessage(DurableMessage::VoteReply { term, granted, .. }))] => {
+                (*term, *granted)
+            }
             other => panic!("{other:?}"),
         }
     }
@@ -339,7 +341,8 @@ mod tests {
             compare_at: Index(0),
             verdict: None,
         };
-        let heard = raft.receive(&id(from), Received::Directive(Directive::Heartbeat(heartbeat), Vec::new()));
+        let heard =
+            raft.receive(&id(from), Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), Vec::new()));
         assert_eq!(heard, Ok(()));
         while raft.settle() {}
         raft.take_outgoing().for_each(drop);
@@ -417,8 +420,8 @@ mod tests {
         raft.wake(Instant::ZERO + Duration::from_secs(1));
         raft.tick();
         while raft.settle() {}
-        let grant = Pledge::VoteReply { term: Term(1), pre: true, granted: true };
-        assert_eq!(raft.receive(&id("d"), Received::Pledge(grant)), Ok(()));
+        let grant = DurableMessage::VoteReply { term: Term(1), pre: true, granted: true };
+        assert_eq!(raft.receive(&id("d"), Received::DurableMessage(grant)), Ok(()));
         while raft.settle() {}
         raft.take_outgoing().for_each(drop);
         assert_eq!(raft.term(), Term(1), "it stands for election");

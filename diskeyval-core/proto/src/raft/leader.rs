@@ -13,7 +13,7 @@ use crate::raft::check_quorum::KnownQuorum;
 use crate::raft::commit_message::{CommitMessages, is_awaited};
 use crate::raft::common::Common;
 use crate::raft::lease::Lease;
-use crate::raft::message::{Append, AppendHeader, Directive, Heartbeat, Outgoing, Pledge};
+use crate::raft::message::{Append, AppendHeader, DurableMessage, Heartbeat, LeaderMessage, Outgoing};
 use crate::raft::narrow_links::RECEIVING;
 use crate::raft::pacing::Pacing;
 use crate::raft::progress::{InFlight, Progress, Replication};
@@ -36,7 +36,7 @@ pub(super) struct Leader {
     /// The last durable entry of the own log.
     pub(super) own_matched: Index,
     /// The last entry for which that was already promised.
-    own_pledged: Index,
+    own_awaited: Index,
     /// The first entry of this term. Before it is committed, no read is answered and no member is admitted.
     pub(super) first: Index,
     pub(super) heartbeat_at: Instant,
@@ -83,7 +83,7 @@ impl Leader {
         let mut leader = Leader {
             followers: SmallMap::new(),
             own_matched: Index(0),
-            own_pledged: Index(0),
+            own_awaited: Index(0),
             first: common.log.last().index.next(),
             heartbeat_at: common.now + common.settings.heartbeat,
             committed_at_beat: common.commit,
@@ -300,7 +300,7 @@ impl Leader {
                 compare_at: self.comparison.index(),
                 verdict: self.comparison.verdict,
             };
-            common.send_directive(peer, Directive::Heartbeat(heartbeat));
+            common.send_leader_message(peer, LeaderMessage::Heartbeat(heartbeat));
         }
     }
 
@@ -349,11 +349,11 @@ impl Leader {
 
     /// The leader counts its own entries towards the majority only once they are durable, as for any
     /// member.
-    pub(super) fn pledge_own(&mut self, common: &mut Common) {
+    pub(super) fn await_own_entries(&mut self, common: &mut Common) {
         let last = common.log.last().index;
-        if last > self.own_pledged {
-            self.own_pledged = last;
-            common.pledge_own_entries(last);
+        if last > self.own_awaited {
+            self.own_awaited = last;
+            common.acknowledge_own_entries_when_durable(last);
         }
     }
 
@@ -368,7 +368,7 @@ impl Leader {
         common: &mut Common,
         from: &NodeId,
         incarnation: Incarnation,
-        pledge: &Pledge,
+        message: &DurableMessage,
     ) -> Result<(), CloseReason> {
         let Some(follower) = self.followers.get_mut(from) else { return Ok(()) };
         let progress = &mut follower.progress;
@@ -379,8 +379,8 @@ impl Leader {
             common.note_silence(progress.last_contact);
         }
         (progress.last_contact, progress.is_forwarding) = (Some(common.now), false);
-        match *pledge {
-            Pledge::Appended { matched, .. } => {
+        match *message {
+            DurableMessage::Appended { matched, .. } => {
                 // A follower cannot hold more of our log than exists.
                 if matched <= common.log.last().index
                     && progress.appended(matched, common.log.base().index, common.now)
@@ -388,13 +388,13 @@ impl Leader {
                     self.moved_at = common.now;
                 }
             }
-            Pledge::Conflict { probed, .. } if probed <= progress.matched => {
+            DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
                 self.remove_follower(from);
                 self.lost_entries.insert(from.clone(), Progress::new(incarnation, matched, self.first));
                 return Err(CloseReason::WentBack { acknowledged: matched });
             }
-            Pledge::Conflict { probed, hint, .. } => {
+            DurableMessage::Conflict { probed, hint, .. } => {
                 let meeting = common.log.last_not_above(hint).index;
                 let named = hint.index.min(common.log.last().index);
                 if named > progress.matched && is(Mutant::NackAdvancesMatch) {
@@ -405,10 +405,10 @@ impl Leader {
                     common.metrics.append_entries_retries += 1;
                 }
             }
-            Pledge::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
+            DurableMessage::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
                 (self.moved_at, progress.reports) = (common.now, progress.reports.wrapping_add(1));
             }
-            Pledge::Confirmed { round, compared, .. } => {
+            DurableMessage::Confirmed { round, compared, .. } => {
                 if round <= progress.asked_round {
                     progress.confirmed_round = progress.confirmed_round.max(round);
                 }
@@ -416,7 +416,7 @@ impl Leader {
                     self.compare(common, from, incarnation, at, hash);
                 }
             }
-            Pledge::Received { transfer_id, last, offset, .. } => {
+            DurableMessage::Received { transfer_id, last, offset, .. } => {
                 if progress.received.replace((last, offset)) != Some((last, offset)) {
                     self.moved_at = common.now;
                 }
@@ -427,7 +427,7 @@ impl Leader {
                     offset,
                 });
             }
-            Pledge::VoteRequest(_) | Pledge::VoteReply { .. } => {}
+            DurableMessage::VoteRequest(_) | DurableMessage::VoteReply { .. } => {}
         }
         Ok(())
     }
@@ -599,7 +599,7 @@ impl Leader {
             }
             while let Some((append, entries)) = next_append(progress, common, &header) {
                 common.metrics.append_entries_sent += 1;
-                common.send(peer.clone(), Outgoing::Directive(Directive::Append(append), entries));
+                common.send(peer.clone(), Outgoing::LeaderMessage(LeaderMessage::Append(append), entries));
             }
             if progress.was_sent(last) {
                 progress.held_until = None;

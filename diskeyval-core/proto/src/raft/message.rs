@@ -1,7 +1,7 @@
 //! The consensus messages.
 //!
 //! No message contains its sender: the receiver knows it from the connection. There are two kinds. A
-//! [`Directive`] comes from a leader and is sent at once. A [`Pledge`] promises something, and is sent only
+//! [`LeaderMessage`] comes from a leader and is sent at once. A [`DurableMessage`] promises something, and is sent only
 //! after the write that it relies on is durable.
 
 use alloc::vec::Vec;
@@ -13,7 +13,7 @@ use crate::types::{ClusterId, Entry, EntryId, Index, Term};
 
 /// A message that only a leader sends. It need not wait for the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) enum Directive {
+pub(crate) enum LeaderMessage {
     /// Append the entries after `prev`, if your log contains `prev`.
     Append(Append),
     /// The entries up to this index are committed. Your log contains them.
@@ -87,7 +87,7 @@ pub(crate) struct HashVerdict {
 
 /// A message that promises something. It is sent after the write that it relies on is durable.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) enum Pledge {
+pub(crate) enum DurableMessage {
     /// A request for a vote, or for a pre-vote (`pre`).
     VoteRequest(VoteRequest),
     /// The answer to a vote request: in the requested term if granted, otherwise in the sender's term.
@@ -119,50 +119,50 @@ pub(crate) struct VoteRequest {
 /// A received message, with the decoded entries of an append.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Received {
-    Directive(Directive, Vec<Entry>),
-    Pledge(Pledge),
+    LeaderMessage(LeaderMessage, Vec<Entry>),
+    DurableMessage(DurableMessage),
 }
 
 /// A message to send.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Outgoing {
     /// With the number of entries that follow: those of the log after the `prev` of an append.
-    Directive(Directive, usize),
-    Pledge(Pledge),
+    LeaderMessage(LeaderMessage, usize),
+    DurableMessage(DurableMessage),
 }
 
 impl Received {
     /// Returns the term of the message.
     pub(crate) fn term(&self) -> Term {
         match self {
-            Received::Directive(directive, _) => directive.term(),
-            Received::Pledge(pledge) => pledge.term(),
+            Received::LeaderMessage(message, _) => message.term(),
+            Received::DurableMessage(message) => message.term(),
         }
     }
 }
 
-impl Pledge {
+impl DurableMessage {
     pub(crate) fn term(&self) -> Term {
         match self {
-            Pledge::VoteRequest(request) => request.term,
-            Pledge::VoteReply { term, .. }
-            | Pledge::Appended { term, .. }
-            | Pledge::Conflict { term, .. }
-            | Pledge::Confirmed { term, .. }
-            | Pledge::Received { term, .. } => *term,
+            DurableMessage::VoteRequest(request) => request.term,
+            DurableMessage::VoteReply { term, .. }
+            | DurableMessage::Appended { term, .. }
+            | DurableMessage::Conflict { term, .. }
+            | DurableMessage::Confirmed { term, .. }
+            | DurableMessage::Received { term, .. } => *term,
         }
     }
 }
 
-impl Directive {
+impl LeaderMessage {
     pub(crate) fn term(&self) -> Term {
         match self {
-            Directive::Append(append) => append.term,
-            Directive::Heartbeat(heartbeat) => heartbeat.term,
-            Directive::Snapshot(chunk) => chunk.term,
-            Directive::Commit { term, .. } | Directive::TimeoutNow { term } | Directive::Offer { term } => {
-                *term
-            }
+            LeaderMessage::Append(append) => append.term,
+            LeaderMessage::Heartbeat(heartbeat) => heartbeat.term,
+            LeaderMessage::Snapshot(chunk) => chunk.term,
+            LeaderMessage::Commit { term, .. }
+            | LeaderMessage::TimeoutNow { term }
+            | LeaderMessage::Offer { term } => *term,
         }
     }
 }

@@ -60,7 +60,7 @@ pub(crate) use levels::LevelError;
 pub(crate) use message::HashVerdict;
 #[cfg(any(test, feature = "inspect"))]
 pub(crate) use message::{Append, Heartbeat, VoteRequest};
-pub(crate) use message::{Directive, Outgoing, Pledge, Received, SnapshotChunk};
+pub(crate) use message::{DurableMessage, LeaderMessage, Outgoing, Received, SnapshotChunk};
 pub(crate) use progress::{Progress, Replication};
 pub(crate) use read_index::{READ_GATHERING, Requester};
 pub(crate) use reset_permission::is_reset_permission;
@@ -261,15 +261,15 @@ impl Raft {
             return Err(CloseReason::Malformed);
         }
         let next = match message {
-            Received::Directive(directive, entries) => {
-                match follower::check(&mut self.common, from, incarnation, &directive, &entries)? {
+            Received::LeaderMessage(message, entries) => {
+                match follower::check(&mut self.common, from, incarnation, &message, &entries)? {
                     follower::Acceptance::Ignore => return Ok(()),
                     follower::Acceptance::OurLeader => self.turns = None,
                     follower::Acceptance::Follow(transition) => self.follow_up(Some(transition)),
                 }
-                follower::handle_directive(&mut self.common, from, directive, entries)
+                follower::receive_leader_message(&mut self.common, from, message, entries)
             }
-            Received::Pledge(Pledge::VoteRequest(request)) => {
+            Received::DurableMessage(DurableMessage::VoteRequest(request)) => {
                 match follower::hear_candidate(&mut self.common, &self.role, from, incarnation, &request) {
                     follower::Hearing::Refused => {}
                     follower::Hearing::PreVoteGranted => self.give_way(from, &request),
@@ -284,35 +284,35 @@ impl Raft {
                 }
                 None
             }
-            Received::Pledge(pledge) => self.receive_pledge(from, incarnation, pledge)?,
+            Received::DurableMessage(message) => self.receive_durable_message(from, incarnation, message)?,
         };
         self.follow_up(next);
         Ok(())
     }
 
-    fn receive_pledge(
+    fn receive_durable_message(
         &mut self,
         from: &NodeId,
         incarnation: Incarnation,
-        pledge: Pledge,
+        message: DurableMessage,
     ) -> Result<Option<Transition>, CloseReason> {
-        let term = pledge.term();
-        if term > self.common.term && !matches!(pledge, Pledge::VoteReply { granted: true, .. }) {
+        let term = message.term();
+        if term > self.common.term && !matches!(message, DurableMessage::VoteReply { granted: true, .. }) {
             // Only the term of a current or possible member may raise our term.
             let named = self.common.configuration().has_name(from);
             return Ok(
                 (named && !is(Mutant::IgnoresHigherTermInReply)).then_some(Transition::Follow(term, None))
             );
         }
-        match (&mut self.role, pledge) {
-            (Role::Candidate(candidate), Pledge::VoteReply { term, pre, granted: true }) => {
+        match (&mut self.role, message) {
+            (Role::Candidate(candidate), DurableMessage::VoteReply { term, pre, granted: true }) => {
                 Ok(candidate.granted(&self.common, from, incarnation, term, pre))
             }
-            (Role::Follower, Pledge::VoteReply { term, pre: true, granted: true }) => {
+            (Role::Follower, DurableMessage::VoteReply { term, pre: true, granted: true }) => {
                 Ok(self.count_pre_vote(from, incarnation, term))
             }
-            (Role::Leader(leader), pledge) if term == self.common.term => {
-                leader.receive_reply(&mut self.common, from, incarnation, &pledge)?;
+            (Role::Leader(leader), message) if term == self.common.term => {
+                leader.receive_reply(&mut self.common, from, incarnation, &message)?;
                 Ok(None)
             }
             _ => Ok(None),
@@ -410,10 +410,10 @@ impl Raft {
     /// Performs what the turn has made possible: stores writes, releases messages that waited for them,
     /// advances the commit index, and replicates. Returns `true` if anything changed.
     pub(crate) fn settle(&mut self) -> bool {
-        self.common.pledge_acknowledgement();
+        self.common.acknowledge_when_durable();
         let before = (self.common.commit, self.common.log.last());
         if let Role::Leader(leader) = &mut self.role {
-            leader.pledge_own(&mut self.common);
+            leader.await_own_entries(&mut self.common);
         }
         let mut moved = false;
         let durable = self.common.durable();
@@ -421,8 +421,8 @@ impl Raft {
             moved = true;
             let next = match (claim, &mut self.role) {
                 (Claim::ToPeer(to, incarnation, _), _) if self.common.is_replaced(&to, incarnation) => None,
-                (Claim::ToPeer(to, _, pledge), _) => {
-                    self.common.send(to, Outgoing::Pledge(pledge));
+                (Claim::ToPeer(to, _, message), _) => {
+                    self.common.send(to, Outgoing::DurableMessage(message));
                     None
                 }
                 (Claim::OwnVote(term), Role::Candidate(candidate)) => {
@@ -637,8 +637,10 @@ impl Raft {
         message: &Outgoing,
     ) -> impl Iterator<Item = &'r Bytes> + Clone + use<'r> {
         let (first, count) = match message {
-            Outgoing::Directive(Directive::Append(append), count) => (append.prev.index.next(), *count),
-            Outgoing::Directive(..) | Outgoing::Pledge(_) => (Index(0), 0),
+            Outgoing::LeaderMessage(LeaderMessage::Append(append), count) => {
+                (append.prev.index.next(), *count)
+            }
+            Outgoing::LeaderMessage(..) | Outgoing::DurableMessage(_) => (Index(0), 0),
         };
         self.common.log.entries(first).take(count)
     }

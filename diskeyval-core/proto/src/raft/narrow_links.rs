@@ -7,7 +7,7 @@
 //!
 //! Contact only prevents elections. Reads and leases rely on the rounds that the leader has asked for, and on nothing else.
 
-use super::message::Pledge;
+use super::message::DurableMessage;
 use super::{Raft, Role};
 use crate::mutants::{Mutant, is};
 use crate::types::{Instant, NodeId};
@@ -30,9 +30,9 @@ impl Raft {
                 self.turns = None;
                 common.hears_leader(from);
                 common.rearm_election();
-                common.pledge_with_ballot(
+                common.send_after_ballot(
                     from,
-                    Pledge::Confirmed { term: common.term, round: RECEIVING, compared: None },
+                    DurableMessage::Confirmed { term: common.term, round: RECEIVING, compared: None },
                 );
             }
             Role::Leader(leader) => {

@@ -12,12 +12,12 @@ use super::{Outgoing, Raft, Role};
 use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::{Follower, Leader};
-use crate::raft::message::{Directive, Received};
+use crate::raft::message::{LeaderMessage, Received};
 use crate::types::{Configuration, NodeId};
 
 /// Returns `true` for a reset permission.
 pub(crate) fn is_reset_permission(message: &Received) -> bool {
-    matches!(message, Received::Directive(Directive::Offer { .. }, _))
+    matches!(message, Received::LeaderMessage(LeaderMessage::Offer { .. }, _))
 }
 
 impl Raft {
@@ -59,8 +59,8 @@ impl Leader {
         };
         let to: Vec<NodeId> = common.peers.damaged.iter().filter(can_do_without).cloned().collect();
         for peer in to {
-            let permission = Directive::Offer { term: common.term };
-            common.send(peer, Outgoing::Directive(permission, 0));
+            let permission = LeaderMessage::Offer { term: common.term };
+            common.send(peer, Outgoing::LeaderMessage(permission, 0));
         }
     }
 

@@ -11,7 +11,7 @@
 use super::{Progress, Raft, Replication, Role, Transition};
 use crate::kv::Checkpoint;
 use crate::mutants::{Mutant, is};
-use crate::raft::message::{Directive, Pledge, SnapshotChunk};
+use crate::raft::message::{DurableMessage, LeaderMessage, SnapshotChunk};
 use crate::types::{
     ClusterId, EntryId, Fault, Genesis, Incarnation, Index, Level, Membership, NodeId, StorageKind,
 };
@@ -122,7 +122,7 @@ impl Raft {
         let configuration = common.configuration().entry();
         common.metrics.snapshot_pieces_sent += 1;
         let chunk = SnapshotChunk { term: common.term, log, configuration, ..chunk };
-        common.send_directive(to, Directive::Snapshot(chunk));
+        common.send_leader_message(to, LeaderMessage::Snapshot(chunk));
     }
 
     /// Returns the received messages about snapshots, in order.
@@ -135,9 +135,9 @@ impl Raft {
     }
 
     /// Reports how much of the leader's snapshot this node has.
-    pub(crate) fn pledge_received(&mut self, to: &NodeId, transfer_id: u64, last: EntryId, offset: u64) {
+    pub(crate) fn acknowledge_chunk(&mut self, to: &NodeId, transfer_id: u64, last: EntryId, offset: u64) {
         let term = self.common.term;
-        self.common.pledge_with_ballot(to, Pledge::Received { term, transfer_id, last, offset });
+        self.common.send_after_ballot(to, DurableMessage::Received { term, transfer_id, last, offset });
     }
 
     /// Returns `true` if a leader's snapshot contains nothing new. Then the log stays, and is acknowledged

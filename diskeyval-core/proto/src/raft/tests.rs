@@ -31,10 +31,10 @@ fn leader_within(limits: Limits) -> Raft {
     raft.tick();
     for pre in [true, false] {
         settle(&mut raft);
-        tell(&mut raft, "b", Pledge::VoteReply { term: Term(1), pre, granted: true });
+        tell(&mut raft, "b", DurableMessage::VoteReply { term: Term(1), pre, granted: true });
     }
     settle(&mut raft);
-    tell(&mut raft, "b", Pledge::Appended { term: Term(1), matched: Index(1) });
+    tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(1) });
     settle(&mut raft);
     assert!(raft.is_leader() && raft.takes_proposals());
     raft
@@ -52,8 +52,8 @@ fn settle(raft: &mut Raft) {
     raft.take_outgoing().for_each(drop);
 }
 
-fn tell(raft: &mut Raft, from: &str, pledge: Pledge) {
-    assert_eq!(raft.receive(&id(from), Received::Pledge(pledge)), Ok(()));
+fn tell(raft: &mut Raft, from: &str, message: DurableMessage) {
+    assert_eq!(raft.receive(&id(from), Received::DurableMessage(message)), Ok(()));
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn a_leader_steps_down_on_an_append_of_a_higher_term() {
         prev: raft.log().last(),
         commit: Index(1),
     };
-    let heard = raft.receive(&id("b"), Received::Directive(Directive::Append(append), alloc::vec![]));
+    let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
     assert_eq!(heard, Ok(()));
     assert_eq!((raft.role(), raft.leader(), raft.term()), (RoleName::Follower, Some(&id("b")), Term(2)));
 }
@@ -85,7 +85,7 @@ fn a_leader_ignores_non_members_that_claim_a_newer_configuration() {
     for _ in 0..8 {
         let now = raft.common.now + Duration::from_millis(100);
         raft.wake(now);
-        tell(&mut raft, "b", Pledge::Appended { term: Term(1), matched: Index(1) });
+        tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(1) });
         raft.tick();
         settle(&mut raft);
     }
@@ -94,9 +94,9 @@ fn a_leader_ignores_non_members_that_claim_a_newer_configuration() {
     let append = Append { term, log, configuration, prev: raft.log().last(), commit: Index(1) };
     let request = VoteRequest { term, pre: false, last, handed_over: true, configuration };
     for word in [
-        Received::Directive(Directive::Heartbeat(heartbeat), alloc::vec![]),
-        Received::Directive(Directive::Append(append), alloc::vec![]),
-        Received::Pledge(Pledge::VoteRequest(request)),
+        Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), alloc::vec![]),
+        Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]),
+        Received::DurableMessage(DurableMessage::VoteRequest(request)),
     ] {
         assert_eq!(raft.receive(&id("stranger"), word), Ok(()));
         assert_eq!((raft.role(), raft.term()), (RoleName::Leader, Term(1)));
@@ -121,7 +121,7 @@ fn no_append_is_larger_than_the_window() {
     let mut appends = 0;
     while raft.settle() {}
     while let Some((to, message)) = raft.next_outgoing() {
-        if let (Outgoing::Directive(Directive::Append(_), _), true) = (&message, to == id("c")) {
+        if let (Outgoing::LeaderMessage(LeaderMessage::Append(_), _), true) = (&message, to == id("c")) {
             assert!(raft.entries_of(&message).map(|entry| entry.len()).sum::<usize>() <= window);
             appends += 1;
         }
@@ -151,19 +151,19 @@ fn nothing_is_sent_twice_on_a_slow_link() {
         link.extend(raft.take_outgoing().filter(|(to, _)| *to == id("b")).map(|(_, word)| word));
         // 100 Mbit/s.
         room += 125_000;
-        while let Some(message @ Outgoing::Directive(word, entries)) = link.front() {
+        while let Some(message @ Outgoing::LeaderMessage(word, entries)) = link.front() {
             let size = 100 + raft.entries_of(message).map(|entry| entry.len()).sum::<usize>();
             if size > room {
                 break;
             }
             (room, carried) = (room - size, carried + size);
             let answer = match word {
-                Directive::Append(append) => {
+                LeaderMessage::Append(append) => {
                     let matched = Index(append.prev.index.0 + *entries as u64);
-                    Some(Pledge::Appended { term: Term(1), matched })
+                    Some(DurableMessage::Appended { term: Term(1), matched })
                 }
-                Directive::Heartbeat(heartbeat) => {
-                    Some(Pledge::Confirmed { term: Term(1), round: heartbeat.round, compared: None })
+                LeaderMessage::Heartbeat(heartbeat) => {
+                    Some(DurableMessage::Confirmed { term: Term(1), round: heartbeat.round, compared: None })
                 }
                 _ => None,
             };
@@ -189,7 +189,7 @@ fn no_append_exceeds_the_number_of_entries_of_a_frame() {
     raft.link_up(&id("c"), Incarnation(3));
     while raft.settle() {}
     let sent = raft.take_outgoing().filter_map(|(to, message)| match message {
-        Outgoing::Directive(Directive::Append(_), entries) if to == id("c") => Some(entries),
+        Outgoing::LeaderMessage(LeaderMessage::Append(_), entries) if to == id("c") => Some(entries),
         _ => None,
     });
     // The batch includes the genesis, which counts as 32 entries.
@@ -202,11 +202,11 @@ fn acknowledgements_of_other_terms_and_beyond_the_log_count_for_nothing() {
     let index = raft.propose(Payload::Noop).expect("it leads");
     settle(&mut raft);
     let commit = raft.commit();
-    tell(&mut raft, "b", Pledge::Appended { term: Term(0), matched: index });
-    tell(&mut raft, "c", Pledge::Appended { term: Term(1), matched: Index(index.0 + 1) });
+    tell(&mut raft, "b", DurableMessage::Appended { term: Term(0), matched: index });
+    tell(&mut raft, "c", DurableMessage::Appended { term: Term(1), matched: Index(index.0 + 1) });
     settle(&mut raft);
     assert_eq!(raft.commit(), commit);
-    tell(&mut raft, "c", Pledge::Appended { term: Term(1), matched: index });
+    tell(&mut raft, "c", DurableMessage::Appended { term: Term(1), matched: index });
     settle(&mut raft);
     assert_eq!(raft.commit(), index);
 }
@@ -218,7 +218,7 @@ fn an_incarnation_that_is_not_admitted_does_not_count() {
     raft.link_up(&id("b"), Incarnation(99));
     let index = raft.propose(Payload::Noop).expect("it leads");
     settle(&mut raft);
-    tell(&mut raft, "b", Pledge::Appended { term: Term(1), matched: index });
+    tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: index });
     settle(&mut raft);
     assert!(raft.commit() < index);
 }
@@ -257,7 +257,7 @@ fn an_append_that_no_honest_leader_sends_is_refused_and_changes_nothing() {
         let before = raft.log().last();
         let configuration = EntryId::new(1, 1);
         let append = Append { term: Term(2), log, configuration, prev, commit: Index(0) };
-        let heard = raft.receive(&id("b"), Received::Directive(Directive::Append(append), entries));
+        let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
         assert_eq!(heard, Err(CloseReason::Malformed), "{what}");
         assert_eq!((raft.log().last(), raft.term()), (before, Term(1)), "{what}");
     }
@@ -273,7 +273,7 @@ fn a_second_leader_of_the_same_term_is_refused() {
         prev: EntryId::default(),
         commit: Index(0),
     };
-    let heard = raft.receive(&id("b"), Received::Directive(Directive::Append(append), alloc::vec![]));
+    let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
     assert!(heard.is_err());
     assert!(raft.is_leader());
 }
@@ -297,7 +297,7 @@ fn a_faulty_leader_fills_at_most_twice_the_log_limit_of_a_follower() {
         let (prev, commit) = (raft.log().last(), Index(1));
         let append = Append { term: Term(2), log, configuration: EntryId::default(), prev, commit };
         let entries = alloc::vec![write(seq)];
-        let heard = raft.receive(&id("b"), Received::Directive(Directive::Append(append), entries));
+        let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
         assert_eq!(heard, Ok(()));
         settle(&mut raft);
     }
@@ -321,15 +321,16 @@ fn extreme_terms_and_indexes_are_refused_without_overflow() {
         done: false,
         bytes,
     };
-    let heard = raft.receive(&id("b"), Received::Directive(Directive::Snapshot(chunk), alloc::vec![]));
+    let heard =
+        raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Snapshot(chunk), alloc::vec![]));
     assert_eq!(heard, Err(CloseReason::Malformed));
     for term in [u64::MAX, MAX_LEAP + 2] {
-        let pledge = Pledge::VoteReply { term: Term(term), pre: false, granted: false };
-        assert_eq!(raft.receive(&id("b"), Received::Pledge(pledge)), Err(CloseReason::Malformed));
+        let message = DurableMessage::VoteReply { term: Term(term), pre: false, granted: false };
+        assert_eq!(raft.receive(&id("b"), Received::DurableMessage(message)), Err(CloseReason::Malformed));
     }
     let hint = EntryId::new(u64::MAX, u64::MAX);
-    tell(&mut raft, "c", Pledge::Conflict { term: Term(1), probed: Index(u64::MAX), hint });
-    tell(&mut raft, "b", Pledge::Appended { term: Term(1), matched: Index(u64::MAX) });
+    tell(&mut raft, "c", DurableMessage::Conflict { term: Term(1), probed: Index(u64::MAX), hint });
+    tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(u64::MAX) });
     settle(&mut raft);
     assert!(raft.is_leader());
 }
@@ -340,12 +341,12 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
     let index = raft.propose(Payload::Noop).expect("it leads");
     settle(&mut raft);
     let hint = EntryId::default();
-    let conflict = Pledge::Conflict { term: Term(1), probed: Index(1), hint };
-    let refused = raft.receive(&id("b"), Received::Pledge(conflict));
+    let conflict = DurableMessage::Conflict { term: Term(1), probed: Index(1), hint };
+    let refused = raft.receive(&id("b"), Received::DurableMessage(conflict));
     assert_eq!(refused, Err(CloseReason::WentBack { acknowledged: Index(1) }));
     raft.link_down(&id("b"));
     raft.link_up(&id("b"), Incarnation(2));
-    tell(&mut raft, "b", Pledge::Appended { term: Term(1), matched: index });
+    tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: index });
     settle(&mut raft);
     assert!(raft.commit() < index);
     assert!(raft.has_lost_entries(&id("b")) && !raft.has_lost_entries(&id("c")), "the status says so");
@@ -356,10 +357,10 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
         raft.note_new_process(&id("b"));
         raft.link_up(&id("b"), Incarnation(2));
         let reply = match has_entries {
-            true => Pledge::Appended { term: Term(1), matched: index },
-            false => Pledge::Conflict { term: Term(1), probed: Index(1), hint },
+            true => DurableMessage::Appended { term: Term(1), matched: index },
+            false => DurableMessage::Conflict { term: Term(1), probed: Index(1), hint },
         };
-        assert_eq!(raft.receive(&id("b"), Received::Pledge(reply)).is_ok(), has_entries);
+        assert_eq!(raft.receive(&id("b"), Received::DurableMessage(reply)).is_ok(), has_entries);
         settle(&mut raft);
         assert_eq!(raft.commit() == index, has_entries);
     }
@@ -384,7 +385,7 @@ fn requests_of_a_closed_link_are_not_answered_on_the_next() {
         settle(&mut raft);
         let round = raft.common.asked.last_round;
         let confirm = |raft: &mut Raft| {
-            tell(raft, "b", Pledge::Confirmed { term: Term(1), round, compared: None });
+            tell(raft, "b", DurableMessage::Confirmed { term: Term(1), round, compared: None });
             settle(raft);
         };
         if is_confirmed {
@@ -406,12 +407,12 @@ fn a_round_must_be_confirmed_on_the_link_that_it_was_sent_on() {
     // The round was not sent on the new link yet.
     raft.link_down(&id("c"));
     raft.link_up(&id("c"), Incarnation(3));
-    tell(&mut raft, "c", Pledge::Confirmed { term: Term(1), round: u64::MAX, compared: None });
+    tell(&mut raft, "c", DurableMessage::Confirmed { term: Term(1), round: u64::MAX, compared: None });
     assert_eq!(raft.take_reads().count(), 0);
     settle(&mut raft);
     assert_eq!(raft.take_reads().count(), 0);
     let round = raft.common.asked.last_round;
-    tell(&mut raft, "c", Pledge::Confirmed { term: Term(1), round, compared: None });
+    tell(&mut raft, "c", DurableMessage::Confirmed { term: Term(1), round, compared: None });
     settle(&mut raft);
     assert_eq!(raft.take_reads().count(), 1);
 }
@@ -429,8 +430,8 @@ fn a_follower_that_differs_from_an_agreeing_majority_halts() {
         verdict: Some(message::HashVerdict { at: Index(1024), agreed: Some(agreed) }),
     };
     for (agreed, fault) in [(1, None), (2, Some(Fault::Diverged { at: Index(1024) }))] {
-        let directive = Directive::Heartbeat(heartbeat(agreed));
-        assert_eq!(raft.receive(&id("b"), Received::Directive(directive, alloc::vec![])), Ok(()));
+        let message = LeaderMessage::Heartbeat(heartbeat(agreed));
+        assert_eq!(raft.receive(&id("b"), Received::LeaderMessage(message, alloc::vec![])), Ok(()));
         assert_eq!(raft.fault().cloned(), fault);
     }
 }
@@ -453,12 +454,12 @@ fn only_entries_that_an_append_confirms_are_acknowledged_and_committed() {
         prev: EntryId { index: tail[0], term: Term(1) },
         commit: tail[2],
     };
-    let directive = Directive::Append(append);
-    assert_eq!(raft.receive(&id("b"), Received::Directive(directive, alloc::vec![])), Ok(()));
+    let message = LeaderMessage::Append(append);
+    assert_eq!(raft.receive(&id("b"), Received::LeaderMessage(message, alloc::vec![])), Ok(()));
     while raft.settle() {}
     assert_eq!(raft.commit(), tail[0].max(known));
     let told = raft.take_outgoing().find_map(|(_, message)| match message {
-        Outgoing::Pledge(Pledge::Appended { matched, .. }) => Some(matched),
+        Outgoing::DurableMessage(DurableMessage::Appended { matched, .. }) => Some(matched),
         _ => None,
     });
     assert_eq!(told, Some(tail[0]));
@@ -478,7 +479,7 @@ fn a_leader_that_cannot_replicate_steps_down_and_delays_its_elections() {
             raft.tick();
             settle(&mut raft);
             for other in others {
-                tell(&mut raft, other, Pledge::Confirmed { term: Term(1), round: 0, compared: None });
+                tell(&mut raft, other, DurableMessage::Confirmed { term: Term(1), round: 0, compared: None });
             }
         }
         // Two of three nodes are a majority without the leader, one is not.

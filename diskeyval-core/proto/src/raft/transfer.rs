@@ -16,7 +16,7 @@ use core::time::Duration;
 use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
-use crate::raft::message::Directive;
+use crate::raft::message::LeaderMessage;
 use crate::raft::read_index::Requester;
 use crate::raft::{Raft, Role, Transition};
 use crate::small::SmallMap;
@@ -201,7 +201,7 @@ impl Leader {
             transfer.told = true;
             self.lease.end();
             let to = transfer.to.clone();
-            common.send_directive(&to, Directive::TimeoutNow { term: common.term });
+            common.send_leader_message(&to, LeaderMessage::TimeoutNow { term: common.term });
         }
     }
 

@@ -25,7 +25,7 @@ use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{Answer, Effect, Event, Input};
 use crate::prng::Seed;
-use crate::raft::{Directive, Pledge, Received};
+use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::small::SmallMap;
 use crate::transport::{ClientMessage, ClientTag, Failure, Frame};
 use crate::types::{Instant, NodeId, RoleName, Settings, Status, Term};
@@ -413,8 +413,8 @@ impl Rings {
         let note = if direction == Direction::In { Note::Received(message) } else { Note::Sent(message) };
         match frame {
             Frame::Raft(
-                Received::Pledge(Pledge::VoteRequest(_) | Pledge::VoteReply { .. })
-                | Received::Directive(Directive::TimeoutNow { .. }, _),
+                Received::DurableMessage(DurableMessage::VoteRequest(_) | DurableMessage::VoteReply { .. })
+                | Received::LeaderMessage(LeaderMessage::TimeoutNow { .. }, _),
             ) => self.push_history(&note),
             _ => self.detail.push(self.now, &note),
         }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::StatusNote;
 use super::frames::FrameHead;
-use crate::raft::{Directive, Pledge, Received};
+use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::transport::{Frame, Service};
 use crate::types::{NodeId, RoleName, StoredRole, Term};
 
@@ -100,20 +100,20 @@ impl Message {
 
 fn numbers(message: &Received) -> [u64; 2] {
     match message {
-        Received::Directive(directive, _) => match directive {
-            Directive::Append(append) => [append.prev.index.0, append.commit.0],
-            Directive::Commit { commit, .. } => [commit.0, 0],
-            Directive::Heartbeat(heartbeat) => [heartbeat.commit.0, heartbeat.round],
-            Directive::Snapshot(chunk) => [chunk.last.index.0, chunk.offset],
-            Directive::TimeoutNow { .. } | Directive::Offer { .. } => [0, 0],
+        Received::LeaderMessage(leader_message, _) => match leader_message {
+            LeaderMessage::Append(append) => [append.prev.index.0, append.commit.0],
+            LeaderMessage::Commit { commit, .. } => [commit.0, 0],
+            LeaderMessage::Heartbeat(heartbeat) => [heartbeat.commit.0, heartbeat.round],
+            LeaderMessage::Snapshot(chunk) => [chunk.last.index.0, chunk.offset],
+            LeaderMessage::TimeoutNow { .. } | LeaderMessage::Offer { .. } => [0, 0],
         },
-        Received::Pledge(pledge) => match pledge {
-            Pledge::VoteRequest(request) => [request.last.index.0, request.last.term.0],
-            Pledge::VoteReply { granted, .. } => [u64::from(*granted), 0],
-            Pledge::Appended { matched, .. } => [matched.0, 0],
-            Pledge::Conflict { probed, hint, .. } => [probed.0, hint.index.0],
-            Pledge::Confirmed { round, .. } => [*round, 0],
-            Pledge::Received { last, offset, .. } => [last.index.0, *offset],
+        Received::DurableMessage(durable_message) => match durable_message {
+            DurableMessage::VoteRequest(request) => [request.last.index.0, request.last.term.0],
+            DurableMessage::VoteReply { granted, .. } => [u64::from(*granted), 0],
+            DurableMessage::Appended { matched, .. } => [matched.0, 0],
+            DurableMessage::Conflict { probed, hint, .. } => [probed.0, hint.index.0],
+            DurableMessage::Confirmed { round, .. } => [*round, 0],
+            DurableMessage::Received { last, offset, .. } => [last.index.0, *offset],
         },
     }
 }

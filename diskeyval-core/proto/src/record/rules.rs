@@ -14,7 +14,7 @@ use super::frames::Streams;
 use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{DiskOp, Effect, Input};
-use crate::raft::{Directive, Pledge, Raft, Received};
+use crate::raft::{DurableMessage, LeaderMessage, Raft, Received};
 use crate::small::SmallMap;
 use crate::transport::Frame;
 use crate::types::{
@@ -99,7 +99,7 @@ pub(crate) struct Rules {
     observed: Option<Observed>,
     /// In this turn: the consensus messages received, the votes and acknowledgements sent, and the fsyncs begun.
     received: Vec<(NodeId, Received)>,
-    sent: Vec<(NodeId, Pledge)>,
+    sent: Vec<(NodeId, DurableMessage)>,
     syncs: Vec<OpId>,
     broken: Option<Broken>,
 }
@@ -159,7 +159,9 @@ impl Rules {
         let former_voters =
             (before.members != now.members).then(|| core::mem::replace(&mut observed.voters, voters(raft)));
         check_steps(raft, &before, &now)?;
-        self.sent.iter().try_for_each(|(peer, pledge)| observed.check_promise(&self.own, peer, pledge))?;
+        self.sent.iter().try_for_each(|(peer, durable_message)| {
+            observed.check_promise(&self.own, peer, durable_message)
+        })?;
 
         let has_majority = |is_among: &dyn Fn(&NodeId) -> bool| {
             let is_enough =
@@ -271,32 +273,34 @@ impl Observed {
 
     fn receive(&mut self, peer: &NodeId, message: &Received) {
         match message {
-            Received::Directive(directive, _) => {
-                self.leader_commit = self.leader_commit.max(match directive {
-                    Directive::Append(append) => append.commit,
-                    Directive::Commit { commit, .. } => *commit,
-                    Directive::Heartbeat(heartbeat) => heartbeat.commit,
-                    Directive::Snapshot(chunk) => chunk.last.index,
-                    Directive::TimeoutNow { .. } | Directive::Offer { .. } => Index(0),
+            Received::LeaderMessage(leader_message, _) => {
+                self.leader_commit = self.leader_commit.max(match leader_message {
+                    LeaderMessage::Append(append) => append.commit,
+                    LeaderMessage::Commit { commit, .. } => *commit,
+                    LeaderMessage::Heartbeat(heartbeat) => heartbeat.commit,
+                    LeaderMessage::Snapshot(chunk) => chunk.last.index,
+                    LeaderMessage::TimeoutNow { .. } | LeaderMessage::Offer { .. } => Index(0),
                 });
             }
-            Received::Pledge(Pledge::VoteReply { term, pre: false, granted: true })
+            Received::DurableMessage(DurableMessage::VoteReply { term, pre: false, granted: true })
                 if *term <= self.state.term =>
             {
                 let latest = self.votes.entry(peer.clone()).or_default();
                 *latest = (*term).max(*latest);
             }
-            Received::Pledge(Pledge::Appended { term, matched }) if *term <= self.state.term => {
+            Received::DurableMessage(DurableMessage::Appended { term, matched })
+                if *term <= self.state.term =>
+            {
                 let latest = self.acknowledged.entry(peer.clone()).or_default();
                 *latest = (*term, *matched).max(*latest);
             }
-            Received::Pledge(_) => {}
+            Received::DurableMessage(_) => {}
         }
     }
 
     /// Notes whether a candidate has an older log than this node, both before and after the turn of its first request.
     fn note_vote_request(&mut self, peer: &NodeId, message: &Received, before: &State) {
-        let Received::Pledge(Pledge::VoteRequest(request)) = message else { return };
+        let Received::DurableMessage(DurableMessage::VoteRequest(request)) = message else { return };
         let rank = |entry: EntryId| (entry.term, entry.index);
         let is_outdated = rank(request.last) < rank(before.last).min(rank(self.state.last));
         let has_vote = before.term == request.term && before.vote.is_some();
@@ -310,10 +314,15 @@ impl Observed {
         }
     }
 
-    fn check_promise(&mut self, own: &NodeId, peer: &NodeId, pledge: &Pledge) -> Result<(), Broken> {
+    fn check_promise(
+        &mut self,
+        own: &NodeId,
+        peer: &NodeId,
+        durable_message: &DurableMessage,
+    ) -> Result<(), Broken> {
         let (durable_term, durable_vote, durable_index) = &self.durable;
-        let (term, candidate) = match pledge {
-            Pledge::Appended { term, matched } => {
+        let (term, candidate) = match durable_message {
+            DurableMessage::Appended { term, matched } => {
                 let is_durable = term <= durable_term && matched <= durable_index;
                 require!(
                     is_durable,
@@ -322,8 +331,8 @@ impl Observed {
                 );
                 return Ok(());
             }
-            Pledge::VoteRequest(request) if !request.pre => (request.term, own),
-            Pledge::VoteReply { term, pre: false, granted: true } => (*term, peer),
+            DurableMessage::VoteRequest(request) if !request.pre => (request.term, own),
+            DurableMessage::VoteReply { term, pre: false, granted: true } => (*term, peer),
             _ => return Ok(()),
         };
         if let Some((_, other)) =
@@ -381,8 +390,10 @@ impl Recorder for Rules {
                 self.broken.get_or_insert(Broken { rule: "V2", what });
             }
             _ => self.streams.effect(effect, |peer, frame_head| {
-                if let Some(Frame::Raft(Received::Pledge(pledge))) = Frame::parse_head(frame_head.head) {
-                    self.sent.push((peer.clone(), pledge));
+                if let Some(Frame::Raft(Received::DurableMessage(durable_message))) =
+                    Frame::parse_head(frame_head.head)
+                {
+                    self.sent.push((peer.clone(), durable_message));
                 }
             }),
         }

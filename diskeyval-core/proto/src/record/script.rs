@@ -15,7 +15,7 @@ use super::{BadRecording, Recorder, Replay, Step, micros};
 use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{DiskOp, Effect, Input};
-use crate::raft::{Directive, Pledge, Raft, Received};
+use crate::raft::{DurableMessage, LeaderMessage, Raft, Received};
 use crate::transport::{Frame, FrameDecoder};
 use crate::types::{ConnId, EntryId, Index, Instant, MAX_FRAME, NodeId, OpId, RoleName, StorageKind, Term};
 
@@ -212,7 +212,7 @@ impl Script {
     fn push_message(&mut self, peer: &NodeId, message: &Received) {
         let (Some(name), term) = (self.name(peer), self.term(message.term())) else { return };
         let text = match message {
-            Received::Directive(Directive::Append(append), all) => {
+            Received::LeaderMessage(LeaderMessage::Append(append), all) => {
                 // The script has no entries before its base.
                 let skipped = usize::try_from(self.base.index.0.saturating_sub(append.prev.index.0))
                     .unwrap_or(usize::MAX);
@@ -224,37 +224,39 @@ impl Script {
                     entries(&terms)
                 )
             }
-            Received::Directive(Directive::Commit { commit, .. }, _) => {
+            Received::LeaderMessage(LeaderMessage::Commit { commit, .. }, _) => {
                 format!("commit t{term} {}", self.index(*commit))
             }
-            Received::Directive(Directive::Heartbeat(heartbeat), _) => {
+            Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), _) => {
                 format!("heartbeat t{term} commit={} round={}", self.index(heartbeat.commit), heartbeat.round)
             }
-            Received::Directive(Directive::TimeoutNow { .. }, _) => format!("timeout-now t{term}"),
-            Received::Pledge(Pledge::VoteRequest(request)) => {
+            Received::LeaderMessage(LeaderMessage::TimeoutNow { .. }, _) => format!("timeout-now t{term}"),
+            Received::DurableMessage(DurableMessage::VoteRequest(request)) => {
                 let (pre, handed) = (
                     if request.pre { "pre-" } else { "" },
                     if request.handed_over { " handed over" } else { "" },
                 );
                 format!("{pre}vote-request t{term} last={}{handed}", self.entry(request.last))
             }
-            Received::Pledge(Pledge::VoteReply { pre, granted, .. }) => {
+            Received::DurableMessage(DurableMessage::VoteReply { pre, granted, .. }) => {
                 format!(
                     "{}vote t{term} {}",
                     if *pre { "pre-" } else { "" },
                     if *granted { "granted" } else { "refused" }
                 )
             }
-            Received::Pledge(Pledge::Appended { matched, .. }) => {
+            Received::DurableMessage(DurableMessage::Appended { matched, .. }) => {
                 format!("appended t{term} matched={}", self.index(*matched))
             }
-            Received::Pledge(Pledge::Conflict { probed, hint, .. }) => {
+            Received::DurableMessage(DurableMessage::Conflict { probed, hint, .. }) => {
                 format!("conflict t{term} probed={} hint={}", self.index(*probed), self.entry(*hint))
             }
             // The script has no reads, and so no rounds.
-            Received::Pledge(Pledge::Confirmed { .. }) => format!("confirmed t{term} round=0"),
-            Received::Directive(Directive::Snapshot(_) | Directive::Offer { .. }, _)
-            | Received::Pledge(Pledge::Received { .. }) => {
+            Received::DurableMessage(DurableMessage::Confirmed { .. }) => {
+                format!("confirmed t{term} round=0")
+            }
+            Received::LeaderMessage(LeaderMessage::Snapshot(_) | LeaderMessage::Offer { .. }, _)
+            | Received::DurableMessage(DurableMessage::Received { .. }) => {
                 return self
                     .push_line(format!("# Left out: a message of {name} about a snapshot or a reset."));
             }
@@ -289,7 +291,8 @@ impl Recorder for Writer {
                 decoder.push(bytes.clone());
                 while let Ok(Some(body)) = decoder.next() {
                     let Ok(Frame::Raft(message)) = Frame::parse(&body) else { continue };
-                    self.last_message_at[usize::from(matches!(message, Received::Pledge(_)))] = self.now;
+                    self.last_message_at[usize::from(matches!(message, Received::DurableMessage(_)))] =
+                        self.now;
                     self.script.iter_mut().for_each(|script| script.push_message(peer, &message));
                 }
             }

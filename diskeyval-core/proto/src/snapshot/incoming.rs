@@ -71,7 +71,7 @@ pub(super) fn take(
         // This chunk does not continue any partial snapshot.
         None => (EntryId::default(), 0),
     };
-    raft.pledge_received(from, chunk.transfer_id, last, offset);
+    raft.acknowledge_chunk(from, chunk.transfer_id, last, offset);
     let Some(decoder) = whole else { return Ok(None) };
     let fits = |snapshot: &Snapshot| {
         (snapshot.last == chunk.last && snapshot.genesis.cluster == chunk.log) || is(Mutant::ChunksMixed)

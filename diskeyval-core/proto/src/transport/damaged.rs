@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::link::Link;
 use super::{Dial, Peer, Service, Transport};
-use crate::raft::{Directive, Outgoing};
+use crate::raft::{LeaderMessage, Outgoing};
 use crate::types::{CloseReason, ClusterId, ConnId, Incarnation, NodeId};
 
 /// The status text for a member with damaged files.
@@ -62,7 +62,7 @@ impl Transport {
 
     /// Returns the link to a member, if it may carry this message.
     pub(super) fn link_for(&mut self, to: &NodeId, message: &Outgoing) -> Option<&mut Link> {
-        let is_reset_permission = matches!(message, Outgoing::Directive(Directive::Offer { .. }, _));
+        let is_reset_permission = matches!(message, Outgoing::LeaderMessage(LeaderMessage::Offer { .. }, _));
         self.link_to(to).filter(|link| link.is_damaged() == is_reset_permission)
     }
 

@@ -2,7 +2,7 @@
 
 use super::Frame;
 use super::service::TABLE;
-use crate::raft::{Directive, Pledge, Received};
+use crate::raft::{DurableMessage, LeaderMessage, Received};
 
 /// The kinds that no service message has. The others are in the table of those messages.
 const OTHER_KINDS: &[(usize, &str)] = &[
@@ -58,23 +58,23 @@ impl Frame {
             Frame::Client(_) => 34,
             Frame::Probe(_) => 38,
             Frame::ProbeDetails(_) => 44,
-            Frame::Raft(Received::Directive(directive, _)) => match directive {
-                Directive::Append(_) => 5,
-                Directive::Commit { .. } => 6,
-                Directive::Heartbeat(_) => 7,
-                Directive::TimeoutNow { .. } => 8,
-                Directive::Snapshot(_) => 22,
-                Directive::Offer { .. } => 26,
+            Frame::Raft(Received::LeaderMessage(leader_message, _)) => match leader_message {
+                LeaderMessage::Append(_) => 5,
+                LeaderMessage::Commit { .. } => 6,
+                LeaderMessage::Heartbeat(_) => 7,
+                LeaderMessage::TimeoutNow { .. } => 8,
+                LeaderMessage::Snapshot(_) => 22,
+                LeaderMessage::Offer { .. } => 26,
             },
-            Frame::Raft(Received::Pledge(pledge)) => match pledge {
-                Pledge::VoteRequest(request) if request.pre => 9,
-                Pledge::VoteRequest(_) => 10,
-                Pledge::VoteReply { pre: true, .. } => 11,
-                Pledge::VoteReply { .. } => 12,
-                Pledge::Appended { .. } => 13,
-                Pledge::Conflict { .. } => 14,
-                Pledge::Confirmed { .. } => 15,
-                Pledge::Received { .. } => 23,
+            Frame::Raft(Received::DurableMessage(durable_message)) => match durable_message {
+                DurableMessage::VoteRequest(request) if request.pre => 9,
+                DurableMessage::VoteRequest(_) => 10,
+                DurableMessage::VoteReply { pre: true, .. } => 11,
+                DurableMessage::VoteReply { .. } => 12,
+                DurableMessage::Appended { .. } => 13,
+                DurableMessage::Conflict { .. } => 14,
+                DurableMessage::Confirmed { .. } => 15,
+                DurableMessage::Received { .. } => 23,
             },
             Frame::Service(service, _) => service.row().kind.0,
         }

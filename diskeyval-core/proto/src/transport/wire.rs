@@ -10,7 +10,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
 use crate::fleet::replicas::{Probe, ProbeDetails};
-use crate::raft::{Directive, Outgoing, Pledge, Received, SnapshotChunk};
+use crate::raft::{DurableMessage, LeaderMessage, Outgoing, Received, SnapshotChunk};
 use crate::transport::client_wire::ClientMessage;
 use crate::transport::frame;
 use crate::transport::service::Service;
@@ -38,8 +38,8 @@ enum Head {
         reason: String,
     },
     Ping,
-    Directive(Directive),
-    Pledge(Pledge),
+    LeaderMessage(LeaderMessage),
+    DurableMessage(DurableMessage),
     Service(Service),
     Removed {
         by: Index,
@@ -113,13 +113,14 @@ impl Frame {
     pub(crate) fn parse(body: &Bytes) -> Result<Frame, Malformed> {
         let (head, rest): (Head, &[u8]) = postcard::take_from_bytes(body).map_err(|_| Malformed)?;
         let frame = match head {
-            Head::Directive(directive @ Directive::Append(_)) => {
+            Head::LeaderMessage(leader_message @ LeaderMessage::Append(_)) => {
                 let entries = read_batch(rest).map_err(|_| Malformed)?;
-                Frame::Raft(Received::Directive(directive, entries))
+                Frame::Raft(Received::LeaderMessage(leader_message, entries))
             }
-            Head::Directive(Directive::Snapshot(chunk)) => {
-                let directive = Directive::Snapshot(SnapshotChunk { bytes: payload_of(body, rest), ..chunk });
-                Frame::Raft(Received::Directive(directive, Vec::new()))
+            Head::LeaderMessage(LeaderMessage::Snapshot(chunk)) => {
+                let leader_message =
+                    LeaderMessage::Snapshot(SnapshotChunk { bytes: payload_of(body, rest), ..chunk });
+                Frame::Raft(Received::LeaderMessage(leader_message, Vec::new()))
             }
             Head::Service(service @ Service::Write { .. }) => Frame::Service(service, payload_of(body, rest)),
             Head::Hello(hello) => Frame::Hello(with_renewals(hello, rest)?),
@@ -133,7 +134,7 @@ impl Frame {
         Ok(frame)
     }
 
-    /// Returns `true` if a body has the tags of a pledge other than a vote request. Its sender has read a message of this node.
+    /// Returns `true` if a body has the tags of a durable message other than a vote request. Its sender has read a message of this node.
     pub(super) fn is_reply(body: &[u8]) -> bool {
         matches!(body, [6, 1..=u8::MAX, ..])
     }
@@ -149,8 +150,10 @@ impl From<Head> for Frame {
     #[inline]
     fn from(head: Head) -> Frame {
         match head {
-            Head::Directive(directive) => Frame::Raft(Received::Directive(directive, Vec::new())),
-            Head::Pledge(pledge) => Frame::Raft(Received::Pledge(pledge)),
+            Head::LeaderMessage(leader_message) => {
+                Frame::Raft(Received::LeaderMessage(leader_message, Vec::new()))
+            }
+            Head::DurableMessage(durable_message) => Frame::Raft(Received::DurableMessage(durable_message)),
             Head::Service(service) => Frame::Service(service, Bytes::new()),
             Head::Hello(hello) => Frame::Hello(hello),
             Head::Welcome { version, hello } => Frame::Welcome { version, hello },
@@ -241,15 +244,17 @@ pub(crate) fn write_raft<'e>(
     entries: impl Iterator<Item = &'e Bytes> + Clone,
 ) {
     match message {
-        Outgoing::Directive(Directive::Snapshot(chunk), _) => {
+        Outgoing::LeaderMessage(LeaderMessage::Snapshot(chunk), _) => {
             let bytes = chunk.bytes.clone();
-            write_frame(out, &Head::Directive(Directive::Snapshot(chunk)), &bytes);
+            write_frame(out, &Head::LeaderMessage(LeaderMessage::Snapshot(chunk)), &bytes);
         }
-        Outgoing::Directive(directive, _) => frame::write(out, |out| {
-            write_head(out, &Head::Directive(directive));
+        Outgoing::LeaderMessage(leader_message, _) => frame::write(out, |out| {
+            write_head(out, &Head::LeaderMessage(leader_message));
             write_batch(out, entries);
         }),
-        Outgoing::Pledge(pledge) => write_frame(out, &Head::Pledge(pledge), &[]),
+        Outgoing::DurableMessage(durable_message) => {
+            write_frame(out, &Head::DurableMessage(durable_message), &[])
+        }
     }
 }
 
@@ -289,12 +294,12 @@ mod tests {
             commit: Index(4),
         };
         let entry = Entry::new(Term(3), Payload::Noop);
-        let directive = Directive::Append(append);
-        let out = Outgoing::Directive(directive.clone(), 2);
+        let leader_message = LeaderMessage::Append(append);
+        let out = Outgoing::LeaderMessage(leader_message.clone(), 2);
         let parsed = Frame::parse(&body(|b| write_raft(b, out, [&entry.bytes, &entry.bytes].into_iter())));
         assert_eq!(
             parsed,
-            Ok(Frame::Raft(Received::Directive(directive, alloc::vec![entry.clone(), entry])))
+            Ok(Frame::Raft(Received::LeaderMessage(leader_message, alloc::vec![entry.clone(), entry])))
         );
     }
 
@@ -313,10 +318,10 @@ mod tests {
 
     #[test]
     fn the_bytes_of_a_snapshot_chunk_follow_its_header() {
-        let directive = Directive::Snapshot(chunk());
-        let out = Outgoing::Directive(directive.clone(), 0);
+        let leader_message = LeaderMessage::Snapshot(chunk());
+        let out = Outgoing::LeaderMessage(leader_message.clone(), 0);
         let parsed = Frame::parse(&body(|b| write_raft(b, out, core::iter::empty())));
-        assert_eq!(parsed, Ok(Frame::Raft(Received::Directive(directive, Vec::new()))));
+        assert_eq!(parsed, Ok(Frame::Raft(Received::LeaderMessage(leader_message, Vec::new()))));
     }
 
     /// The examples of `docs/src/wire-format.md`.
@@ -324,11 +329,15 @@ mod tests {
     fn messages_are_encoded_as_in_the_manual() {
         let mut out = BytesMut::new();
         write_ping(&mut out);
-        let commit = Directive::Commit { term: Term(3), commit: Index(7) };
-        write_raft(&mut out, Outgoing::Directive(commit, 0), core::iter::empty());
+        let commit = LeaderMessage::Commit { term: Term(3), commit: Index(7) };
+        write_raft(&mut out, Outgoing::LeaderMessage(commit, 0), core::iter::empty());
         assert_eq!(out[..], [1, 0, 0, 0, 4, 4, 0, 0, 0, 5, 1, 3, 7]);
         out.clear();
-        write_raft(&mut out, Outgoing::Directive(Directive::Snapshot(chunk()), 0), core::iter::empty());
+        write_raft(
+            &mut out,
+            Outgoing::LeaderMessage(LeaderMessage::Snapshot(chunk()), 0),
+            core::iter::empty(),
+        );
         let head = [16, 0, 0, 0, 5, 4, 3, 9, 1, 1, 40, 2, 5, 6, 1];
         assert_eq!(out[..], [&head[..], b"state"].concat());
         assert_eq!(crate::types::MAX_FRAME, 33_886_208);
@@ -490,7 +499,9 @@ mod tests {
         let (term, last) = (crate::types::Term(1), EntryId::default());
         let request =
             crate::raft::VoteRequest { term, pre: true, last, handed_over: false, configuration: last };
-        assert!(is_reply(Head::Pledge(Pledge::Appended { term, matched: Index(1) })));
-        assert!(!is_reply(Head::Pledge(Pledge::VoteRequest(request))) && !is_reply(Head::Ping));
+        assert!(is_reply(Head::DurableMessage(DurableMessage::Appended { term, matched: Index(1) })));
+        assert!(
+            !is_reply(Head::DurableMessage(DurableMessage::VoteRequest(request))) && !is_reply(Head::Ping)
+        );
     }
 }

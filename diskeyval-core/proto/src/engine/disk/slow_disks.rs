@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::io::DiskOp;
-use crate::raft::{Directive, Outgoing, Pledge};
+use crate::raft::{DurableMessage, LeaderMessage, Outgoing};
 use crate::types::{EntryId, Index, Instant, NodeId, OpId, SlowDisks, Term};
 
 /// A measurement counts for so many election timeouts, and at least so long. An idle node takes no new one.
@@ -94,44 +94,46 @@ impl DiskTimes {
     }
 
     pub(in crate::engine) fn sent(&mut self, to: &NodeId, message: &Outgoing, now: Instant) {
-        if matches!(message, Outgoing::Pledge(Pledge::Appended { .. })) {
+        if matches!(message, Outgoing::DurableMessage(DurableMessage::Appended { .. })) {
             // Most messages of a follower: the peer need not be looked up.
             return;
         }
         let Some(peer) = self.peer(to) else { return };
         match message {
-            Outgoing::Pledge(Pledge::VoteRequest(request)) if !request.pre => {
+            Outgoing::DurableMessage(DurableMessage::VoteRequest(request)) if !request.pre => {
                 if peer.asked.len() == MOST_ASKED {
                     peer.asked.pop_front();
                 }
                 peer.asked.push_back((request.term, now));
             }
-            Outgoing::Directive(Directive::Append(append), count @ 1..)
+            Outgoing::LeaderMessage(LeaderMessage::Append(append), count @ 1..)
                 if peer.appended.is_none_or(|(last, _)| last.term != append.term) =>
             {
                 let index = Index(append.prev.index.0.saturating_add(*count as u64));
                 peer.appended = Some((EntryId { index, term: append.term }, now));
             }
-            Outgoing::Pledge(_) | Outgoing::Directive(..) => {}
+            Outgoing::DurableMessage(_) | Outgoing::LeaderMessage(..) => {}
         }
     }
 
     #[inline(always)]
-    pub(in crate::engine) fn received(&mut self, from: &NodeId, pledge: &Pledge, now: Instant) {
+    pub(in crate::engine) fn received(&mut self, from: &NodeId, message: &DurableMessage, now: Instant) {
         let Some(peer) = self.peer(from) else { return };
-        let began = match pledge {
+        let began = match message {
             // A pre-vote or a refusal may need no fsync.
-            Pledge::VoteReply { term, pre: false, granted: true } => {
+            DurableMessage::VoteReply { term, pre: false, granted: true } => {
                 peer.asked.retain(|(asked, _)| asked >= term);
                 peer.asked.pop_front_if(|(asked, _)| asked == term).map(|(_, at)| at)
             }
-            Pledge::Appended { term, matched } => peer
+            DurableMessage::Appended { term, matched } => peer
                 .appended
                 .take_if(|(last, _)| last.term == *term && last.index <= *matched)
                 .map(|(_, at)| at),
             // The time that a follower needs to catch up says nothing about its disk.
-            Pledge::Conflict { .. } | Pledge::Received { .. } => return peer.appended = None,
-            Pledge::VoteRequest(_) | Pledge::VoteReply { .. } | Pledge::Confirmed { .. } => None,
+            DurableMessage::Conflict { .. } | DurableMessage::Received { .. } => return peer.appended = None,
+            DurableMessage::VoteRequest(_)
+            | DurableMessage::VoteReply { .. }
+            | DurableMessage::Confirmed { .. } => None,
         };
         peer.answer = began.map_or(peer.answer, |began| Measurement::new(began, now));
     }

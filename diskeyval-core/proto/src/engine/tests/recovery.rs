@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use crate::engine::tests::harness::Node;
 use crate::io::{Answer, Request};
-use crate::raft::{Append, Directive, Received};
+use crate::raft::{Append, LeaderMessage, Received};
 use crate::store::folder::Folder;
 use crate::types::{
     ClusterId, Config, Entry, EntryId, FileName, Genesis, Incarnation, Index, Membership, NodeId, Payload,
@@ -49,7 +49,7 @@ fn follow(node: &mut Node) {
             prev: if prev == 0 { EntryId::default() } else { EntryId::new(prev, 1) },
             commit: Index(0),
         };
-        let append = Received::Directive(Directive::Append(append), entries);
+        let append = Received::LeaderMessage(LeaderMessage::Append(append), entries);
         assert_eq!(node.engine.raft.receive(&id("n2"), append), Ok(()));
         node.settle();
     }

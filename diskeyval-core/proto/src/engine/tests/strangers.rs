@@ -10,7 +10,7 @@ use crate::engine::tests::harness::Node;
 use crate::identity::Identity;
 use crate::inspect::forge::{self, Mask};
 use crate::io::{Event, Input, Origin};
-use crate::raft::{Append, Directive, Heartbeat, Outgoing, Pledge, VoteRequest};
+use crate::raft::{Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, VoteRequest};
 use crate::store::folder::Folder;
 use crate::transport::wire;
 use crate::types::{
@@ -73,8 +73,8 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
     let log = cluster.expect("it is founded");
     let last = EntryId::new(1_000, 1_000);
     let lies = [
-        word(Outgoing::Directive(
-            Directive::Heartbeat(Heartbeat {
+        word(Outgoing::LeaderMessage(
+            LeaderMessage::Heartbeat(Heartbeat {
                 term,
                 configuration: NEWER,
                 commit: Index(0),
@@ -84,8 +84,8 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
             }),
             0,
         )),
-        word(Outgoing::Directive(
-            Directive::Append(Append {
+        word(Outgoing::LeaderMessage(
+            LeaderMessage::Append(Append {
                 term,
                 log,
                 configuration: NEWER,
@@ -94,7 +94,7 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
             }),
             0,
         )),
-        word(Outgoing::Pledge(Pledge::VoteRequest(VoteRequest {
+        word(Outgoing::DurableMessage(DurableMessage::VoteRequest(VoteRequest {
             term,
             pre: false,
             last,
@@ -137,7 +137,7 @@ fn a_damaged_node_accepts_a_reset_permission_of_a_provisional_peer_only_without_
     folder.files.get_mut(&FileName::Segment(1)).expect("a log")[3 * 4096 + 85] ^= 1;
     let mut node = Node::start(settings(&["n2", "n3"]), folder, 2);
     assert!(node.is_damaged());
-    let offer = word(Outgoing::Directive(Directive::Offer { term: Term(9) }, 0));
+    let offer = word(Outgoing::LeaderMessage(LeaderMessage::Offer { term: Term(9) }, 0));
     let has_begun = |node: &Node| node.events.iter().any(|event| matches!(event, Event::BegunAnew { .. }));
     // The known members may still link.
     connect(&mut node, 1, "stranger");

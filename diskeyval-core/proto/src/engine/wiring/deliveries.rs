@@ -86,9 +86,9 @@ impl Engine {
             }
             Delivery::Receiving(from) => self.raft.note_traffic(&from),
             Delivery::Raft(from, message) => {
-                if let Received::Pledge(pledge) = &message {
-                    // With a reference to the pledge, the compiler would copy each whole message.
-                    self.disk.times.received(&from, &pledge.clone(), self.now);
+                if let Received::DurableMessage(message) = &message {
+                    // With a reference to the durable message, the compiler would copy each whole message.
+                    self.disk.times.received(&from, &message.clone(), self.now);
                 }
                 if let Err(why) = self.raft.receive(&from, message).and_then(|()| {
                     if self.raft.has_snapshot_messages() { self.handle_snapshot_messages() } else { Ok(()) }

@@ -23,16 +23,16 @@ fn released() -> Raft {
     raft.tick();
     for pre in [true, false] {
         settle(&mut raft);
-        tell(&mut raft, Pledge::VoteReply { term: Term(1), pre, granted: true });
+        tell(&mut raft, DurableMessage::VoteReply { term: Term(1), pre, granted: true });
     }
     settle(&mut raft);
-    tell(&mut raft, Pledge::Appended { term: Term(1), matched: Index(1) });
+    tell(&mut raft, DurableMessage::Appended { term: Term(1), matched: Index(1) });
     settle(&mut raft);
     while raft.log().last().index < Index(6) {
         raft.propose(Payload::Noop).expect("it leads");
     }
     settle(&mut raft);
-    tell(&mut raft, Pledge::Appended { term: Term(1), matched: Index(6) });
+    tell(&mut raft, DurableMessage::Appended { term: Term(1), matched: Index(6) });
     settle(&mut raft);
     raft.store_mut().begin_snapshot(EntryId::new(5, 1));
     raft.store_mut().end_snapshot();
@@ -47,12 +47,12 @@ fn settle(raft: &mut Raft) -> Vec<Outgoing> {
     raft.take_outgoing().map(|(_, message)| message).collect()
 }
 
-fn tell(raft: &mut Raft, pledge: Pledge) {
-    assert_eq!(raft.receive(&id("b"), Received::Pledge(pledge)), Ok(()));
+fn tell(raft: &mut Raft, message: DurableMessage) {
+    assert_eq!(raft.receive(&id("b"), Received::DurableMessage(message)), Ok(()));
 }
 
 /// Returns the answer to a leader of term 2 that appends entries with these terms after `prev`.
-fn append(raft: &mut Raft, prev: EntryId, terms: &[u64]) -> Vec<Pledge> {
+fn append(raft: &mut Raft, prev: EntryId, terms: &[u64]) -> Vec<DurableMessage> {
     let log = raft.log().genesis().map(|genesis| genesis.cluster).expect("it has founded");
     let configuration = EntryId::new(1, 1);
     let append = Append { term: Term(2), log, configuration, prev, commit: Index(0) };
@@ -63,17 +63,17 @@ fn append(raft: &mut Raft, prev: EntryId, terms: &[u64]) -> Vec<Pledge> {
         Entry::new(Term(*term), payload)
     };
     let entries = terms.iter().enumerate().map(entry).collect();
-    let heard = raft.receive(&id("b"), Received::Directive(Directive::Append(append), entries));
+    let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
     assert_eq!(heard, Ok(()));
-    let pledges = settle(raft).into_iter().filter_map(|message| match message {
-        Outgoing::Pledge(pledge) => Some(pledge),
-        Outgoing::Directive(..) => None,
+    let answers = settle(raft).into_iter().filter_map(|message| match message {
+        Outgoing::DurableMessage(message) => Some(message),
+        Outgoing::LeaderMessage(..) => None,
     });
-    pledges.collect()
+    answers.collect()
 }
 
-fn appended(matched: u64) -> Vec<Pledge> {
-    alloc::vec![Pledge::Appended { term: Term(2), matched: Index(matched) }]
+fn appended(matched: u64) -> Vec<DurableMessage> {
+    alloc::vec![DurableMessage::Appended { term: Term(2), matched: Index(matched) }]
 }
 
 /// The follower has compacted entries that the leader sends. It must acknowledge them all the same.
@@ -156,7 +156,8 @@ fn an_installed_snapshot_replaces_the_whole_log() {
     raft.install(newer, None);
     assert_eq!((raft.log().base(), raft.log().last()), (EntryId::new(8, 2), EntryId::new(8, 2)));
     assert_eq!(raft.commit(), Index(8));
-    let said =
-        settle(&mut raft).into_iter().any(|message| message == Outgoing::Pledge(appended(8)[0].clone()));
+    let said = settle(&mut raft)
+        .into_iter()
+        .any(|message| message == Outgoing::DurableMessage(appended(8)[0].clone()));
     assert!(said, "it is acknowledged like any entry");
 }

@@ -9,7 +9,7 @@ use bytes::BytesMut;
 
 use super::World;
 use crate::io::{Input, Request};
-use crate::raft::{Append, Directive, Heartbeat, Outgoing, Pledge, VoteRequest};
+use crate::raft::{Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, VoteRequest};
 use crate::record::script::ALONE_UP_TO;
 use crate::transport::wire::write_raft;
 use crate::types::{Entry, EntryId, Index, Payload, Term};
@@ -62,19 +62,21 @@ impl World {
                 }
                 let append =
                     Append { term, log, configuration, prev: entry("prev"), commit: index("commit") };
-                Outgoing::Directive(Directive::Append(append), entries.len())
+                Outgoing::LeaderMessage(LeaderMessage::Append(append), entries.len())
             }
-            "commit" => Outgoing::Directive(Directive::Commit { term, commit: Index(number(words[2])) }, 0),
+            "commit" => {
+                Outgoing::LeaderMessage(LeaderMessage::Commit { term, commit: Index(number(words[2])) }, 0)
+            }
             "heartbeat" => {
                 let (commit, round) = (index("commit"), index("round").0);
                 let heartbeat =
                     Heartbeat { term, configuration, commit, round, compare_at: Index(0), verdict: None };
-                Outgoing::Directive(Directive::Heartbeat(heartbeat), 0)
+                Outgoing::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), 0)
             }
-            "timeout-now" => Outgoing::Directive(Directive::TimeoutNow { term }, 0),
+            "timeout-now" => Outgoing::LeaderMessage(LeaderMessage::TimeoutNow { term }, 0),
             "vote-request" => {
                 let (last, handed_over) = (entry("last"), words.contains(&"handed"));
-                Outgoing::Pledge(Pledge::VoteRequest(VoteRequest {
+                Outgoing::DurableMessage(DurableMessage::VoteRequest(VoteRequest {
                     term,
                     pre,
                     last,
@@ -82,14 +84,24 @@ impl World {
                     configuration,
                 }))
             }
-            "vote" => Outgoing::Pledge(Pledge::VoteReply { term, pre, granted: words[2] == "granted" }),
-            "appended" => Outgoing::Pledge(Pledge::Appended { term, matched: index("matched") }),
-            "conflict" => {
-                Outgoing::Pledge(Pledge::Conflict { term, probed: index("probed"), hint: entry("hint") })
+            "vote" => Outgoing::DurableMessage(DurableMessage::VoteReply {
+                term,
+                pre,
+                granted: words[2] == "granted",
+            }),
+            "appended" => {
+                Outgoing::DurableMessage(DurableMessage::Appended { term, matched: index("matched") })
             }
-            "confirmed" => {
-                Outgoing::Pledge(Pledge::Confirmed { term, round: index("round").0, compared: None })
-            }
+            "conflict" => Outgoing::DurableMessage(DurableMessage::Conflict {
+                term,
+                probed: index("probed"),
+                hint: entry("hint"),
+            }),
+            "confirmed" => Outgoing::DurableMessage(DurableMessage::Confirmed {
+                term,
+                round: index("round").0,
+                compared: None,
+            }),
             other => panic!("no such message: {other}"),
         };
         let Some((conn, _)) = self.conns(&name).into_iter().find(|(_, to)| to == peer) else {

@@ -7,16 +7,16 @@ use super::super::{Delivery, PeerState, Service};
 use super::*;
 use crate::identity::Identity;
 use crate::io::Origin;
-use crate::raft::Pledge;
+use crate::raft::DurableMessage;
 use crate::transport::tests::Endpoint;
 use crate::types::{Index, Term};
 
 fn offer() -> Outgoing {
-    Outgoing::Directive(Directive::Offer { term: Term(3) }, 0)
+    Outgoing::LeaderMessage(LeaderMessage::Offer { term: Term(3) }, 0)
 }
 
 fn commit() -> Outgoing {
-    Outgoing::Directive(Directive::Commit { term: Term(3), commit: Index(1) }, 0)
+    Outgoing::LeaderMessage(LeaderMessage::Commit { term: Term(3), commit: Index(1) }, 0)
 }
 
 fn send(from: &mut Endpoint, to: &str, message: Outgoing) {
@@ -76,7 +76,11 @@ fn a_damaged_node_only_gets_reset_permissions_and_the_member_list() {
 #[test]
 fn messages_of_a_damaged_node_are_refused() {
     let (mut a, mut b) = linked(None);
-    send(&mut b, "a", Outgoing::Pledge(Pledge::Appended { term: Term(1), matched: Index(1) }));
+    send(
+        &mut b,
+        "a",
+        Outgoing::DurableMessage(DurableMessage::Appended { term: Term(1), matched: Index(1) }),
+    );
     let said = b.sent_on(ConnId(1));
     assert!(!said.is_empty(), "a mesh knows nothing of what is promised");
     said.into_iter().for_each(|bytes| a.transport.received(ConnId(1), bytes));

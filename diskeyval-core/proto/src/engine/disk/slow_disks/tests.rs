@@ -136,9 +136,9 @@ fn a_vote_is_measured_although_the_next_election_has_begun() {
             handed_over: false,
             configuration,
         };
-        times.sent(&voter, &Outgoing::Pledge(Pledge::VoteRequest(request)), at(millis));
+        times.sent(&voter, &Outgoing::DurableMessage(DurableMessage::VoteRequest(request)), at(millis));
     }
-    let vote = Pledge::VoteReply { term: Term(1), pre: false, granted: true };
+    let vote = DurableMessage::VoteReply { term: Term(1), pre: false, granted: true };
     times.received(&voter, &vote, at(700));
     assert_eq!(times.too_slow(at(700), TIMEOUT, None).peers, [(voter.clone(), Duration::from_millis(700))]);
     times.link_down(&voter);
