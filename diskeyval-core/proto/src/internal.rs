@@ -167,7 +167,7 @@ extend!(PositionExt for Position {
     fn new(cluster: Option<ClusterId>, revision: u64) -> Self { Position::new(cluster, revision) }
 });
 
-extend!(RecovererExt for crate::storage::Recoverer {
+extend!(RecovererExt for crate::offline::Recoverer {
     fn at(self, date: Option<Duration>) -> Self { self.at(date) }
 });
 

@@ -23,6 +23,7 @@ mod kv;
 mod mutants;
 #[cfg(feature = "mutants")]
 pub mod mutants;
+mod offline;
 mod prng;
 mod raft;
 #[cfg(any(test, feature = "record"))]
@@ -32,7 +33,6 @@ mod requests;
 mod script;
 mod small;
 mod snapshot;
-pub mod storage;
 mod store;
 #[cfg(any(test, feature = "inspect"))]
 pub mod testkit;
@@ -42,6 +42,12 @@ pub mod tls;
 mod transport;
 mod turn;
 mod types;
+
+/// Examines a node's directory without running the node: what its files contain, whether they are valid, and
+/// which state a new cluster could start from.
+pub mod storage {
+    pub use crate::offline::{Description, NoRecovery, Recoverer, describe};
+}
 
 pub use client::ClientEngine;
 pub use engine::Engine;

@@ -25,8 +25,8 @@ use super::opening::{Opening, Origin, Recalled};
 use super::{Record, Store, snapshot, superblock};
 use crate::io::DiskOp;
 use crate::kv::{BackupReader, BackupStream, Decoder, Encoder, Machine, Snapshot};
+use crate::offline;
 use crate::script::engine_folder;
-use crate::storage;
 use crate::testkit::id;
 use crate::types::FileName;
 use crate::types::{
@@ -300,7 +300,7 @@ fn stored_files_are_readable() {
     }
     let given: Vec<(FileName, Bytes)> =
         folder.files.iter().map(|(file, bytes)| (*file, bytes.clone().into())).collect();
-    assert_eq!(storage::describe(&given).fault, None);
+    assert_eq!(offline::describe(&given).fault, None);
 
     let (recalled, decoder) = recall(&mut folder);
     let last = Entry::new(Term(2), write(3, b"lock", b"node-2"));

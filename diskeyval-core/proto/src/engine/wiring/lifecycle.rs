@@ -23,11 +23,11 @@ use crate::fleet::handover::Departure;
 use crate::io::{Answer, DiskDone, DiskError, Effect, Event, Input, Request};
 use crate::kv::{Backup, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
+use crate::offline::{NoRecovery, Recoverer};
 use crate::prng::{Prng, Seed};
 use crate::raft::Raft;
 use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
-use crate::storage::{NoRecovery, Recoverer};
 use crate::store::{Opening, Origin};
 use crate::transport::{PeerState, Transport};
 use crate::types::{

@@ -21,9 +21,9 @@ use crate::engine::own::Own;
 use crate::io::{Answer, DiskDone, DiskError, Recovery as Report};
 use crate::kv::{Backup, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
+use crate::offline::{NoRecovery, Recoverer};
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
-use crate::storage::{NoRecovery, Recoverer};
 use crate::types::{
     Asker, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant, OpId, Refusal,
     StorageKind, Succession, Term, Timer,

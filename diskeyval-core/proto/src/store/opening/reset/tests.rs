@@ -194,7 +194,7 @@ fn a_single_void_slot_starts_a_reset() {
     assert_eq!(changed.iter().filter(|changed| **changed).count(), 1, "one slot at a time");
     let told = |folder: &Folder| {
         let given: Vec<_> = folder.files.iter().map(|(file, bytes)| (*file, bytes.clone().into())).collect();
-        let description = crate::storage::describe(&given);
+        let description = crate::offline::describe(&given);
         (description.fault, format!("{:?}", description.lines))
     };
     let (fault, lines) = told(&void);

@@ -1,5 +1,4 @@
-//! Examines a node's directory without running the node: what its files contain, whether they are valid, and
-//! which state a new cluster could start from.
+//! Describes and recovers a directory whose node does not run. Programs know this module as `storage`. A running node uses `store/`.
 
 mod recover;
 

@@ -2,9 +2,9 @@
 
 use super::*;
 
-fn described(folder: &Folder) -> crate::storage::Description {
+fn described(folder: &Folder) -> crate::offline::Description {
     let files = folder.files.iter().map(|(file, bytes)| (*file, Bytes::copy_from_slice(bytes)));
-    crate::storage::describe(&files.collect::<Vec<_>>())
+    crate::offline::describe(&files.collect::<Vec<_>>())
 }
 
 /// Intact records that no node can have written count as damage here, too.
