@@ -93,7 +93,8 @@ fn every_key_survives_export_and_import() {
 #[test]
 fn both_formats_of_exports_give_the_same_keys() {
     let store = Store::start();
-    let golden = |version: u8| format!("{}/tests/golden/export-{version}.jsonl", env!("CARGO_MANIFEST_DIR"));
+    let golden =
+        |version: u8| format!("{}/tests/fixtures/export-{version}.jsonl", env!("CARGO_MANIFEST_DIR"));
     let get = |key: &'static [u8]| store.node.get(key).expect("a read").expect("a value");
     for version in [1, 2] {
         let [_, warnings] = store.ctl(&["import", &golden(version)]);

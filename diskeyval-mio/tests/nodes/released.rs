@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 use crate::common::*;
 
 fn kept(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(name)
 }
 
 /// The keys `kN`: the first of them as they were before the snapshot, the others as they were set after it.

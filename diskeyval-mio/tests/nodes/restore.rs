@@ -93,7 +93,7 @@ fn no_node_starts_where_a_restore_was_interrupted() {
 fn keys_that_have_expired_since_a_backup_are_not_restored() {
     let dir = Scratch::with_certs(&["n1"]);
     let data = dir.file("data");
-    let done = run(&restore(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/backup-1001.dkv"), &data));
+    let done = run(&restore(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/backup-1001.dkv"), &data));
     let said = text(&done.stdout);
     assert!(said.starts_with("2 keys of revision"), "{said}");
     assert!(

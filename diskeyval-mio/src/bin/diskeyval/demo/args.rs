@@ -94,7 +94,7 @@ pub(crate) struct DemoArgs {
     #[arg(long, value_name = "M", requires = "seed", default_value_t = 3)]
     pub(super) minutes: u16,
 
-    /// With `--seed`: two more replicas run throughout, the load is light, and the data keeps its size. For `tests/soak.py`
+    /// With `--seed`: two more replicas run throughout, the load is light, and the data keeps its size. For `tests/trials/soak.py`
     #[cfg(unix)]
     #[arg(long, requires = "seed", hide = true)]
     pub(super) soak: bool,

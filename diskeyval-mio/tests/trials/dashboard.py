@@ -16,7 +16,7 @@ import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
 
-DASHBOARD = Path(__file__).parents[2] / "docs/deploy/dashboard.json"
+DASHBOARD = Path(__file__).parents[3] / "docs/deploy/dashboard.json"
 
 # The first query of each panel has to show something above zero, except these.
 MAY_BE_ZERO = {"Verdict", "Failed requests", "Problems and elections", "Lag in entries"}
