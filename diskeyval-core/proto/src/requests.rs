@@ -27,7 +27,7 @@ use core::time::Duration;
 
 use crate::io::{Answer, Request};
 use crate::kv::{Decision, Machine};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::transport::WriteRejection;
 use crate::types::{
     Asker, Batch, Command, Content, Doubt, Error, Index, Instant, Limits, Metrics, NodeId, Owner, Refusal,
@@ -230,8 +230,9 @@ impl PendingRequests {
     fn admit(&self, content: &Content, deadline: Instant) -> Result<(), Refusal> {
         check_size(content, &self.limits)?;
         // The window of sequence numbers also includes completed writes after the first pending one.
-        let full = self.pending_writes >= self.limits.max_writes && !is(Mutant::PendingUnbounded);
-        if full || self.writes.len() >= self.span {
+        let is_full = self.pending_writes >= self.limits.max_writes;
+        mutate!(is_full, PendingUnbounded => false);
+        if is_full || self.writes.len() >= self.span {
             return Err(Refusal::Overloaded { limit: "maxWrites" });
         }
         if !self.kept_results.have_room_for(content, &self.limits) {
@@ -274,7 +275,9 @@ impl PendingRequests {
         self.window.open(self.now);
         for (seq, write) in (self.floor..).zip(&mut self.writes) {
             if let Some(write) = write {
-                write.in_doubt |= write.sent && !is(Mutant::InDoubtForgotten);
+                let in_doubt = write.in_doubt || write.sent;
+                mutate!(in_doubt, InDoubtForgotten => write.in_doubt);
+                write.in_doubt = in_doubt;
                 write.sent = false;
                 self.to_send.insert(seq, write);
             }
@@ -303,7 +306,7 @@ impl PendingRequests {
         loop {
             let seq = self.to_send.first()?;
             let floor = self.low_water_mark(seq)?;
-            let floor = if floor < seq && is(Mutant::FloorTooHigh) { seq } else { floor };
+            mutate!(floor, FloorTooHigh => floor.max(seq));
             let is_full = self.window.is_full();
             let Some(write) = self.pending(seq) else {
                 self.to_send.pop();
@@ -422,6 +425,8 @@ impl PendingRequests {
     /// pause, and also if an earlier attempt may take effect and the reason concerns all writes.
     fn reject_with(&mut self, seq: u64, refusal: Option<Refusal>) {
         let Some(write) = find(&mut self.writes, self.floor, seq) else { return };
+        let is_refused_alone = write.in_doubt && refusal.as_ref().is_some_and(Refusal::concerns_one_write);
+        mutate!(is_refused_alone, RefusedRetryWaits => false);
         let error = match refusal {
             Some(full @ Refusal::LogFull { .. })
                 if write.may_wait_for_room(self.now + self.to_send.pause) =>
@@ -431,9 +436,7 @@ impl PendingRequests {
             }
             Some(refusal) if !write.in_doubt => Error::Refused(refusal),
             // It must not wait while later writes are taken: they would run out of sequence numbers.
-            Some(refusal)
-                if write.is_abandoned() || refusal.concerns_one_write() && !is(Mutant::RefusedRetryWaits) =>
-            {
+            Some(refusal) if write.is_abandoned() || is_refused_alone => {
                 Error::Unknown(Doubt::RetryRefused { why: refusal.to_string() })
             }
             refusal => {
@@ -488,8 +491,12 @@ impl PendingRequests {
             // The snapshot may include the entry that opens our session. Requesting it again returns the
             // same session.
             Session::Wanted { .. } => {
-                let wanted = Session::Wanted { asked: is(Mutant::AbsorbedOpeningForgotten) };
-                self.session = sessions.of(own).map_or(wanted, Session::Open);
+                self.session = sessions.of(own).map_or(Session::Wanted { asked: false }, Session::Open);
+                if let Session::Wanted { asked } = &mut self.session
+                    && is(Mutant::AbsorbedOpeningForgotten)
+                {
+                    *asked = true;
+                }
             }
             Session::Closed => {}
         }
@@ -548,8 +555,9 @@ impl PendingRequests {
         let Some(write) = slot.take() else { return };
         if write.purpose.is_limited() {
             self.pending_writes -= 1;
-            if result.is_ok() || !is(Mutant::PendingBytesLeak) {
-                self.pending_bytes -= write.content.payload();
+            self.pending_bytes -= write.content.payload();
+            if result.is_err() && is(Mutant::PendingBytesLeak) {
+                self.pending_bytes += write.content.payload();
             }
         }
         while let Some(None) = self.writes.front() {

@@ -276,7 +276,10 @@ impl Transport {
     /// would announce one that can still be lost.
     pub(crate) fn set_not_ready(&mut self, why: CloseReason) {
         self.idle = None;
-        self.not_ready = Some(why).filter(|_| !is(Mutant::SpeaksBeforeIncarnation));
+        self.not_ready = Some(why);
+        if is(Mutant::SpeaksBeforeIncarnation) {
+            self.not_ready = None;
+        }
     }
 
     /// Starts to dial and to accept connections, with this incarnation.
@@ -408,24 +411,23 @@ impl Transport {
         self.metrics.dials_failed += 1;
         peer.dials.failed();
         peer.dial = Dial::At(self.now + self.prng.once_to_twice(peer.back_off));
-        let most = if is(Mutant::NeverBacksOff) { MIN_BACK_OFF } else { MAX_BACK_OFF };
-        peer.back_off = (peer.back_off * 2).min(most);
+        peer.back_off = (peer.back_off * 2).min(MAX_BACK_OFF);
+        if is(Mutant::NeverBacksOff) {
+            peer.back_off = MIN_BACK_OFF;
+        }
         let text = why.to_string();
         let known = peer.trouble.as_ref() == Some(&text);
         if peer.link.is_none() {
             peer.trouble = Some(text);
-            peer.state = match (peer.state, &why) {
-                // The last answer stays valid: the node may just be restarting.
-                (
-                    state @ (PeerState::NoCluster
-                    | PeerState::InCluster(_)
-                    | PeerState::Disagrees
-                    | PeerState::OtherStorage),
-                    _,
-                ) if !is(Mutant::ForgetsWhoIsFounded) => state,
-                (_, DialError::Refused) => PeerState::Refusal,
-                (_, _) => PeerState::Silence,
-            };
+            // The last answer stays valid: the node may just be restarting.
+            let has_answered = !matches!(peer.state, PeerState::Silence | PeerState::Refusal);
+            mutate!(has_answered, ForgetsWhoIsFounded => false);
+            if !has_answered {
+                peer.state = match why {
+                    DialError::Refused => PeerState::Refusal,
+                    _ => PeerState::Silence,
+                };
+            }
         }
         if !known {
             let peer = id.clone();
@@ -516,9 +518,9 @@ impl Transport {
             return self.probe_closed(dial, link.who, said, &why);
         }
         let is_link = |other: &Link| !matches!(other.phase, Phase::AwaitProbe { .. });
-        let is_same =
-            |other: &Link| other.who == link.who && is_link(other) && !is(Mutant::GuestGoesWithNamesake);
-        let is_met_elsewhere = self.links.values().any(is_same);
+        let is_same = |other: &Link| other.who == link.who && is_link(other);
+        let has_other_link = self.links.values().any(is_same);
+        mutate!(has_other_link, GuestGoesWithNamesake => false);
         let Some(peer) = self.peers.get_mut(&link.who) else {
             // A failed connection of a non-member is not reported, except if it belongs to another cluster:
             // that is probably a wrong address.
@@ -550,7 +552,7 @@ impl Transport {
             self.delivered.push_back(Delivery::Down { peer: link.who.clone(), is_broken });
         }
         let is_replaced = why == CloseReason::Replaced;
-        if peer.is_provisional && peer.link.is_none() && !is_met_elsewhere {
+        if peer.is_provisional && peer.link.is_none() && !has_other_link {
             self.peers.remove(&link.who);
             if !is_replaced {
                 self.event(Event::LinkDown { peer: Identity::Node(link.who), why });

@@ -12,7 +12,7 @@ use core::time::Duration;
 
 use super::connection::Open;
 use crate::io::Effect;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::prng::Prng;
 use crate::small::SmallSort;
 use crate::types::{Address, CloseReason, ConnId, DialId, Instant, Member, NodeId, Refusal};
@@ -103,7 +103,9 @@ impl Nodes {
     }
 
     pub(super) fn of_fleet(self) -> Nodes {
-        Nodes { max_pause: if is(Mutant::SearchNeverSlows) { MAX_PAUSE } else { MAX_PAUSE_IN_FLEET }, ..self }
+        let max_pause = MAX_PAUSE_IN_FLEET;
+        mutate!(max_pause, SearchNeverSlows => MAX_PAUSE);
+        Nodes { max_pause, ..self }
     }
 
     /// Replaces the given addresses, if there are others.

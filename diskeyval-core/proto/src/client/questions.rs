@@ -16,7 +16,7 @@ use bytes::Bytes;
 use super::pages::{Nth, Pages};
 use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Connection, NextPage, Page, Scan, View, scan_is_over};
-use crate::mutants::{Mutant, is, is_armed};
+use crate::mutants::{Mutant, is, mutate};
 use crate::requests::PendingRequests;
 use crate::transport::client_wire::{LOOKUPS, MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES, STATUS};
 use crate::transport::{ClientQuestion, ClientReply, Failure, PartOfScan};
@@ -195,8 +195,10 @@ impl What {
     /// Returns the answer when the time is over. A watch has seen nothing then, which is no error. If it was reading the keys after
     /// a gap, the next request finds the gap again.
     fn expired(self, refusal: &Refusal) -> Answer {
+        if matches!(self, What::Gap(..)) && is(Mutant::GapEndsTheWatch) {
+            return self.failed()(refusal.clone().into());
+        }
         match self {
-            What::Gap(..) if is(Mutant::GapEndsTheWatch) => self.failed()(refusal.clone().into()),
             What::Watch(Watch { after, .. }) | What::Gap(Watch { after, .. }, _) => {
                 Answer::Watched(Ok(Watched::Updates { updates: Vec::new(), position: after }))
             }
@@ -464,8 +466,10 @@ impl Questions {
         match next {
             Break(answer) => requests.answer(ticket, answer),
             Continue(what) => {
-                if matches!(what, What::Gap(..)) && !is_armed(Mutant::GapEndsTheWatch) {
-                    deadline = deadline.max(self.now + PAGE_WITHIN);
+                if matches!(what, What::Gap(..)) {
+                    let extended = deadline.max(self.now + PAGE_WITHIN);
+                    mutate!(extended, GapEndsTheWatch => deadline);
+                    deadline = extended;
                 }
                 self.insert(Question { ticket, deadline, held_since, what });
             }

@@ -16,7 +16,7 @@ use super::nodes::Nodes;
 use crate::identity::Identity;
 use crate::io::{Effect, Event, Input, Origin};
 use crate::kv::Decision;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::prng::Prng;
 use crate::requests::{PendingRequests, Route};
 use crate::transport::client_wire::Rejection;
@@ -272,7 +272,8 @@ impl Uplink {
                 // ended the write, that is the reason, and the session goes on.
                 requests.end_if_skipped(seq);
                 let is_pending = requests.refused_with(seq, attempt, None);
-                if is_pending || is(Mutant::EndedNumberEndsSession) {
+                mutate!(is_pending, EndedNumberEndsSession => true);
+                if is_pending {
                     self.lose_session(requests);
                 }
             }

@@ -4,7 +4,7 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::PendingRequests;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{Doubt, Error, Fault, Instant, Refusal};
 
 impl PendingRequests {
@@ -56,9 +56,10 @@ impl PendingRequests {
             .zip(&self.writes)
             .filter_map(|(seq, write)| write.as_ref().map(|write| (seq, write)))
             .filter(|(_, write)| ends(write.deadline))
-            .map(|(seq, write)| (seq, (write.sent || write.in_doubt) && !is(Mutant::TimeoutIsRefused)))
+            .map(|(seq, write)| (seq, write.sent || write.in_doubt))
             .collect();
         for (seq, in_doubt) in writes {
+            mutate!(in_doubt, TimeoutIsRefused => false);
             self.metrics.proposal_timeouts += 1;
             self.end_write(seq, Err(error(in_doubt)));
         }

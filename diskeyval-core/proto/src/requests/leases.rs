@@ -21,7 +21,7 @@ use super::kept_results::{FOR_LEASES, window};
 use super::locks::Entering;
 use super::{PendingRequests, PendingWrite, Purpose};
 use crate::io::{Answer, Request};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
     Asker, Batch, BatchResult, Content, Doubt, Error, Expect, Instant, LeaseAction, LeaseId, MAX_OPERATIONS,
     Op, OpResult, Refusal, WriteResult, earlier, whole,
@@ -144,9 +144,10 @@ impl Leases {
         let is_held = |kept: &Kept| matches!(kept, Kept::Held { .. });
         let held = self.kept.iter().filter(|(_, kept)| is_held(kept)).map(|(handle, _)| *handle);
         for handle in held.collect::<Vec<u64>>() {
-            if !is(Mutant::LeasesChangeCluster) {
-                self.remove(handle);
+            if is(Mutant::LeasesChangeCluster) {
+                continue;
             }
+            self.remove(handle);
         }
     }
 
@@ -306,16 +307,18 @@ impl PendingRequests {
 
     fn end_unspared(&mut self, until: Instant) {
         let is_spared = |handle: &u64| {
-            self.leases.spared.contains(handle)
-                && !(self.leases.is_stopping() && is(Mutant::StopReleasesHeldLocks))
+            let is_spared = self.leases.spared.contains(handle);
+            mutate!(is_spared, StopReleasesHeldLocks => is_spared && !self.leases.is_stopping());
+            is_spared
         };
         let handles: Vec<u64> =
             self.leases.kept.keys().copied().filter(|handle| !is_spared(handle)).collect();
         for handle in handles {
             // One that is still being granted is ended when it is granted.
-            if let Some(id) = self.leases.remove(handle)
-                && !is(Mutant::LeasesOutliveAStop)
-            {
+            if let Some(id) = self.leases.remove(handle) {
+                if is(Mutant::LeasesOutliveAStop) {
+                    continue;
+                }
                 self.leases.ended.push(Ended::unasked(id, handle, until));
             }
         }
@@ -419,9 +422,8 @@ impl PendingRequests {
             }
             LeaseWrite::Revoke { ended } => {
                 let results = result.map(|result| result.results);
-                let is_repeated = results.as_ref().is_err_and(is_temporary)
-                    && !self.leases.is_stopping()
-                    && !is(Mutant::ReleaseIsGivenUp);
+                let is_repeated = results.as_ref().is_err_and(is_temporary) && !self.leases.is_stopping();
+                mutate!(is_repeated, ReleaseIsGivenUp => false);
                 for (place, Ended { id, handle, asker, key, deadline }) in ended.into_iter().enumerate() {
                     self.leases.remove(handle);
                     let place = place + usize::from(key.is_some());

@@ -85,8 +85,10 @@ impl PendingRequests {
                 && (write.sent || write.in_doubt)
                 && write.content.operations() > 1
                 && !self.leases.is_stopping()
-                && !is(Mutant::UnknownEntryStays)
             {
+                if is(Mutant::UnknownEntryStays) {
+                    continue;
+                }
                 write.deadline = self.now + ONE_ATTEMPT;
                 late.extend(entering.asker.take().map(|asker| (asker, entering.handle)));
             }

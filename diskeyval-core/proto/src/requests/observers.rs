@@ -8,7 +8,7 @@ use alloc::boxed::Box;
 
 use super::{FOR_LEASES, PendingRequests, Purpose, Route, Session, window};
 use crate::kv::{CLIENT_WINDOW, Machine};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
     Asker, ClientKey, ClientNumber, ClientWrite, Content, Doubt, Error, LeaseId, Operations, Refusal, Write,
     WriteResult,
@@ -34,7 +34,10 @@ impl PendingRequests {
 
     /// Makes all replicas the owner of the lease that a batch grants. So the process can keep it as a member and as an observer.
     pub(super) fn granting(&self, mut operations: Operations) -> Operations {
-        if self.is_replica && !is(Mutant::LeaseNeedsItsPlace) {
+        if self.is_replica && is(Mutant::LeaseNeedsItsPlace) {
+            return operations;
+        }
+        if self.is_replica {
             operations.client = Some(Box::new(ClientWrite { client: ClientKey::OBSERVERS, number: None }));
         }
         operations
@@ -64,10 +67,12 @@ impl PendingRequests {
     pub(crate) fn end_observing(&mut self, session: Option<LeaseId>, has_unknown: bool) -> bool {
         self.set_route(None);
         let has_doubt = has_unknown || self.writes.iter().flatten().any(|write| write.in_doubt);
+        mutate!(has_doubt, AdmittedObserverRepeats => false);
         let sent_below = self.sequence_numbers().end;
-        self.former = session
-            .filter(|_| has_doubt && !is(Mutant::AdmittedObserverRepeats))
-            .map(|id| FormerSession { id, sent_below, unused_from: None });
+        self.former = match session {
+            Some(id) if has_doubt => Some(FormerSession { id, sent_below, unused_from: None }),
+            _ => None,
+        };
         self.session_ended();
         self.want_session();
         self.former.is_some()

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use crate::io::Answer;
 use crate::kv::Scan;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::raft::READ_GATHERING;
 use crate::types::{Asker, Error, Index, Instant};
 
@@ -85,8 +85,10 @@ impl Reads {
     /// Repeats the open requests, because there is another leader or another link.
     pub(super) fn repeat_request(&mut self) {
         (self.again_at, self.gathers_until) = (None, None);
-        let reads = self.asked.drain(..).flat_map(|(_, reads)| reads);
-        self.waiting.extend(reads.filter(|_| !is(Mutant::ReadsForgotten)));
+        if !self.asked.is_empty() && is(Mutant::ReadsForgotten) {
+            self.asked.clear();
+        }
+        self.waiting.extend(self.asked.drain(..).flat_map(|(_, reads)| reads));
     }
 
     /// Returns `true` if a read waits only for entries to be applied.
@@ -146,7 +148,11 @@ impl Reads {
     /// Returns the reads that can be answered now that the entries up to `applied` are applied.
     pub(super) fn take_granted(&mut self, applied: Index) -> Vec<(Asker, Wanted)> {
         // A faulty leader may send an index that is never reached. Other reads must not wait for that one.
-        let is_ready = |(index, _): &mut (Index, _)| *index <= applied || is(Mutant::ReadBeforeApplied);
+        let is_ready = |(index, _): &mut (Index, _)| {
+            let is_applied = *index <= applied;
+            mutate!(is_applied, ReadBeforeApplied => true);
+            is_applied
+        };
         let ready = self.granted.extract_if(.., is_ready).flat_map(|(_, reads)| reads);
         ready.map(|read| (read.ticket, read.what)).collect()
     }

@@ -7,7 +7,7 @@ use alloc::collections::VecDeque;
 use core::time::Duration;
 
 use super::PendingWrite;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::Instant;
 
 /// Writes are identified by their numbers.
@@ -27,7 +27,8 @@ impl SendQueue {
     /// Puts a write at its place.
     #[inline(always)]
     pub(super) fn insert(&mut self, seq: u64, write: &PendingWrite) {
-        let passes = write.content.renews_leases() || write.ends_leases() && is(Mutant::ReleaseOvertakes);
+        let passes = write.content.renews_leases();
+        mutate!(passes, ReleaseOvertakes => passes || write.ends_leases());
         let queue = if passes { &mut self.renewals } else { &mut self.writes };
         if queue.back().is_none_or(|last| *last < seq) {
             queue.push_back(seq);

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::{PendingRequests, Session};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::transport::WriteRejection;
 use crate::types::{Doubt, Error, SessionId};
 
@@ -96,7 +96,8 @@ impl PendingRequests {
     pub(crate) fn session_lost(&mut self) {
         for seq in self.sequence_numbers() {
             let is_in_doubt = self.pending(seq).is_some_and(|write| write.sent || write.in_doubt);
-            if is_in_doubt && !is(Mutant::DoubtMovesSession) {
+            mutate!(is_in_doubt, DoubtMovesSession => false);
+            if is_in_doubt {
                 self.end_write(seq, Err(Error::Unknown(Doubt::SessionEnded)));
             }
         }

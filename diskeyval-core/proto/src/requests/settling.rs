@@ -22,9 +22,9 @@ impl PendingWrite {
 
     /// Returns `true` if no earlier unsettled write may take effect after this one.
     fn settles(&self) -> bool {
-        self.is_of_program()
-            || self.entering().is_some()
-            || self.ends_leases() && !is(Mutant::ReleaseOvertakes)
+        let settles = self.is_of_program() || self.entering().is_some() || self.ends_leases();
+        mutate!(settles, ReleaseOvertakes => self.is_of_program() || self.entering().is_some());
+        settles
     }
 }
 
@@ -32,9 +32,12 @@ impl PendingRequests {
     /// The program no longer waits for a write.
     pub(crate) fn dropped(&mut self, ticket: Ticket) {
         let is_dropped = |write: &PendingWrite| matches!(write.purpose, Purpose::Asked(Asker::Program(own)) if own == ticket);
-        let place = self.writes.iter().rposition(|write| write.as_ref().is_some_and(is_dropped));
-        if let Some(place) = place.filter(|_| !is(Mutant::DroppedWriteOvertakes)) {
-            self.unsettled.insert(self.floor + place as u64);
+        let position = self.writes.iter().rposition(|write| write.as_ref().is_some_and(is_dropped));
+        if let Some(position) = position {
+            if is(Mutant::DroppedWriteOvertakes) {
+                return;
+            }
+            self.unsettled.insert(self.floor + position as u64);
         }
     }
 

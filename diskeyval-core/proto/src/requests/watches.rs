@@ -8,7 +8,7 @@ use core::mem;
 
 use crate::io::Watched;
 use crate::kv::{History, Machine, update_bytes};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{Asker, Index, Instant, KeyRange, Position, Update};
 use range_index::RangeIndex;
 
@@ -236,9 +236,11 @@ impl PendingWatch {
     /// Returns `true` if updates are missing. The watch was compared with all updates up to `seen` before, so only later ones matter.
     fn has_gap(&self, seen: u64, history: &History, kv: &Machine) -> bool {
         let is_elsewhere = self.after.cluster().is_some_and(|other| Some(other) != kv.cluster());
+        mutate!(is_elsewhere, PositionWithoutCluster => false);
         let is_lost = |after| !history.reaches_back_to(after);
-        is_elsewhere && !is(Mutant::PositionWithoutCluster)
-            || is_lost(self.after.revision()) && (is_lost(seen) || is(Mutant::QuietWatchFallsBehind))
+        let has_lost_updates = is_lost(self.after.revision()) && is_lost(seen);
+        mutate!(has_lost_updates, QuietWatchFallsBehind => is_lost(self.after.revision()));
+        is_elsewhere || has_lost_updates
     }
 
     /// The answer of a watch that was compared with every update, and has found none.

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
 use super::Record;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::entry::OVERHEAD;
 use crate::types::{EntryId, Incarnation, Index, NodeId, Term, compact};
 
@@ -108,7 +108,9 @@ impl Header {
     /// Returns the offset of the next flush.
     pub(super) fn end(&self) -> u64 {
         let len = HEADER as u64 + self.body_len;
-        self.at + if is(Mutant::SharesSector) { len } else { blocks(len) }
+        let padded_len = blocks(len);
+        mutate!(padded_len, SharesSector => len);
+        self.at + padded_len
     }
 
     fn encode(&self, salt: Salt) -> Bytes {
@@ -169,8 +171,9 @@ impl Header {
             let is_ours = its_incarnation == incarnation || sum == 0;
             return Err(if is_ours { NoHeader::Garbage } else { foreign });
         }
-        if (its_incarnation, its_segment, its_at) != (incarnation, segment, at) && !is(Mutant::PlaceUnchecked)
-        {
+        let is_misplaced = (its_incarnation, its_segment, its_at) != (incarnation, segment, at);
+        mutate!(is_misplaced, PlaceUnchecked => false);
+        if is_misplaced {
             return Err(foreign);
         }
         if zero != 0 || body_len > MAX_BODY || previous >= flush {
@@ -191,7 +194,9 @@ impl Header {
     pub(super) fn body<'b>(&self, flush: &'b [u8], salt: Salt) -> Option<&'b [u8]> {
         let len = usize::try_from(self.body_len).ok()?;
         let body = flush.get(HEADER..)?.get(..len)?;
-        (xxh3_64_with_seed(body, salt.0) == self.body_sum || is(Mutant::BodyUnchecked)).then_some(body)
+        let is_intact = xxh3_64_with_seed(body, salt.0) == self.body_sum;
+        mutate!(is_intact, BodyUnchecked => true);
+        is_intact.then_some(body)
     }
 }
 

@@ -322,12 +322,13 @@ impl Store {
 
     /// Returns the witness for everything that is durable by now. In memory, that is everything.
     pub(crate) fn durable(&self) -> Durable {
+        if let Some(wal) = &self.wal
+            && (1..self.ledger.last()).contains(&wal.durable())
+            && is(Mutant::AnySyncReleasesAll)
+        {
+            return self.ledger.synced(self.ledger.last());
+        }
         match &self.wal {
-            Some(wal)
-                if (1..self.ledger.last()).contains(&wal.durable()) && is(Mutant::AnySyncReleasesAll) =>
-            {
-                self.ledger.synced(self.ledger.last())
-            }
             Some(wal) => self.ledger.synced(wal.durable()),
             None => self.ledger.synced(self.ledger.last()),
         }

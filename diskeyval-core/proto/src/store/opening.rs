@@ -31,7 +31,7 @@ use super::superblock::{self, Mark, Names};
 use super::verdict::{Chain, Scanned, find_chain};
 use super::wal::{Found, Wal};
 use crate::io::{DiskDone, DiskError, DiskOp};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::FileName;
 use crate::types::{
     ClusterId, Damage, EntryId, Incarnation, Index, Instant, NodeId, OpId, StorageFault, Term,
@@ -282,8 +282,9 @@ impl Opening {
 
     /// Handles that no slot is valid: this is the first start, if there are no other files.
     fn nothing(&mut self, what: &str) -> Result<(), StorageFault> {
-        let others = self.directory.files.keys().any(|file| *file != FileName::Superblock);
-        if others && !is(Mutant::DamageStartsAnew) {
+        let has_other_files = self.directory.files.keys().any(|file| *file != FileName::Superblock);
+        mutate!(has_other_files, DamageStartsAnew => false);
+        if has_other_files {
             return Err(damage(FileName::Superblock, 0, what));
         }
         if self.descriptions.is_some() {
@@ -480,11 +481,12 @@ impl Opening {
             for flush in repeated {
                 fold.take(flush).map_err(StorageFault::Damaged)?;
             }
+            let records = repeated.iter().flat_map(|flush| &flush.records);
+            repeat.extend(records.filter(|record| !matches!(record, Written::Head(_))).cloned());
             if is(Mutant::LastFlushNotRepeated) {
-                (after, log_end) = (last.header.number, fold.log_end);
-            } else {
-                let records = repeated.iter().flat_map(|flush| &flush.records);
-                repeat.extend(records.filter(|record| !matches!(record, Written::Head(_))).cloned());
+                repeat.clear();
+                after = last.header.number;
+                log_end = fold.log_end;
             }
         }
         if fold.term < base.term {

@@ -19,7 +19,7 @@ use alloc::vec::Vec;
 
 use super::format::{BLOCK, FlushNumber, Header, NoHeader, Salt, Written, ZEROS, decode_body};
 use super::superblock::Named;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::FileName;
 use crate::types::{Damage, Incarnation};
 
@@ -183,20 +183,21 @@ pub(super) fn find_chain(segments: Vec<Scanned>) -> Result<Chain, Damage> {
                 Err(missing(floor))
             };
         };
-        if let Stop::Torn { at, what, later: Some(later) } = &segment.stop
-            && !is(Mutant::HoleIsCut)
-        {
-            let what = format!("{what}, and a later flush at byte {later}");
-            return Err(Damage { file: FileName::Segment(segment.named.number), at: *at, what });
-        }
-        if let Stop::Torn { at, what, .. } = &segment.stop {
+        if let Stop::Torn { at, what, later } = &segment.stop {
+            mutate!(later, HoleIsCut => &None);
+            if let Some(later) = later {
+                let what = format!("{what}, and a later flush at byte {later}");
+                return Err(Damage { file: FileName::Segment(segment.named.number), at: *at, what });
+            }
             cut = Some((segment.named.number, *at, what.clone()));
         }
         floor = floor.max(segment.named.after);
         if let Some(first) = segment.flushes.first() {
             let previous = first.header.previous;
             let last = segment.flushes.last().map_or(previous, |last| last.header.number);
-            if last < floor && !is(Mutant::FloorIgnored) {
+            let is_too_short = last < floor;
+            mutate!(is_too_short, FloorIgnored => false);
+            if is_too_short {
                 return Err(ends_early(&segment, floor));
             }
             chain.push(segment.flushes);

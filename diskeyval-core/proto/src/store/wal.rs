@@ -25,7 +25,7 @@ use super::ops::{Ops, first_slot, naming};
 use super::snapshot::Writer;
 use super::superblock::{Mark, Named, Names};
 use crate::io::DiskOp;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::FileName;
 use crate::types::{ClusterId, EntryId, Index, Instant, Metrics, NodeId, OpId, StorageFault, Term};
 use scrub::Scrub;
@@ -343,7 +343,9 @@ impl Wal {
 
     /// Returns whether the superblock has the format that the pending data needs.
     fn has_its_format(&self) -> bool {
-        self.superblock.names.format >= self.superblock.target.format || is(Mutant::RecordBeforeFormat)
+        let has_format = self.superblock.names.format >= self.superblock.target.format;
+        mutate!(has_format, RecordBeforeFormat => true);
+        has_format
     }
 
     pub(super) fn set_cluster(&mut self, cluster: ClusterId) {
@@ -399,7 +401,9 @@ impl Wal {
     // Requesting operations.
 
     pub(super) fn take_ops(&mut self, idle: Duration) -> Vec<(OpId, DiskOp)> {
-        if self.is_quiet() && self.now.since(self.seal.idle_since) >= idle && !is(Mutant::NeverSeals) {
+        let is_seal_due = self.is_quiet() && self.now.since(self.seal.idle_since) >= idle;
+        mutate!(is_seal_due, NeverSeals => false);
+        if is_seal_due {
             self.seal.wants_seal = true;
         }
         self.pump();
@@ -492,9 +496,12 @@ impl Wal {
         } else if let Some(last) = records.iter().rev().find_map(ballot) {
             self.queue.ballot_before = last;
         }
-        if first && !is(Mutant::BallotLostWithSegment) {
+        if first {
             let (term, vote) = self.queue.ballot_before.clone();
             records.push(Written::Ballot { term, vote });
+            if is(Mutant::BallotLostWithSegment) {
+                records.pop();
+            }
         }
         let number = if first { FlushNumber::first_of(segment.named.number) } else { self.last.next() };
         let file = FileName::Segment(segment.named.number);

@@ -21,7 +21,7 @@ use super::wire::{self, Frame};
 use super::{Delivery, Transport};
 use crate::identity::Identity;
 use crate::io::Effect;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::small::SmallMap;
 use crate::types::{
     ClientAccess, ClientKey, CloseReason, ConnId, Description, Index, Instant, Member, Membership,
@@ -112,7 +112,9 @@ impl ClientLink {
     /// Queues the members if they have changed since the last message about them. A client that has much to read gets them later.
     fn tell_members(&mut self, at: Index, members: &Membership) {
         let has_changed = self.key.is_some() && self.version >= MEMBERS && self.members != at;
-        if has_changed && self.answers.is_empty() && !is(Mutant::MembersAreSentOnce) {
+        let is_due = has_changed && self.answers.is_empty();
+        mutate!(is_due, MembersAreSentOnce => false);
+        if is_due {
             self.members = at;
             self.answers.push_back(Queued::Message(ClientMessage::Members(with_address(members))));
         }

@@ -93,8 +93,11 @@ impl FrameDecoder {
 }
 
 fn within(limit: usize, size: Option<usize>) -> Result<Option<usize>, TooLarge> {
+    if size.is_some_and(|size| size > limit) && is(Mutant::FrameUnbounded) {
+        return Ok(size);
+    }
     match size {
-        Some(size) if size > limit && !is(Mutant::FrameUnbounded) => Err(TooLarge { size, limit }),
+        Some(size) if size > limit => Err(TooLarge { size, limit }),
         size => Ok(size),
     }
 }

@@ -59,15 +59,20 @@ impl Transport {
         if !matches!(frame, Frame::Raft(_) | Frame::Service(..) | Frame::Ping) {
             self.idle = None;
         }
+        if let Frame::Raft(message) = &frame
+            && !matches!(link.phase, Phase::Up(_))
+            && is(Mutant::HeardBeforeHello)
+        {
+            self.delivered.push_back(Delivery::Raft(link.who.clone(), message.clone()));
+            return Ok(());
+        }
         let by_provisional = |who: &NodeId| self.peers.get(who).is_none_or(|peer| peer.is_provisional);
         match (&link.phase, frame) {
             // A damaged node must not send any of these.
             (Phase::Up(partner), Frame::Raft(_) | Frame::Service(..)) if partner.damaged => {
                 return Err(CloseReason::OutOfPlace);
             }
-            (phase, Frame::Raft(message))
-                if matches!(phase, Phase::Up(_)) || is(Mutant::HeardBeforeHello) =>
-            {
+            (Phase::Up(_), Frame::Raft(message)) => {
                 self.delivered.push_back(Delivery::Raft(link.who.clone(), message));
             }
             (Phase::Up(_), Frame::Service(service, payload)) => {
@@ -229,25 +234,24 @@ impl Transport {
             let holder = old.partner().unwrap_or(&partner);
             // The admitted incarnation takes precedence. Without a member list, the claims in the hellos
             // decide.
-            let applied = self.members.applied.as_ref().map(|(_, members)| members);
-            let known = self.members.latest.as_ref().map(|(_, members)| members);
-            let members = if is(Mutant::AppliedMembersRank) { applied } else { known };
+            let members = self.members.latest.as_ref().map(|(_, members)| members);
+            mutate!(members, AppliedMembersRank => self.members.applied.as_ref().map(|(_, members)| members));
             let rank = |process: &Partner| {
                 let is_seated = |members: &Membership| members.names(&who, process.incarnation);
                 (members.is_some_and(is_seated), process.named)
             };
             // Followers only ping each other. If this node leads, or may have to elect a leader, it needs to know sooner.
-            let is_patient = self.leadership.is_known && self.now < self.leadership.followers_answer_from;
-            let patience = match is_patient && !is(Mutant::QuietProcessIsDead) {
-                true => self.timeouts.rpc,
-                false => self.timeouts.election,
-            };
-            let is_alive = self.now.since(old.last_received) < patience;
+            let expects_only_pings =
+                self.leadership.is_known && self.now < self.leadership.followers_answer_from;
+            let silence_timeout = if expects_only_pings { self.timeouts.rpc } else { self.timeouts.election };
+            mutate!(silence_timeout, QuietProcessIsDead => self.timeouts.election);
+            let is_alive = self.now.since(old.last_received) < silence_timeout;
             // The log of this node may be outdated, and the other process may be the leader, which could
             // otherwise never tell.
             let had_its_turn = !self.leadership.is_known
                 && self.now.since(old.established_at) >= self.timeouts.election * TURN;
-            let holds = is_alive && (!had_its_turn || is(Mutant::NameIsHeldForEver));
+            let holds = is_alive && !had_its_turn;
+            mutate!(holds, NameIsHeldForEver => is_alive);
             if holder.incarnation != partner.incarnation && holds && rank(&partner) <= rank(holder) {
                 return Err(CloseReason::NameInUse { holder: holder.incarnation });
             }
@@ -269,9 +273,7 @@ impl Transport {
                 // In this order, the peer is never without a link.
                 self.send_queued(conn);
             }
-            if !is(Mutant::ReplacedLinkIsHeard) {
-                self.shut(former, CloseReason::Replaced, true);
-            }
+            self.close_replaced(former);
         }
         let (Some(link), Some(peer)) = (self.links.get_mut(&conn), self.peers.get_mut(&who)) else {
             return Ok(());
@@ -297,5 +299,13 @@ impl Transport {
             self.event(Event::LinkUp { peer: who });
         }
         Ok(())
+    }
+
+    /// Closes a link that a new one replaces, so that nothing more is delivered from it.
+    fn close_replaced(&mut self, conn: ConnId) {
+        if is(Mutant::ReplacedLinkIsHeard) {
+            return;
+        }
+        self.shut(conn, CloseReason::Replaced, true);
     }
 }

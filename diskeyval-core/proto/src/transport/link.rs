@@ -6,7 +6,7 @@ use core::time::Duration;
 use bytes::{Bytes, BytesMut};
 
 use crate::fleet::replicas::{Introduction, Probe};
-use crate::mutants::{Mutant, is, mutate};
+use crate::mutants::mutate;
 use crate::transport::frame::{FrameDecoder, TooLarge};
 use crate::transport::wire::{Frame, Hello};
 use crate::types::{
@@ -131,7 +131,9 @@ impl Link {
 
     /// Returns `true` if there was no progress in sending for the timeout.
     pub(super) fn is_stuck(&self, now: Instant, rpc_timeout: Duration) -> bool {
-        self.stuck_for(now) >= rpc_timeout && !is(Mutant::StuckLinkIsKept)
+        let is_stuck = self.stuck_for(now) >= rpc_timeout;
+        mutate!(is_stuck, StuckLinkIsKept => false);
+        is_stuck
     }
 
     /// Returns how long there was no progress in sending.
@@ -252,16 +254,20 @@ pub(super) fn check_hello(ours: &Hello, theirs: &Hello) -> Result<(), CloseReaso
     if theirs.versions.0 > ours.versions.1 || theirs.versions.1 < ours.versions.0 {
         return Err(CloseReason::Version { theirs: theirs.versions });
     }
-    if theirs.cluster_name != ours.cluster_name && !is(Mutant::ClusterNameUnchecked) {
+    let names_differ = theirs.cluster_name != ours.cluster_name;
+    mutate!(names_differ, ClusterNameUnchecked => false);
+    if names_differ {
         return Err(CloseReason::ClusterName { theirs: theirs.cluster_name.chars().take(63).collect() });
     }
+    let differing_ids = ours.cluster.zip(theirs.cluster).filter(|(ours, theirs)| ours != theirs);
+    mutate!(differing_ids, ClusterIdUnchecked => None);
+    if let Some((ours, theirs)) = differing_ids {
+        return Err(CloseReason::OtherCluster { theirs, ours });
+    }
+    if ours.storage != theirs.storage {
+        return Err(CloseReason::OtherStorage { on_disk: theirs.storage == StorageKind::Disk });
+    }
     match (ours.cluster, theirs.cluster) {
-        (Some(ours), Some(theirs)) if ours != theirs && !is(Mutant::ClusterIdUnchecked) => {
-            Err(CloseReason::OtherCluster { theirs, ours })
-        }
-        _ if ours.storage != theirs.storage => {
-            Err(CloseReason::OtherStorage { on_disk: theirs.storage == StorageKind::Disk })
-        }
         (None, None) if ours.initial_members.is_none() || theirs.initial_members.is_none() => {
             Err(CloseReason::Unfounded)
         }

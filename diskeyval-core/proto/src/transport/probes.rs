@@ -13,7 +13,7 @@ use crate::fleet::replicas::{
 };
 use crate::identity::Identity;
 use crate::io::Effect;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::{
     Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, SILENT_GRACE_FACTOR,
@@ -179,8 +179,10 @@ impl Transport {
         let mut next_dial = self.next_dial;
         // A leader admits only replicas that have answered lately, and a removed one may still have a link.
         let is_member = |id: &NodeId| {
-            self.members.latest.as_ref().is_none_or(|(_, members)| members.member(id).is_some())
-                || is(Mutant::LinkedStrangerIsNotProbed)
+            let is_member =
+                self.members.latest.as_ref().is_none_or(|(_, members)| members.member(id).is_some());
+            mutate!(is_member, LinkedStrangerIsNotProbed => true);
+            is_member
         };
         // A recovery gives a running process another cluster.
         let is_outdated = |replica: &Replica| {
@@ -281,11 +283,11 @@ impl Transport {
         if let (Some(replicas), Some(cluster)) = (&mut self.replicas, said.cluster()) {
             replicas.was_probed_by_member(from, cluster, self.now);
         }
-        let is_rival = *from < self.hello.node || said.state != ReplicaState::Blank;
+        let has_precedence = *from < self.hello.node || said.state != ReplicaState::Blank;
+        let is_rival = has_precedence && said.cluster_name == self.hello.cluster_name;
+        mutate!(is_rival, IgnoresRivalFounder => false);
         if let Some(replicas) = &mut self.replicas
             && is_rival
-            && said.cluster_name == self.hello.cluster_name
-            && !is(Mutant::IgnoresRivalFounder)
         {
             replicas.disturbed_at = self.now;
             if *from < self.hello.node && said.state == ReplicaState::Blank {
@@ -360,7 +362,10 @@ impl Transport {
         let Some(address) = replicas.end_probe(dial, Ok((id.clone(), said, introduction)), self.now) else {
             return;
         };
-        if !is_ours || id == self.hello.node || is(Mutant::ProbedAddressUnused) {
+        if !is_ours || id == self.hello.node {
+            return;
+        }
+        if is(Mutant::ProbedAddressUnused) {
             return;
         }
         // A member may have another address than the log has, and only a leader could change that.

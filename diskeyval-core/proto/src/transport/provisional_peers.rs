@@ -10,7 +10,7 @@ use super::link::{Link, Phase};
 use super::service::Service;
 use super::wire::Hello;
 use super::{Dial, MIN_BACK_OFF, Peer, PeerState, Transport};
-use crate::mutants::{Mutant, is, mutate};
+use crate::mutants::mutate;
 use crate::small::SmallMap;
 use crate::types::{
     Address, CloseReason, ConnId, EntryId, Index, Instant, MAX_KNOWN, Member, Membership, NodeId,
@@ -82,8 +82,11 @@ impl Transport {
             self.hello.named = Some(by.index);
         }
         let applied = self.members.applied.as_ref().map(|(_, members)| members);
-        let applied = applied.filter(|_| !is(Mutant::AppliedMembersAreStrangers)).into_iter();
-        let applied = applied.flat_map(Membership::members).filter(|seat| members.member(&seat.id).is_none());
+        mutate!(applied, AppliedMembersAreStrangers => None);
+        let applied = applied
+            .into_iter()
+            .flat_map(Membership::members)
+            .filter(|seat| members.member(&seat.id).is_none());
         for seat in members.members().chain(applied).filter(|seat| seat.id != self.hello.node) {
             let listed = self.members.listed.get(&seat.id);
             let peer = self.peers.entry(seat.id.clone());
@@ -161,7 +164,8 @@ impl Transport {
             && hello.configuration != EntryId::default()
         {
             let is_meant = hello.cluster.is_none_or(|cluster| self.is_meant(cluster));
-            if is_meant || is(Mutant::JoinsUnlistedCluster) { Ok(()) } else { Err(CloseReason::Starting) }
+            mutate!(is_meant, JoinsUnlistedCluster => true);
+            if is_meant { Ok(()) } else { Err(CloseReason::Starting) }
         } else if hello.cluster.is_none() {
             Err(CloseReason::NotAMember)
         } else if place(hello.configuration) > place(self.hello.configuration) || is_expected {

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use super::link::Link;
 use super::{Dial, Peer, Transport};
 use crate::io::Event;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{CloseReason, ConnId};
 
 impl Transport {
@@ -39,9 +39,9 @@ impl Transport {
 
     /// Closes the links that were not replaced in time.
     pub(super) fn close_outdated(&mut self) {
-        let is_over = |link: &Link| link.is_over(self.now) && !is(Mutant::RenewedLinkIsKept);
         let over: Vec<ConnId> =
-            self.links.iter().filter(|(_, link)| is_over(link)).map(|(conn, _)| *conn).collect();
+            self.links.iter().filter(|(_, link)| link.is_over(self.now)).map(|(conn, _)| *conn).collect();
+        mutate!(over, RenewedLinkIsKept => Vec::new());
         for conn in over {
             self.shut(conn, CloseReason::Renewed, true);
         }

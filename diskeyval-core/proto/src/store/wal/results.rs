@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::{Purpose, Segment, Wal, Worth};
 use crate::io::{DiskDone, DiskError, DiskOp};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::store::format::Written;
 use crate::store::ops::{naming, tell};
 use crate::types::{FileName, Index, OpId, StorageFault};
@@ -27,7 +27,8 @@ impl Wal {
         };
         let busy_since = self.busy_since().filter(|_| !is_seal);
         self.take_result(purpose, result);
-        let has_advanced = self.advanced_at == self.now && !is(Mutant::WaitForASnapshotIsForgotten);
+        let has_advanced = self.advanced_at == self.now;
+        mutate!(has_advanced, WaitForASnapshotIsForgotten => false);
         let since = began.filter(|_| self.flight.is_none()).or(busy_since.filter(|_| has_advanced))?;
         Some(self.now.since(since))
     }
@@ -46,6 +47,14 @@ impl Wal {
         }
         if self.fault.is_some() {
             // A completed sync says nothing about an earlier write that failed.
+            return;
+        }
+        if result.is_err() && matches!(purpose, Purpose::FlushSync) && is(Mutant::FailedSyncRetried) {
+            // The second sync succeeds, and data that the first has lost counts as durable.
+            if let Some(segment) = self.segments.back() {
+                let file = FileName::Segment(segment.named.number);
+                self.ops.ask(DiskOp::Sync { file }, Purpose::FlushSync);
+            }
             return;
         }
         match (result, &purpose) {
@@ -70,14 +79,6 @@ impl Wal {
             (Err(DiskError::Full | DiskError::TooManyOpen), _) if of_snapshot.is_some() => {
                 self.abort_snapshot()
             }
-            (Err(_), Purpose::FlushSync) if is(Mutant::FailedSyncRetried) => {
-                // For this mutant, a second sync succeeds, and data that the first has lost counts as
-                // durable.
-                if let Some(segment) = self.segments.back() {
-                    let file = FileName::Segment(segment.named.number);
-                    self.ops.ask(DiskOp::Sync { file }, Purpose::FlushSync);
-                }
-            }
             (Err(error), _) => {
                 let (what, why) = (describe(&purpose), tell(&error));
                 self.fault.get_or_insert(StorageFault::Failed { what: what.into(), why });
@@ -92,8 +93,10 @@ impl Wal {
         if is_long && !self.room.has_no_room {
             self.advanced_at = self.now;
         }
+        if matches!(purpose, Purpose::FlushWrite) && is(Mutant::WriteIsDurable) {
+            self.flush_is_durable();
+        }
         match purpose {
-            Purpose::FlushWrite if is(Mutant::WriteIsDurable) => self.flush_is_durable(),
             Purpose::FlushWrite | Purpose::SpareZeros(_) | Purpose::Reserve | Purpose::Slot => {}
             Purpose::FlushSync => self.flush_is_durable(),
             Purpose::FirstSlot => self.name_again(),
@@ -125,9 +128,11 @@ impl Wal {
     fn name_again(&mut self) {
         let Some(names) = &self.superblock.naming else { return };
         let [write, sync] = naming(names, 1);
-        if !is(Mutant::OneSlotNamed) {
-            self.ops.ask(write, Purpose::Slot);
+        if is(Mutant::OneSlotNamed) {
+            self.ops.ask(sync, Purpose::LastSlot);
+            return;
         }
+        self.ops.ask(write, Purpose::Slot);
         self.ops.ask(sync, Purpose::LastSlot);
     }
 

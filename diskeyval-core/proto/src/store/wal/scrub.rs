@@ -74,7 +74,10 @@ impl Wal {
 
     /// Reads the next piece, if it is time.
     pub(super) fn read_on(&mut self) {
-        if self.scrub_deadline().is_none_or(|at| self.now < at) || is(Mutant::NeverScrubs) {
+        if self.scrub_deadline().is_none_or(|at| self.now < at) {
+            return;
+        }
+        if is(Mutant::NeverScrubs) {
             return;
         }
         let (file, at, len) = match &self.scrub.place {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::{FULL_PAUSE, MAX_FLUSH, Purpose, Spare, Wal, Worth};
 use crate::io::DiskOp;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::store::format::{ZEROS, blocks};
 use crate::store::superblock::{MANY_SEGMENTS, MAX_SEGMENTS, Named};
 use crate::types::{FileName, Index};
@@ -223,12 +223,13 @@ impl Wal {
         let covered = self.superblock.names.snapshot.map_or(Index(0), |snapshot| snapshot.last.index);
         let is_open = self.head != u64::MAX;
         let is_written = is_open && self.head > 0;
-        let early = is_written && is(Mutant::SegmentGivenUpEarly);
         let others = self.segments.len().saturating_sub(usize::from(is_open));
         // A segment in the middle can be removed only if it is never read again.
         let mut is_oldest = true;
         for segment in self.segments.iter().take(others) {
-            is_oldest &= segment.highest <= covered || segment.worth != Worth::Counts || early;
+            let is_obsolete = segment.highest <= covered || segment.worth != Worth::Counts;
+            mutate!(is_obsolete, SegmentGivenUpEarly => is_obsolete || is_written);
+            is_oldest &= is_obsolete;
             let gone = match segment.worth {
                 // What was written after it may have been read from a cache that never reached the disk.
                 Worth::Nothing | Worth::Repeated => is_written,

@@ -71,7 +71,9 @@ impl Wal {
         self.ask_for_snapshot(chunk, Purpose::SnapshotPiece(number));
         if is_last && is(Mutant::SnapshotNotSynced) {
             self.ask_for_snapshot(DiskOp::Read { file, at: 0, len: 0 }, Purpose::SnapshotEnd(number));
-        } else if is_last {
+            return;
+        }
+        if is_last {
             self.ask_for_snapshot(DiskOp::Sync { file }, Purpose::SnapshotEnd(number));
         } else if sync {
             self.ask_for_snapshot(DiskOp::Sync { file }, Purpose::SnapshotPiece(number));

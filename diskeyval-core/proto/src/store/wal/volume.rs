@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::Wal;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::Index;
 
 /// About what the superblock takes, and a snapshot besides its keys.
@@ -42,9 +42,11 @@ impl Wal {
         let releases = self.segments.len() > 1 && is_released(self.segments[0].highest);
         // The log grows while the snapshot is written.
         let is_short = |(room, snapshot)| room < snapshot + 3 * self.room.segment_bytes;
-        (self.room.has_no_room
-            || self.room_beside_snapshot().is_some_and(is_short) && !is(Mutant::LogOutgrowsVolume))
-            && (releases || is(Mutant::SnapshotWithoutGain))
+        let needs_room = self.room.has_no_room || self.room_beside_snapshot().is_some_and(is_short);
+        mutate!(needs_room, LogOutgrowsVolume => self.room.has_no_room);
+        let is_due = needs_room && releases;
+        mutate!(is_due, SnapshotWithoutGain => needs_room);
+        is_due
     }
 
     /// Returns whether files may be about to be removed.
@@ -54,15 +56,18 @@ impl Wal {
 
     /// Returns whether the next segment has to wait for a snapshot, or for the removal of the files that it has released.
     pub(super) fn has_to_leave_room(&self) -> bool {
-        // The entries of the former segment are applied soon. If not, the second half is the reserve of a full disk.
+        if self.room.leaves_room && self.is_releasing() {
+            return true;
+        }
+        // The entries of the previous segment are applied soon. If not, the second half is the reserve of a full disk.
         let is_expected =
             || !self.has_spare() && !self.room.has_no_room && self.used_bytes() < self.room.segment_bytes / 2;
         let is_tight = |(room, _)| room < self.room.segment_bytes;
-        self.room.leaves_room && self.is_releasing()
-            || self.superblock.target.segments.len() > 1
-                && (self.is_writing_snapshot() || is_expected())
-                && self.room_beside_snapshot().is_some_and(is_tight)
-                && !is(Mutant::SpareTakesRoom)
+        let waits_for_snapshot = self.superblock.target.segments.len() > 1
+            && (self.is_writing_snapshot() || is_expected())
+            && self.room_beside_snapshot().is_some_and(is_tight);
+        mutate!(waits_for_snapshot, SpareTakesRoom => false);
+        waits_for_snapshot
     }
 
     /// Returns a description, if the data cannot grow by a quarter.
