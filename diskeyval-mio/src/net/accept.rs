@@ -14,58 +14,63 @@ use super::{Net, Socket, Stage};
 
 /// The pause after the operating system had no resources for a connection. A retry at once would fail
 /// again, and with edge-triggered readiness there is no further event.
-const BREATHER: Duration = Duration::from_millis(100);
+const BACKOFF: Duration = Duration::from_millis(100);
 
-pub(super) struct Door {
-    listener: Option<TcpListener>,
-    knocked: bool,
+/// The listening socket, and whether to accept from it now.
+pub(super) struct Listener {
+    /// `None` for a client, and after `close`.
+    socket: Option<TcpListener>,
+    /// Connections may be waiting. A readiness event sets it, and `WouldBlock` clears it.
+    readable: bool,
     /// The last turn has left connections waiting, since no handshake gave way.
     is_crowded: bool,
-    breather: Breather,
-    jammed: AcceptErrors,
+    backoff: Backoff,
+    errors: AcceptErrors,
 }
 
-enum Breather {
+/// The pause in accepting after an error.
+enum Backoff {
     None,
+    /// An accept has failed. The next call of `expire` starts the pause.
     Wanted,
     Until(Instant),
 }
 
-impl Door {
-    /// Creates the door of a node. That of a client has no listener.
-    pub(super) fn new(listener: Option<TcpListener>, node: NodeId) -> Door {
-        let jammed = AcceptErrors::new(node);
-        Door { knocked: listener.is_some(), is_crowded: false, listener, breather: Breather::None, jammed }
+impl Listener {
+    /// Creates the listener of a node, or of a client, which has no socket.
+    pub(super) fn new(socket: Option<TcpListener>, node: NodeId) -> Listener {
+        let errors = AcceptErrors::new(node);
+        Listener { readable: socket.is_some(), is_crowded: false, socket, backoff: Backoff::None, errors }
     }
 
-    pub(super) fn knocked(&mut self) {
-        self.knocked = true;
+    pub(super) fn set_readable(&mut self) {
+        self.readable = true;
     }
 
     /// Returns `true` if a turn would accept a connection now. Heartbeats and timers cause the turns that find stale handshakes.
     pub(super) fn is_busy(&self, handshakes: &Handshakes) -> bool {
-        self.has_callers() && !(self.is_crowded && handshakes.is_full())
+        self.can_accept() && !(self.is_crowded && handshakes.is_full())
     }
 
-    fn has_callers(&self) -> bool {
-        self.knocked && matches!(self.breather, Breather::None)
+    fn can_accept(&self) -> bool {
+        self.readable && matches!(self.backoff, Backoff::None)
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
-        if let Breather::Until(at) = self.breather { Some(at) } else { None }
+        if let Backoff::Until(at) = self.backoff { Some(at) } else { None }
     }
 
     pub(super) fn expire(&mut self, now: Instant) {
-        match self.breather {
-            Breather::Wanted => self.breather = Breather::Until(now + BREATHER),
-            Breather::Until(at) if at <= now => self.breather = Breather::None,
-            Breather::None | Breather::Until(_) => {}
+        match self.backoff {
+            Backoff::Wanted => self.backoff = Backoff::Until(now + BACKOFF),
+            Backoff::Until(at) if at <= now => self.backoff = Backoff::None,
+            Backoff::None | Backoff::Until(_) => {}
         }
     }
 
     pub(super) fn close(&mut self, registry: &Registry) -> io::Result<()> {
-        self.knocked = false;
-        self.listener.take().map_or(Ok(()), |mut listener| registry.deregister(&mut listener))
+        self.readable = false;
+        self.socket.take().map_or(Ok(()), |mut socket| registry.deregister(&mut socket))
     }
 }
 
@@ -74,30 +79,30 @@ impl Net {
     pub(super) fn accept(&mut self) {
         let unread = self.next as u64;
         for _ in 0..Handshakes::IN_A_TURN {
-            if !self.door.has_callers() {
+            if !self.listener.can_accept() {
                 return;
             }
             let socket = |id: u64| self.sockets.get(&usize::try_from(id).ok()?);
             let room = self.strangers.room(unread, |id| socket(id).is_some_and(Socket::has_sent_hello));
-            self.door.is_crowded = room == Room::Later;
+            self.listener.is_crowded = room == Room::Later;
             let replaced = match room {
                 Room::Free => None,
                 Room::InPlaceOf(id) => Some(id),
                 Room::NextTurn | Room::Later => return,
             };
-            let Some(listener) = &self.door.listener else { return };
+            let Some(listener) = &self.listener.socket else { return };
             match listener.accept() {
                 Ok((stream, remote)) => {
                     self.cut_stranger(replaced, remote);
                     self.let_in(stream, remote);
                 }
                 Err(error) => match error.kind() {
-                    ErrorKind::WouldBlock => self.door.knocked = false,
+                    ErrorKind::WouldBlock => self.listener.readable = false,
                     // The peer has already closed the connection.
                     ErrorKind::Interrupted | ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset => {}
                     _ => {
-                        self.door.jammed.tell(&error);
-                        self.door.breather = Breather::Wanted;
+                        self.listener.errors.tell(&error);
+                        self.listener.backoff = Backoff::Wanted;
                     }
                 },
             }
@@ -112,7 +117,7 @@ impl Net {
             return;
         }
         let mut present = self.sockets.values().filter(|socket| socket.origin == Origin::Accepted).count();
-        if present >= self.visitors.max_connections() && self.cut_oldest_goner() {
+        if present >= self.visitors.max_connections() && self.drop_oldest_closing() {
             present -= 1;
         }
         if !self.visitors.lets_in(remote, present) {
@@ -139,12 +144,12 @@ impl Net {
         self.undated.push(id);
     }
 
-    /// Cuts off the oldest connection that is being closed, so that it does not keep others out.
-    fn cut_oldest_goner(&mut self) -> bool {
-        let is_going = |socket: &Socket| {
+    /// Drops the oldest inbound connection that is being closed, to make room for a new one.
+    fn drop_oldest_closing(&mut self) -> bool {
+        let is_closing = |socket: &Socket| {
             socket.origin == Origin::Accepted && matches!(socket.stage, Stage::Closing { .. })
         };
-        let oldest = self.sockets.iter().filter(|(_, socket)| is_going(socket)).map(|(id, _)| *id).min();
+        let oldest = self.sockets.iter().filter(|(_, socket)| is_closing(socket)).map(|(id, _)| *id).min();
         oldest.map(|id| self.remove(id)).is_some()
     }
 

@@ -38,7 +38,7 @@ use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
 use tracing::{debug, warn};
 
-use self::accept::Door;
+use self::accept::Listener;
 use self::dial::Dialling;
 use self::names::Names;
 use self::socket::{Incoming, Lost, Socket, Stage};
@@ -78,7 +78,7 @@ pub(crate) struct Net {
     node: NodeId,
     tls: Context,
     handshake: Duration,
-    door: Door,
+    listener: Listener,
     names: Names,
     rotation: Rotation,
     /// The next socket number. It is the socket's token, and its [`ConnId`] once it is open.
@@ -126,7 +126,7 @@ impl Net {
             loopback: Loopback::default(),
             names: Names::new(waker.clone(), format!("dkv-{node}-dns")),
             rotation: Rotation::new(listener.is_none()),
-            door: Door::new(listener, node.clone()),
+            listener: Listener::new(listener, node.clone()),
             #[cfg(target_os = "linux")]
             timer: timer::Timer::new(poll.registry(), TIMER)?,
             #[cfg(target_os = "linux")]
@@ -166,7 +166,7 @@ impl Net {
     /// Returns the first deadline of a socket.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         let first = self.deadlines.first().map(|(at, _)| *at);
-        first.into_iter().chain(self.door.deadline()).min()
+        first.into_iter().chain(self.listener.deadline()).min()
     }
 
     /// Returns `true` if there is work for the next turn already.
@@ -175,7 +175,7 @@ impl Net {
             || self.has_more
             || !self.ready.is_empty()
             || !self.undated.is_empty()
-            || self.door.is_busy(&self.strangers)
+            || self.listener.is_busy(&self.strangers)
             || self.drained.iter().any(|id| self.sockets.get(id).is_some_and(|s| s.drained >= MUCH_DRAINED))
     }
 
@@ -195,7 +195,7 @@ impl Net {
                 TIMER => self.timer.fired(),
                 #[cfg(target_os = "linux")]
                 OTHER_POLL => {}
-                LISTENER => self.door.knocked(),
+                LISTENER => self.listener.set_readable(),
                 Token(id) => {
                     if let Some(socket) = self.sockets.get_mut(&id) {
                         socket.note(event);
@@ -240,7 +240,7 @@ impl Net {
         for id in std::mem::take(&mut self.undated) {
             self.date(id, now);
         }
-        self.door.expire(now);
+        self.listener.expire(now);
         while let Some(&(at, id)) = self.deadlines.first()
             && at <= now
         {
@@ -317,7 +317,7 @@ impl Net {
 
     /// Closes all connections, and waits until that is done or the time for closing is over.
     pub(crate) fn shut_down(&mut self, clock: &Clock) {
-        let _ = self.door.close(self.poll.registry());
+        let _ = self.listener.close(self.poll.registry());
         self.dials.clear();
         self.undated.clear();
         let ids: Vec<_> = self.sockets.keys().copied().collect();

@@ -19,42 +19,44 @@ const WAITING: usize = 64;
 
 /// The pause after the operating system had no resources for a connection. A retry at once would fail
 /// again.
-const BREATHER: Duration = Duration::from_millis(100);
+const BACKOFF: Duration = Duration::from_millis(100);
 
-pub(super) struct Door {
-    knocked: Receiver<(TcpStream, SocketAddr)>,
+/// Accepts connections in a task, and passes them to the driver.
+pub(super) struct Listener {
+    /// Connections that the task has accepted, and the driver has not taken yet.
+    accepted: Receiver<(TcpStream, SocketAddr)>,
     waker: Arc<DriverWaker>,
-    /// The task owns the listener.
+    /// The task owns the listening socket.
     task: Option<Task<()>>,
 }
 
-impl Door {
-    /// Opens the door of a node. That of a client has no listener.
+impl Listener {
+    /// Starts to accept connections. A client has no socket, and so no task.
     pub(super) fn open(
-        listener: Option<TcpListener>,
+        socket: Option<TcpListener>,
         node: NodeId,
         waker: Arc<DriverWaker>,
         executor: &Executor<'static>,
-    ) -> Door {
-        let (sender, knocked) = channel::bounded(WAITING);
-        let task = listener.map(|listener| executor.spawn(watch(listener, sender, node, waker.clone())));
-        Door { knocked, waker, task }
+    ) -> Listener {
+        let (sender, accepted) = channel::bounded(WAITING);
+        let task = socket.map(|socket| executor.spawn(watch(socket, sender, node, waker.clone())));
+        Listener { accepted, waker, task }
     }
 
-    pub(super) fn has_callers(&self) -> bool {
-        !self.knocked.is_empty()
+    pub(super) fn has_waiting(&self) -> bool {
+        !self.accepted.is_empty()
     }
 
     /// Asks for another turn, if connections still wait.
-    pub(super) fn come_again(&self) {
-        if self.has_callers() {
+    pub(super) fn wake_if_waiting(&self) {
+        if self.has_waiting() {
             self.waker.wake();
         }
     }
 
     /// Returns the next accepted connection.
     pub(super) fn next(&self) -> Option<(TcpStream, SocketAddr)> {
-        self.knocked.try_recv().ok()
+        self.accepted.try_recv().ok()
     }
 
     pub(super) fn close(&mut self) {
@@ -64,14 +66,14 @@ impl Door {
 }
 
 async fn watch(
-    listener: TcpListener,
+    socket: TcpListener,
     sender: Sender<(TcpStream, SocketAddr)>,
     node: NodeId,
     waker: Arc<DriverWaker>,
 ) {
-    let mut jammed = AcceptErrors::new(node);
+    let mut errors = AcceptErrors::new(node);
     loop {
-        match listener.accept().await {
+        match socket.accept().await {
             Ok(connection) => {
                 if sender.send(connection).await.is_err() {
                     return;
@@ -82,8 +84,8 @@ async fn watch(
                 // The peer has already closed the connection.
                 ErrorKind::Interrupted | ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset => {}
                 _ => {
-                    jammed.tell(&error);
-                    Timer::after(BREATHER).await;
+                    errors.tell(&error);
+                    Timer::after(BACKOFF).await;
                 }
             },
         }

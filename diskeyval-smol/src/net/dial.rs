@@ -35,7 +35,7 @@ pub(super) async fn dialled(
 
 /// Connects to a peer, at one address after the other.
 async fn connect(common: &Common, address: &Address, within: Duration) -> Result<TcpStream, DialError> {
-    // A timeout that is too long for the clock is cut to a century.
+    // A timeout that is too long for the clock is cut to an hour.
     let now = Instant::now();
     let until = now.checked_add(within).unwrap_or(now + Duration::from_secs(3600));
     let found = async { Some(common.names.look_up(address).await) };

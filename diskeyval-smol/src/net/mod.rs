@@ -41,7 +41,7 @@ use smol::net::{TcpListener, TcpStream};
 use smol::{Executor, Task, Timer};
 use tracing::debug;
 
-use self::accept::Door;
+use self::accept::Listener;
 use self::names::Names;
 use self::shared::{ConnectionQueue, Mail, News};
 use crate::lock;
@@ -53,7 +53,7 @@ const CLOSING: Duration = Duration::from_secs(1);
 /// The driver's side of all connections.
 pub(crate) struct Net {
     common: Arc<Common>,
-    door: Door,
+    listener: Listener,
     /// The next connection number. It is the [`ConnId`] once the connection is open.
     next: u64,
     connections: BTreeMap<u64, Connection>,
@@ -122,7 +122,7 @@ impl Net {
         };
         Net {
             common: Arc::new(common),
-            door: Door::open(listener, node, waker, executor),
+            listener: Listener::open(listener, node, waker, executor),
             next: 1,
             connections: BTreeMap::new(),
             strangers: Handshakes::new(limits),
@@ -176,7 +176,7 @@ impl Net {
         }
         // This comes after the messages: connections that have a certificate by now do not count towards
         // the limit.
-        if self.door.has_callers() {
+        if self.listener.has_waiting() {
             self.accept(executor);
         }
     }
@@ -194,11 +194,11 @@ impl Net {
                 Room::NextTurn => break,
                 Room::Later => return,
             };
-            let Some((stream, remote)) = self.door.next() else { return };
+            let Some((stream, remote)) = self.listener.next() else { return };
             self.cut_stranger(replaced, remote);
             self.let_in(stream, remote, executor);
         }
-        self.door.come_again();
+        self.listener.wake_if_waiting();
     }
 
     /// Starts to connect to a peer.
@@ -247,7 +247,7 @@ impl Net {
 
     /// Closes all connections, and waits until that is done or the time for closing is over.
     pub(crate) async fn shut_down(&mut self, waker: &DriverWaker) {
-        self.door.close();
+        self.listener.close();
         self.connections.retain(|_, connection| connection.stage != Stage::Coming);
         for connection in self.connections.values_mut() {
             connection.stage = Stage::Going;
@@ -287,7 +287,7 @@ impl Net {
             return;
         }
         let mut present = self.connections.values().filter(|connection| connection.remote.is_some()).count();
-        if present >= lock(&self.common.visitors).max_connections() && self.cut_oldest_goner() {
+        if present >= lock(&self.common.visitors).max_connections() && self.drop_oldest_closing() {
             present -= 1;
         }
         if !lock(&self.common.visitors).lets_in(remote, present) {
@@ -300,11 +300,12 @@ impl Net {
         self.strangers.begin(id);
     }
 
-    /// Cuts off the oldest connection that is being closed, so that it does not keep others out.
-    fn cut_oldest_goner(&mut self) -> bool {
-        let is_going =
+    /// Drops the oldest inbound connection that is being closed, to make room for a new one.
+    fn drop_oldest_closing(&mut self) -> bool {
+        let is_closing =
             |connection: &Connection| connection.remote.is_some() && connection.stage == Stage::Going;
-        let oldest = self.connections.iter().find(|(_, connection)| is_going(connection)).map(|(id, _)| *id);
+        let oldest =
+            self.connections.iter().find(|(_, connection)| is_closing(connection)).map(|(id, _)| *id);
         oldest.and_then(|id| self.connections.remove(&id)).is_some()
     }
 
