@@ -75,14 +75,16 @@ impl Bootstrap {
             .filter(|peer| now < self.since + self.grace_for(peer.state))
             .map(|peer| format!("{} ({})", peer.id, peer.trouble.unwrap_or("not reached yet")))
             .collect();
-        if missing.is_empty() || is(Mutant::FoundsWithoutAsking) {
-            BootstrapStatus::Allowed
-        } else {
-            BootstrapStatus::Wait(format!(
-                "the cluster is not bootstrapped yet; waiting for {}",
-                missing.join(", ")
-            ))
+        if missing.is_empty() {
+            return BootstrapStatus::Allowed;
         }
+        if is(Mutant::FoundsWithoutAsking) {
+            return BootstrapStatus::Allowed;
+        }
+        BootstrapStatus::Wait(format!(
+            "the cluster is not bootstrapped yet; waiting for {}",
+            missing.join(", ")
+        ))
     }
 
     fn grace_for(&self, state: PeerState) -> Duration {

@@ -21,7 +21,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::replicas::{Probe, Replica, ReplicaState, Replicas};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::types::{Address, Instant, NodeId, Seat};
 
@@ -40,9 +40,13 @@ impl Replicas {
             && self.answered().all(|(_, replica)| !replica.has_data());
         let since = self.without_cluster_since.unwrap_or(now);
         self.without_cluster_since = is_gone.then_some(since);
-        self.met
-            .take_if(|_| is_gone && now.since(since) >= FORGET_AFTER && !is(Mutant::WaitsForVanishedCluster))
-            .is_some()
+        if !is_gone || now.since(since) < FORGET_AFTER {
+            return false;
+        }
+        if self.met.is_some() && is(Mutant::WaitsForVanishedCluster) {
+            return false;
+        }
+        self.met.take().is_some()
     }
 }
 
@@ -67,7 +71,9 @@ impl Founding<'_> {
                 with the port on which they listen"
                 .into());
         }
-        if found.len() < self.voters && !is(Mutant::FoundsWithTooFew) {
+        let has_enough_replicas = found.len() >= self.voters;
+        mutate!(has_enough_replicas, FoundsWithTooFew => true);
+        if !has_enough_replicas {
             return Err(format!(
                 "founding takes {} replicas (`voters`), and the name leads to {}: start more, and use a name that lists each of \
                 them, not the address of a load balancer",
@@ -88,7 +94,9 @@ impl Founding<'_> {
             replica.probed_at >= since + self.grace && self.replicas.is_fresh(replica, self.now)
         };
         let is_alone = self.is_one_address && self.replicas.targets.len() == 1;
-        if !is_alone && !replicas.into_iter().all(has_lasted) && !is(Mutant::FoundsWithoutGrace) {
+        let is_grace_over = is_alone || replicas.into_iter().all(has_lasted);
+        mutate!(is_grace_over, FoundsWithoutGrace => true);
+        if !is_grace_over {
             let grace = self.grace.as_secs();
             return Err(format!(
                 "this node founds the cluster once the replicas have stayed the same for {grace} s"
@@ -114,9 +122,11 @@ impl Founding<'_> {
         }
         let mut found = SmallMap::new();
         for (address, target) in &self.replicas.targets {
+            if target.answer.is_err() && is(Mutant::FoundsBesideSilence) {
+                continue;
+            }
             let replica = match &target.answer {
                 Ok(replica) => replica,
-                Err(_) if is(Mutant::FoundsBesideSilence) => continue,
                 Err(why) => {
                     // A NAT may not turn packets back to their sender.
                     let own = match self.has_reached_itself() {

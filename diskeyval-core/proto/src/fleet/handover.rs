@@ -69,11 +69,22 @@ pub(crate) struct Voters {
 impl Voters {
     /// Returns `true` if a voter that ends may stop with its vote.
     pub(crate) fn can_spare(self, departure: Departure, is_temporary: bool) -> bool {
-        departure == Departure::End
-            && !is_temporary
-            && (self.present <= self.wanted || is(Mutant::SurplusVoterStays))
-            && (!self.may_have_successor || is(Mutant::ReleasesBeforeProbes))
-            && (self.lasting_and_staying > self.present / 2 || is(Mutant::NeededVoterGivesUp))
+        if departure != Departure::End || is_temporary {
+            return false;
+        }
+        let has_surplus = self.present > self.wanted;
+        mutate!(has_surplus, SurplusVoterStays => false);
+        if has_surplus {
+            return false;
+        }
+        let may_have_successor = self.may_have_successor;
+        mutate!(may_have_successor, ReleasesBeforeProbes => false);
+        if may_have_successor {
+            return false;
+        }
+        let majority_stays = self.lasting_and_staying > self.present / 2;
+        mutate!(majority_stays, NeededVoterGivesUp => true);
+        majority_stays
     }
 }
 
@@ -117,24 +128,25 @@ impl Handover {
     }
 
     pub(crate) fn note_progress(&mut self, now: Instant) {
-        if !is(Mutant::FixedDeadline) {
-            self.progress_at = now;
+        if is(Mutant::FixedDeadline) {
+            return;
         }
+        self.progress_at = now;
     }
 
     /// Returns the next step that is due.
     pub(crate) fn step(&mut self, now: Instant, situation: Situation) -> Option<Step> {
         // The time for new links begins when this node notices the loss, which a pause of its own may have caused.
-        let is_awaited =
-            situation.is_awaited && self.departure == Departure::End && !is(Mutant::LastHolderGivesUp);
+        let is_awaited = situation.is_awaited && self.departure == Departure::End;
+        mutate!(is_awaited, LastHolderGivesUp => false);
         self.awaited_until = (!is_awaited).then(|| self.awaited_until.unwrap_or(now));
         let without_progress = now.since(self.progress_at);
         let in_vain = without_progress.min(now.since(self.awaited_until.unwrap_or(now)));
         let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
             || now >= self.overdue_at
-            || in_vain >= self.limit / 2
-            || without_progress >= self.limit / 2 && is(Mutant::AwaitedVoterIsOverdue)
-            || is(Mutant::EarlyRemoval);
+            || in_vain >= self.limit / 2;
+        mutate!(is_overdue, AwaitedVoterIsOverdue => is_overdue || without_progress >= self.limit / 2);
+        mutate!(is_overdue, EarlyRemoval => true);
         match self.notice {
             None if situation.is_busy => None,
             Some(notice) if notice.is_overdue == is_overdue => {
@@ -171,19 +183,16 @@ impl Roles {
         });
         // Voters that all stop together keep their votes, also surplus ones.
         let goes_on = next.iter().any(|voter| voter.departure.is_none() && voter.health <= Health::Near);
-        let wanted = if is(Mutant::SurplusVoterStays) {
-            self.voters.max(self.present_voters().count())
-        } else {
-            self.voters
-        };
+        let wanted = self.voters;
+        mutate!(wanted, SurplusVoterStays => wanted.max(self.present_voters().count()));
         let missing = if goes_on { wanted.saturating_sub(next.len()) } else { usize::MAX };
         next.extend(ending.iter().filter(|voter| voter.departure == Some(Departure::End)).take(missing));
 
         let vanishes = |voter: &Observed| voter.departure.is_some() && voter.profile.is_temporary;
-        if self.present_voters().any(|voter| voter.is_overdue)
-            && self.present_voters().any(vanishes)
-            && !is(Mutant::TemporaryStaysMember)
-        {
+        let removes_temporary =
+            self.present_voters().any(|voter| voter.is_overdue) && self.present_voters().any(vanishes);
+        mutate!(removes_temporary, TemporaryStaysMember => false);
+        if removes_temporary {
             let mut rest: Vec<&Observed> = next.iter().copied().filter(|voter| !vanishes(voter)).collect();
             // This is the last moment at which a majority can do without the voters that do not answer.
             let answers = |voter: &&Observed| voter.health <= Health::Lagging;

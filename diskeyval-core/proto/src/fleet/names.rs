@@ -12,7 +12,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::replicas::{MAX_ADDRESSES, Replica, Replicas, Target};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::{Address, Incarnation, Instant, NodeId};
 
@@ -56,8 +56,12 @@ pub(crate) enum Authenticity {
 impl Replicas {
     /// Returns the address that a process has to report for itself: none if the name has one, or if the process is a copy.
     pub(crate) fn unlisted_own_address(&self, boot: u128) -> Option<&Address> {
-        let is_needed = !self.lists(boot) && self.original_of(boot).is_none();
-        self.names.own_address.as_ref().filter(|_| is_needed && !is(Mutant::OwnAddressUnreported))
+        if self.lists(boot) || self.original_of(boot).is_some() {
+            return None;
+        }
+        let address = self.names.own_address.as_ref();
+        mutate!(address, OwnAddressUnreported => None);
+        address
     }
 
     fn lists(&self, boot: u128) -> bool {
@@ -92,10 +96,11 @@ impl Replicas {
             self.is_resolved && listed().all(|target| target.checked_at.is_some())
                 || now.since(self.names.opened_at) >= self.rpc_timeout
         };
-        !self.names.stored.contains(address)
+        let may_dial = !self.names.stored.contains(address)
             || self.targets.contains_key(address)
-            || listed().all(|target| target.answer.is_err()) && has_tried()
-            || is(Mutant::DialsStoredAddresses)
+            || (listed().all(|target| target.answer.is_err()) && has_tried());
+        mutate!(may_dial, DialsStoredAddresses => true);
+        may_dial
     }
 
     /// Returns the address of the original, if a process is known to be a copy.
@@ -114,7 +119,10 @@ impl Replicas {
     pub(crate) fn check_process(&mut self, process: Process<'_>, now: Instant) -> Authenticity {
         let (boot, claims) = (process.boot, &mut self.names.claims);
         let known = claims.iter().position(|claim| claim.boot == boot).and_then(|place| claims.remove(place));
-        if self.lists(boot) || is(Mutant::LinksToClones) {
+        if self.lists(boot) {
+            return Authenticity::Original;
+        }
+        if is(Mutant::LinksToClones) {
             return Authenticity::Original;
         }
         let mut claim = known.unwrap_or(Claim { boot, since: now, original: None });

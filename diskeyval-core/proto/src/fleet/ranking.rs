@@ -200,17 +200,20 @@ impl Roles {
             let shares_machine = profile.machine.is_some() && other.machine == profile.machine;
             [zone + isize::from(other.zone == profile.zone), machine + isize::from(shares_machine)]
         });
-        Rank { is_temporary: profile.is_temporary && !is(Mutant::TemporaryKeepsVote), is_new, crowds }
+        let is_temporary = profile.is_temporary;
+        mutate!(is_temporary, TemporaryKeepsVote => false);
+        Rank { is_temporary, is_new, crowds }
     }
 
     /// Returns the learner that joins these voters best. A learner that lags is worth waiting for.
     fn best_successor(&self, voters: &[&Observed]) -> Option<&Observed> {
         let at_least = Health::Lagging;
         mutate!(at_least, FastestGetsTheVote => Health::Ready);
-        let others = voters.iter().copied().filter(|_| !is(Mutant::SuccessorIgnoresZones));
         let free = self.successors(at_least).filter(|learner| !is_among(voters, learner));
         free.min_by_key(|learner| {
-            (self.rank(&learner.profile, others.clone()), Candidate::learner(learner).tie_break())
+            let rank = self.rank(&learner.profile, voters.iter().copied());
+            mutate!(rank, SuccessorIgnoresZones => Rank { crowds: [0, 0], ..rank });
+            (rank, Candidate::learner(learner).tie_break())
         })
     }
 
@@ -232,7 +235,10 @@ impl Roles {
             promoted.push(successor.id.as_str());
             next.push(successor);
         }
-        next.extend(failed.into_iter().skip(promoted.len()).filter(|_| !is(Mutant::SilenceShrinks)));
+        if failed.len() > promoted.len() && is(Mutant::SilenceShrinks) {
+            failed.clear();
+        }
+        next.extend(failed.into_iter().skip(promoted.len()));
         let next = self.with_ending_voters(next);
         let replaced = || voters().filter(|voter| !is_among(&next, voter));
         let removed: Vec<String> = replaced().map(Observed::why_it_goes).collect();
@@ -251,7 +257,9 @@ impl Roles {
 
     fn remove_learner(&self) -> Option<Choice> {
         let goes = |learner: &&Observed| {
-            learner.departure.is_some() || learner.health == Health::Silent && !is(Mutant::SilentLearnerStays)
+            let goes = learner.departure.is_some() || learner.health == Health::Silent;
+            mutate!(goes, SilentLearnerStays => learner.departure.is_some());
+            goes
         };
         let learner = self.learners().find(goes)?;
         let decision = format!("removes the learner {}", learner.why_it_goes());
@@ -267,8 +275,9 @@ impl Roles {
         // An unknown zone or machine may be any.
         let is_known = next.zone.is_some() == former.profile.zone.is_some()
             && (next.machine.is_some() || after.crowds[0] < before.crowds[0]);
-        let spreads = is_known && after < before && !is(Mutant::VotesStayInOneZone)
-            || after == before && next.zone.is_some() && is(Mutant::VotesFlap);
+        let spreads = is_known && after < before;
+        mutate!(spreads, VotesStayInOneZone => false);
+        mutate!(spreads, VotesFlap => spreads || (after == before && next.zone.is_some()));
         let crowds = [0, 1].map(|nth| after.crowds[nth] - before.crowds[nth]);
         (former.is_going() || lasts_longer || spreads).then_some((
             !former.is_going(),
@@ -348,7 +357,11 @@ impl Roles {
     }
 
     fn make_room(&self) -> Option<Choice> {
-        let is_absent = |learner: &Observed| learner.is_absent && !is(Mutant::AbsentLearnerStays);
+        let is_absent = |learner: &Observed| {
+            let is_absent = learner.is_absent;
+            mutate!(is_absent, AbsentLearnerStays => false);
+            is_absent
+        };
         let worst = self.learners().filter(|learner| !learner.keeps_place).max_by_key(|learner| {
             let rank = self.rank(&learner.profile, self.members.iter());
             (is_absent(learner), learner.health > Health::Near, rank, Candidate::learner(learner).tie_break())
@@ -356,10 +369,14 @@ impl Roles {
         let (next, why) = if is_absent(worst) {
             (self.best_newcomer()?, "it has never joined")
         } else {
-            let wanted = self
-                .wanted_newcomer()
-                .filter(|(one, is_due)| one.is_fresh && *is_due && !is(Mutant::NoPlaceForZones));
-            (wanted?.0, "it goes on as an observer")
+            let (wanted, is_due) = self.wanted_newcomer()?;
+            if !wanted.is_fresh || !is_due {
+                return None;
+            }
+            if is(Mutant::NoPlaceForZones) {
+                return None;
+            }
+            (wanted, "it goes on as an observer")
         };
         let decision = format!("removes the learner {} ({why}) to admit {}", worst.id, next.id);
         Some(Choice::new(MemberChange::Remove { node: worst.id.clone() }, decision))

@@ -167,9 +167,11 @@ impl Target {
     /// Notes that the name lists the address, and with it the process that has answered there last.
     fn list(&mut self) {
         self.source = Source::Listed;
-        if let Some(replica) = self.answer.as_ref().ok().filter(|_| !is(Mutant::ListsFormerProcess)) {
-            self.boot = Some(replica.said.boot);
+        let Ok(replica) = &self.answer else { return };
+        if is(Mutant::ListsFormerProcess) {
+            return;
         }
+        self.boot = Some(replica.said.boot);
     }
 
     /// Returns `true` if the name lists the address, or has listed it for the process there.
@@ -259,10 +261,15 @@ impl Replicas {
         };
         for (_, target) in self.targets.iter_mut().filter(|(address, target)| is_omitted(address, target)) {
             (target.source, target.seen_at) = (Source::WasListed, now);
-            self.met.take_if(|_| is(Mutant::ForgetsMetCluster));
+            if self.met.is_some() && is(Mutant::ForgetsMetCluster) {
+                self.met = None;
+            }
         }
-        self.targets
-            .retain(|_, target| target.source != Source::WasListed || !is(Mutant::ForgetsOmittedAddress));
+        if self.targets.values().any(|target| target.source == Source::WasListed)
+            && is(Mutant::ForgetsOmittedAddress)
+        {
+            self.targets.retain(|_, target| target.source != Source::WasListed);
+        }
         for address in addresses {
             if !self.targets.contains_key(&address) && !self.make_room(&address, now) {
                 trouble = Some(alloc::format!("the name lists more than {MAX_ADDRESSES} addresses"));
@@ -319,7 +326,10 @@ impl Replicas {
     pub(crate) fn learn(&mut self, addresses: Vec<(Address, u64)>, now: Instant) {
         for (address, age) in addresses {
             let age = Duration::from_millis(age);
-            if age >= self.grace / 2 || address.check().is_err() || is(Mutant::IgnoresReportedAddresses) {
+            if age >= self.grace / 2 || address.check().is_err() {
+                continue;
+            }
+            if is(Mutant::IgnoresReportedAddresses) {
                 continue;
             }
             let seen_at = Instant::ZERO + now.since(Instant::ZERO + age);

@@ -76,9 +76,13 @@ impl CatchUps {
             let streams = raft.linked_incarnation(peer).is_some()
                 && matches!(progress.replication, Replication::Stream { .. });
             let catches_up = answers && (streams || known.is_some());
-            if !(base..wanted).contains(&has)
-                || in_transfer.is_none() && (!catches_up || is(Mutant::LogReleasedUnderCatchUp))
-            {
+            if !(base..wanted).contains(&has) {
+                continue;
+            }
+            if in_transfer.is_none() && !catches_up {
+                continue;
+            }
+            if in_transfer.is_none() && is(Mutant::LogReleasedUnderCatchUp) {
                 continue;
             }
             let most = in_transfer.is_none().then(|| {

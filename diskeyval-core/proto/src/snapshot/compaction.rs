@@ -10,7 +10,7 @@ use core::time::Duration;
 use super::catch_up::nearly_full;
 use crate::io::Answer;
 use crate::kv::{Corrupted, Encoder, Machine, Snapshot};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::types::{Asker, Doubt, EntryId, Error, Fault, Index, Instant, NodeId, Settings, StorageKind};
@@ -167,7 +167,8 @@ impl Compaction {
 
     pub(super) fn is_due(&self, raft: &Raft, kv: &Machine) -> bool {
         let is_idle = self.writing.is_none() && self.ended.is_none();
-        let has_room = self.again_at.is_none() || is(Mutant::FullDiskIsTriedAtOnce);
+        let has_room = self.again_at.is_none();
+        mutate!(has_room, FullDiskIsTriedAtOnce => true);
         let is_new = kv.applied() > self.durable.index;
         let is_wanted = self.asked.iter().any(|asked| asked.wanted > self.durable.index);
         let grown = raft.log().total_taken_bytes() - self.grown_then;
@@ -175,11 +176,12 @@ impl Compaction {
         let is_crowded = store.needs_snapshot() || (store.wants_snapshot(worth, kv.applied()) && is_new);
         // A log that stays for a follower is not shortened by one snapshot after the other.
         let is_of_use = is_new && (!self.is_held || grown > self.log_bytes as u64 / 4);
-        let is_long = raft.log().bytes() > self.long && is_of_use && !is(Mutant::LongLogIsLeft);
+        let is_long = raft.log().bytes() > self.long && is_of_use;
+        mutate!(is_long, LongLogIsLeft => false);
         let is_free = self.replicated.is_some() && is_new && raft.storage() == StorageKind::Memory;
-        let is_costly = kv.touched().saturating_sub(self.touched_then) / TOUCHED_PER_LOG_BYTE > worth
-            && is_new
-            && !is(Mutant::ReplayUnbounded);
+        let is_costly =
+            kv.touched().saturating_sub(self.touched_then) / TOUCHED_PER_LOG_BYTE > worth && is_new;
+        mutate!(is_costly, ReplayUnbounded => false);
         let has_grown =
             grown > worth || self.turn_at.is_some_and(|at| raft.log().total_taken_bytes() >= at) && is_new;
         is_idle && has_room && (is_wanted || is_crowded || has_grown || is_costly || is_long || is_free)

@@ -7,7 +7,7 @@
 
 use super::freeze;
 use crate::kv::{Machine, OldStates, Snapshot};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::types::{EntryId, Index};
 
@@ -29,7 +29,9 @@ impl Frozen {
     /// Returns the state for a new receiver; `None` before the first ordinary entry.
     pub(crate) fn share(&mut self, raft: &Raft, kv: &Machine) -> Option<Snapshot> {
         self.check_log(raft);
-        if self.state.is_none() || is(Mutant::EachCopyFreezes) || is(Mutant::NewcomerRestartsCopies) {
+        let needs_new_state = self.state.is_none();
+        mutate!(needs_new_state, EachCopyFreezes => true, NewcomerRestartsCopies => true);
+        if needs_new_state {
             self.state = freeze(raft, kv);
             self.last = self.state.as_ref()?.last;
         }
@@ -38,7 +40,9 @@ impl Frozen {
 
     /// Returns `true` if a copy of the state up to this entry has to begin again.
     pub(crate) fn is_outdated(&self, last: EntryId) -> bool {
-        last != self.last && !is(Mutant::EachCopyFreezes)
+        let is_outdated = last != self.last;
+        mutate!(is_outdated, EachCopyFreezes => false);
+        is_outdated
     }
 
     /// Returns the entry after which the log is needed.

@@ -2,7 +2,7 @@
 //! belong to one snapshot, and are contiguous.
 
 use crate::kv::{Decoder, Snapshot};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::raft::{Raft, SnapshotChunk};
 use crate::types::{CloseReason, EntryId, NodeId, Term};
 
@@ -42,14 +42,18 @@ pub(super) fn take(
     if raft.has_all_of(chunk.last) {
         return Ok(None);
     }
-    if !incoming.as_ref().is_some_and(|incoming| incoming.is_of(from, chunk)) {
-        match incoming {
-            Some(other) if other.offset > 0 && is(Mutant::ChunksMixed) => {
-                (other.from, other.term, other.last) = (from.clone(), chunk.term, chunk.last);
-            }
-            _ if chunk.offset == 0 => *incoming = Some(Incoming::new(from, chunk)),
-            _ => {}
-        }
+    if let Some(other) = incoming
+        && !other.is_of(from, chunk)
+        && other.offset > 0
+        && is(Mutant::ChunksMixed)
+    {
+        other.from = from.clone();
+        other.term = chunk.term;
+        other.last = chunk.last;
+    }
+    let is_known_snapshot = incoming.as_ref().is_some_and(|incoming| incoming.is_of(from, chunk));
+    if !is_known_snapshot && chunk.offset == 0 {
+        *incoming = Some(Incoming::new(from, chunk));
     }
     let mut whole = None;
     let (last, offset) = match incoming.as_mut().filter(|incoming| incoming.is_of(from, chunk)) {
@@ -74,7 +78,9 @@ pub(super) fn take(
     raft.acknowledge_chunk(from, chunk.transfer_id, last, offset);
     let Some(decoder) = whole else { return Ok(None) };
     let fits = |snapshot: &Snapshot| {
-        (snapshot.last == chunk.last && snapshot.genesis.cluster == chunk.log) || is(Mutant::ChunksMixed)
+        let fits = snapshot.last == chunk.last && snapshot.genesis.cluster == chunk.log;
+        mutate!(fits, ChunksMixed => true);
+        fits
     };
     let snapshot = decoder.finish().ok().filter(fits);
     if snapshot.is_none() {

@@ -15,7 +15,7 @@ use bytes::Bytes;
 
 use super::{Allowance, Frozen};
 use crate::kv::{Corrupted, Encoder, Machine};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::raft::{Raft, Replication, SnapshotChunk};
 use crate::small::SmallMap;
 use crate::types::{
@@ -66,9 +66,11 @@ struct Outgoing {
 impl Transfers {
     pub(super) fn new(settings: &Settings) -> Transfers {
         let chunk = MAX_BATCH.min(settings.limits.append_window / LEAST_CHUNKS).max(1);
+        let window = settings.limits.append_window / chunk;
+        mutate!(window, WindowIsOneChunk => 1);
         Transfers {
             chunk,
-            window: if is(Mutant::WindowIsOneChunk) { 1 } else { settings.limits.append_window / chunk },
+            window,
             retry: settings.election_timeout,
             patience: settings.rpc_timeout * 4,
             outgoing: SmallMap::new(),
@@ -232,7 +234,12 @@ impl Transfers {
         let Some(outgoing) = self.outgoing.get_mut(from) else { return };
         if last == outgoing.encoder.last() && outgoing.acknowledge_up_to(offset) {
             // Chunks of earlier transfers may still be on their way. Sending them again would fill a narrow link.
-            outgoing.is_asking &= outgoing.transfer_id != transfer_id && !is(Mutant::ChunksAreRepeated);
+            if outgoing.transfer_id == transfer_id {
+                outgoing.is_asking = false;
+            }
+            if outgoing.is_asking && is(Mutant::ChunksAreRepeated) {
+                outgoing.is_asking = false;
+            }
             outgoing.last_answer = now;
         } else if outgoing.transfer_id == transfer_id {
             // The follower has another snapshot, or has lost this one. The transfer starts again.

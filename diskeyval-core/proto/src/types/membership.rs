@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use crate::bounded::bounded;
-use crate::mutants::{Mutant, is, mutate};
+use crate::mutants::mutate;
 use crate::types::{Address, EntryId, Incarnation, MAX_MEMBERS, NodeId};
 pub use change::{Member, MemberChange};
 
@@ -146,7 +146,9 @@ impl<'c> Half<'c> {
 
     /// Returns the size of a majority.
     pub(crate) fn quorum(self) -> usize {
-        self.len() / 2 + usize::from(!self.len().is_multiple_of(2) || !is(Mutant::HalfIsMajority))
+        let majority = self.len() / 2 + 1;
+        mutate!(majority, HalfIsMajority => self.len().div_ceil(2));
+        majority
     }
 
     fn names(self) -> impl Iterator<Item = &'c NodeId> {
@@ -163,8 +165,9 @@ impl<'c> Half<'c> {
         match self {
             Half::Names(names) => names.contains(id),
             Half::Seats(seats) => seats.iter().find(|seat| seat.id == *id).is_some_and(|seat| {
-                let (counts, is_empty) = (seat.bound == Some(incarnation), seat.bound.is_none());
-                mutate!(counts, AnotherLifeCounts => !is_empty, EmptySeatCounts => counts || is_empty);
+                let counts = seat.bound == Some(incarnation);
+                mutate!(counts, AnotherLifeCounts => seat.bound.is_some());
+                mutate!(counts, EmptySeatCounts => counts || seat.bound.is_none());
                 counts
             }),
         }
@@ -174,11 +177,12 @@ impl<'c> Half<'c> {
 impl<'c> Configuration<'c> {
     /// Returns the sets of voters that each need a majority: two during a change, otherwise one.
     pub(crate) fn halves(self) -> impl Iterator<Item = Half<'c>> + Clone {
-        let is_open = |members: &Membership| members.is_joint() && !is(Mutant::JointAsksOneHalf);
         let (first, second) = match self {
             Configuration::ByName(names) => (Half::Names(names), None),
             Configuration::Seats(_, members) => {
-                (Half::Seats(&members.seats), is_open(members).then_some(Half::Seats(&members.outgoing)))
+                let is_joint = members.is_joint();
+                mutate!(is_joint, JointAsksOneHalf => false);
+                (Half::Seats(&members.seats), is_joint.then_some(Half::Seats(&members.outgoing)))
             }
         };
         core::iter::once(first).chain(second)

@@ -8,7 +8,7 @@ use core::time::Duration;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{Replica, Replicas, Target};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::{Address, ClusterId, DialId, Instant, NodeId};
 
@@ -63,7 +63,10 @@ impl Replicas {
     /// get four probes in an interval.
     fn slowdown(&self, now: Instant) -> u32 {
         let most = u32::try_from(self.targets.len() / FIRST_PROBES).unwrap_or(1).max(1);
-        if matches!(self.schedule.pace, Pace::All | Pace::Calm) || most == 1 || is(Mutant::SearchNeverSlows) {
+        if matches!(self.schedule.pace, Pace::All | Pace::Calm) || most == 1 {
+            return 1;
+        }
+        if is(Mutant::SearchNeverSlows) {
             return 1;
         }
         let doublings = now.since(self.schedule.since).as_millis() / (self.interval * 2).as_millis().max(1);
@@ -85,7 +88,7 @@ impl Replicas {
 
     /// Sets the pace. Returns `true` if that is news.
     pub(crate) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>, now: Instant) -> bool {
-        let pace = if pace != Pace::All && is(Mutant::EverybodyProbesAll) { Pace::All } else { pace };
+        mutate!(pace, EverybodyProbesAll => Pace::All);
         let is_news = (pace, &focus) != (self.schedule.pace, &self.schedule.focus);
         if pace != self.schedule.pace {
             self.schedule.since = now;
