@@ -86,9 +86,11 @@ impl Snapshots {
 
     /// Describes why copies do not end, if that is the case.
     pub(crate) fn trouble(&self) -> Option<String> {
-        self.frozen.is_outrun.then(|| {
-            "writes have filled the log while a replica was copying the data, so the copy begins again: lower the load, or raise `logBytes`".into()
-        })
+        if !self.frozen.is_outrun {
+            return None;
+        }
+        let trouble = "writes have filled the log while a replica was copying the data, so the copy begins again: lower the load, or raise `logBytes`";
+        Some(trouble.into())
     }
 
     /// Returns the bytes that this node has of a snapshot that is still arriving.
@@ -112,8 +114,9 @@ impl Snapshots {
 
     /// Returns when the next step is due, or a request expires.
     pub(crate) fn deadline(&self, raft: &Raft) -> Option<Deadline> {
-        let slice = self.has_work(raft).then_some(self.now).or(self.transfers.allowance.deadline(self.now));
-        let next = slice.into_iter().chain(self.compaction.again_at()).min();
+        let work_at =
+            if self.has_work(raft) { Some(self.now) } else { self.transfers.allowance.deadline(self.now) };
+        let next = work_at.into_iter().chain(self.compaction.again_at()).min();
         let next = next.map(|at| Deadline { at, why: Timer::Snapshot });
         let request = self.compaction.request_deadline().map(|at| Deadline { at, why: Timer::Request });
         next.into_iter().chain(request).min()
@@ -180,10 +183,13 @@ impl Snapshots {
                 let Some(snapshot) = incoming::take(&mut self.incoming, &from, &chunk, raft)? else {
                     return Ok(false);
                 };
+                self.is_fed = false;
                 // A new leader may know less of the log as committed than the one that has sent the
                 // snapshot in progress. That one is committed all the same.
-                self.is_fed = false;
-                Ok(!self.has_newer_than(&snapshot) && self.install(snapshot, raft, kv, requests))
+                if self.has_newer_than(&snapshot) {
+                    return Ok(false);
+                }
+                Ok(self.install(snapshot, raft, kv, requests))
             }
         }
     }
@@ -204,7 +210,9 @@ impl Snapshots {
         if self.has_newer_than(&snapshot) || raft.commit_if_held(snapshot.last) {
             return false;
         }
-        self.is_fed |= self.installing.is_none();
+        if self.installing.is_none() {
+            self.is_fed = true;
+        }
         self.install(snapshot, raft, kv, requests)
     }
 
@@ -248,12 +256,16 @@ impl Snapshots {
         }
         self.compaction.write_slice(raft);
         self.compaction.note_durable(raft, kv, requests);
-        (self.incoming.is_some() || self.installing.is_some()) && self.finish_install(raft, kv)
+        if self.incoming.is_none() && self.installing.is_none() {
+            return false;
+        }
+        self.finish_install(raft, kv)
     }
 
     /// Compacts the log, and answers expired requests for snapshots.
     pub(crate) fn finish(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
-        let (wanted, worth) = (self.compaction.releasable(), self.compaction.worth(kv));
+        let wanted = self.compaction.releasable();
+        let worth = self.compaction.worth(kv);
         if !self.transfers.is_empty() {
             self.transfers.drop_outdated(&self.frozen, raft);
         }

@@ -68,8 +68,8 @@ fn settle(fleet: &mut Roles, name: &str) {
         let staying = count(fleet, stays);
         match change {
             MemberChange::Reconfigure { members } => fleet.members.retain_mut(|one| {
-                let was_voter =
-                    core::mem::replace(&mut one.is_voter, members.iter().any(|next| next.node == one.id));
+                let was_voter = one.is_voter;
+                one.is_voter = members.iter().any(|next| next.node == one.id);
                 assert!(was_voter || !one.is_voter || stays(one), "{name}: {decision}");
                 one.is_voter || !was_voter || demoted.contains(&one.id)
             }),
@@ -111,18 +111,19 @@ fn every_ending_leaves_a_majority_if_a_replica_or_the_directory_of_a_voter_stays
             for one in fleet.members.iter_mut().filter(|one| one.departure.is_some()) {
                 one.keeps_vote = false;
                 if voters.can_spare(Departure::End, one.profile.is_temporary) {
-                    (one.health, one.departure) = (Health::Away, None);
+                    one.health = Health::Away;
+                    one.departure = None;
                 }
             }
             assert!(has_majority(&fleet.present_voters().collect::<Vec<_>>()), "{name}");
             settle(&mut fleet, name);
-            fleet.members.iter_mut().for_each(|one| one.is_overdue = one.departure.is_some());
+            for one in &mut fleet.members {
+                one.is_overdue = one.departure.is_some();
+            }
             settle(&mut fleet, name);
-            fleet
-                .members
-                .iter_mut()
-                .filter(|one| one.departure.is_some())
-                .for_each(|one| one.health = Health::Away);
+            for one in fleet.members.iter_mut().filter(|one| one.departure.is_some()) {
+                one.health = Health::Away;
+            }
             let all = count(&fleet, |_| true);
             assert!(!survives || count(&fleet, has_copy) > all / 2, "{name}");
             assert!(!serves || count(&fleet, stays) == all, "{name}");
@@ -146,7 +147,8 @@ fn every_fleet_comes_to_rest_at_the_best_voters() {
     let fleets = for_all(&kinds, &["1m", "1n", "2o", "|3p", "|1m%", "2o%", "3p%"], |mut fleet, name| {
         let before = count(&fleet, |_| true);
         settle(&mut fleet, name);
-        let (voters, all): (Vec<&Observed>, _) = (fleet.present_voters().collect(), &fleet.members);
+        let voters: Vec<&Observed> = fleet.present_voters().collect();
+        let all = &fleet.members;
         assert_eq!(
             (voters.len(), fleet.newcomers.len()),
             (before.max(fleet.voters.min(all.len())), 0),

@@ -129,11 +129,10 @@ impl Founding<'_> {
                 Ok(replica) => replica,
                 Err(why) => {
                     // A NAT may not turn packets back to their sender.
-                    let own = match self.has_reached_itself() {
-                        true => "",
-                        false => {
-                            "; if that is this replica's own address, the network must let it reach itself"
-                        }
+                    let own = if self.has_reached_itself() {
+                        ""
+                    } else {
+                        "; if that is this replica's own address, the network must let it reach itself"
                     };
                     return Err(format!(
                         "{address} may belong to a cluster, and gives no answer ({why}): every listed replica must run, with the \

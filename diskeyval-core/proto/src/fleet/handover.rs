@@ -139,7 +139,11 @@ impl Handover {
         // The time for new links begins when this node notices the loss, which a pause of its own may have caused.
         let is_awaited = situation.is_awaited && self.departure == Departure::End;
         mutate!(is_awaited, LastHolderGivesUp => false);
-        self.awaited_until = (!is_awaited).then(|| self.awaited_until.unwrap_or(now));
+        if is_awaited {
+            self.awaited_until = None;
+        } else if self.awaited_until.is_none() {
+            self.awaited_until = Some(now);
+        }
         let without_progress = now.since(self.progress_at);
         let in_vain = without_progress.min(now.since(self.awaited_until.unwrap_or(now)));
         let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
@@ -158,10 +162,12 @@ impl Handover {
                     None
                 } else if in_vain >= self.limit {
                     Some(Step::Stop("stops as a member, since it was not replaced in time"))
-                } else {
+                } else if situation.is_awaited && !self.has_outlasted {
+                    self.has_outlasted = true;
                     let why = "stays although its successor makes no progress, since its data would go with it: check that successor";
-                    (situation.is_awaited && !core::mem::replace(&mut self.has_outlasted, true))
-                        .then_some(Step::Stay(why))
+                    Some(Step::Stay(why))
+                } else {
+                    None
                 }
             }
             former => {

@@ -74,10 +74,9 @@ impl Replicas {
             self.targets.values().any(|target| target.is_listed() && target.has_answered_as(id))
         };
         self.targets.iter().filter_map(move |(address, target)| {
-            Some((
-                address,
-                target.answer.as_ref().ok().filter(|one| target.is_listed() || !is_listed(&one.id))?,
-            ))
+            let replica = target.answer.as_ref().ok()?;
+            let is_preferred = target.is_listed() || !is_listed(&replica.id);
+            is_preferred.then_some((address, replica))
         })
     }
 
@@ -86,14 +85,15 @@ impl Replicas {
         addresses.retain(|address| !self.targets.contains_key(address));
         addresses.small_sort();
         addresses.dedup();
-        (self.names.stored, self.names.opened_at) = (addresses, now);
+        self.names.stored = addresses;
+        self.names.opened_at = now;
     }
 
     pub(crate) fn may_dial(&self, address: &Address, now: Instant) -> bool {
         let listed = || self.targets.values().filter(|target| target.is_listed());
         // A resolver that is down can take long to say so.
         let has_tried = || {
-            self.is_resolved && listed().all(|target| target.checked_at.is_some())
+            (self.is_resolved && listed().all(|target| target.checked_at.is_some()))
                 || now.since(self.names.opened_at) >= self.rpc_timeout
         };
         let may_dial = !self.names.stored.contains(address)
@@ -117,7 +117,8 @@ impl Replicas {
 
     /// Decides whether a process is the original, and asks for the probes that this takes.
     pub(crate) fn check_process(&mut self, process: Process<'_>, now: Instant) -> Authenticity {
-        let (boot, claims) = (process.boot, &mut self.names.claims);
+        let boot = process.boot;
+        let claims = &mut self.names.claims;
         let known = claims.iter().position(|claim| claim.boot == boot).and_then(|place| claims.remove(place));
         if self.lists(boot) {
             return Authenticity::Original;
@@ -136,15 +137,21 @@ impl Replicas {
             self.targets.iter_mut().filter(|(address, target)| may_be_there(address, target))
         {
             if target.checked_at.is_none_or(|at| at < claim.since) {
-                (target.wanted_since, is_open) = (target.wanted_since.max(Some(claim.since)), true);
+                target.wanted_since = target.wanted_since.max(Some(claim.since));
+                is_open = true;
                 self.schedule.wake();
             } else if target.answer.as_ref().is_ok_and(is_rival) {
                 rival = Some(address.clone());
             }
         }
-        claim.original = claim.original.or(rival.filter(|_| !is_open));
-        let otherwise = if is_open { Authenticity::Unknown } else { Authenticity::Original };
-        let result = claim.original.clone().map_or(otherwise, Authenticity::Copy);
+        if claim.original.is_none() && !is_open {
+            claim.original = rival;
+        }
+        let result = match &claim.original {
+            Some(original) => Authenticity::Copy(original.clone()),
+            None if is_open => Authenticity::Unknown,
+            None => Authenticity::Original,
+        };
         if self.names.claims.len() == MAX_ADDRESSES {
             self.names.claims.pop_front();
         }

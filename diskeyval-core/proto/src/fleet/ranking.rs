@@ -72,7 +72,7 @@ pub(crate) struct Observed {
 
 impl Observed {
     pub(super) fn is_going(&self) -> bool {
-        self.departure.is_some() && !self.keeps_vote || self.health >= Health::Unfit
+        (self.departure.is_some() && !self.keeps_vote) || self.health >= Health::Unfit
     }
 
     fn why_it_goes(&self) -> String {
@@ -141,7 +141,8 @@ struct Rank {
     is_temporary: bool,
     is_new: bool,
     /// How many of the others are in its zone, and on its machine.
-    crowds: [isize; 2],
+    in_zone: isize,
+    on_machine: isize,
 }
 
 /// A replica that could get a vote.
@@ -196,13 +197,19 @@ impl Roles {
     fn rank<'r>(&self, profile: &Profile, others: impl Iterator<Item = &'r Observed>) -> Rank {
         let is_new = profile.uptime < self.proven_after;
         mutate!(is_new, NewestGetsTheVote => !is_new);
-        let crowds = others.map(|other| &other.profile).fold([0, 0], |[zone, machine], other| {
-            let shares_machine = profile.machine.is_some() && other.machine == profile.machine;
-            [zone + isize::from(other.zone == profile.zone), machine + isize::from(shares_machine)]
-        });
+        let mut in_zone = 0;
+        let mut on_machine = 0;
+        for other in others {
+            if other.profile.zone == profile.zone {
+                in_zone += 1;
+            }
+            if profile.machine.is_some() && other.profile.machine == profile.machine {
+                on_machine += 1;
+            }
+        }
         let is_temporary = profile.is_temporary;
         mutate!(is_temporary, TemporaryKeepsVote => false);
-        Rank { is_temporary, is_new, crowds }
+        Rank { is_temporary, is_new, in_zone, on_machine }
     }
 
     /// Returns the learner that joins these voters best. A learner that lags is worth waiting for.
@@ -212,7 +219,7 @@ impl Roles {
         let free = self.successors(at_least).filter(|learner| !is_among(voters, learner));
         free.min_by_key(|learner| {
             let rank = self.rank(&learner.profile, voters.iter().copied());
-            mutate!(rank, SuccessorIgnoresZones => Rank { crowds: [0, 0], ..rank });
+            mutate!(rank, SuccessorIgnoresZones => Rank { in_zone: 0, on_machine: 0, ..rank });
             (rank, Candidate::learner(learner).tie_break())
         })
     }
@@ -269,21 +276,24 @@ impl Roles {
     /// Returns what the cluster gains if a replica takes the vote of a voter. The lowest is the most; `None` is no gain.
     fn gain(&self, former: &Observed, next: &Profile) -> Option<impl Ord + use<>> {
         let others = self.present_voters().filter(|voter| voter.id != former.id && !voter.is_going());
-        let (before, after) =
-            (Rank { is_new: false, ..self.rank(&former.profile, others.clone()) }, self.rank(next, others));
+        let before = Rank { is_new: false, ..self.rank(&former.profile, others.clone()) };
+        let after = self.rank(next, others);
         let lasts_longer = before.is_temporary && !after.is_temporary;
         // An unknown zone or machine may be any.
         let is_known = next.zone.is_some() == former.profile.zone.is_some()
-            && (next.machine.is_some() || after.crowds[0] < before.crowds[0]);
+            && (next.machine.is_some() || after.in_zone < before.in_zone);
         let spreads = is_known && after < before;
         mutate!(spreads, VotesStayInOneZone => false);
         mutate!(spreads, VotesFlap => spreads || (after == before && next.zone.is_some()));
-        let crowds = [0, 1].map(|nth| after.crowds[nth] - before.crowds[nth]);
-        (former.is_going() || lasts_longer || spreads).then_some((
-            !former.is_going(),
-            !lasts_longer,
-            Rank { crowds, ..after },
-        ))
+        if !former.is_going() && !lasts_longer && !spreads {
+            return None;
+        }
+        let change = Rank {
+            in_zone: after.in_zone - before.in_zone,
+            on_machine: after.on_machine - before.on_machine,
+            ..after
+        };
+        Some((!former.is_going(), !lasts_longer, change))
     }
 
     /// Returns the voter and the candidate whose swap gains most.
@@ -301,16 +311,18 @@ impl Roles {
     }
 
     /// Returns `true` if a swap may begin now. A better spread waits for calm.
-    fn is_due(&self, (former, next): &(&Observed, Candidate<'_>)) -> bool {
+    fn is_due(&self, former: &Observed, next: Candidate<'_>) -> bool {
         let is_steady = |voter: &Observed| voter.health == Health::Ready && voter.departure.is_none();
         former.is_going()
-            || former.profile.is_temporary && !next.profile.is_temporary
-            || self.is_calm && self.present_voters().all(is_steady)
+            || (former.profile.is_temporary && !next.profile.is_temporary)
+            || (self.is_calm && self.present_voters().all(is_steady))
     }
 
     fn swap(&self) -> Option<Choice> {
-        let best = self.best_swap(self.successors(Health::Ready).map(Candidate::learner));
-        let (former, successor) = best.filter(|swap| !swap.0.is_going() && self.is_due(swap))?;
+        let (former, successor) = self.best_swap(self.successors(Health::Ready).map(Candidate::learner))?;
+        if former.is_going() || !self.is_due(former, successor) {
+            return None;
+        }
         let next: Vec<&Observed> =
             self.present_voters().filter(|voter| voter.id != former.id).chain(successor.member).collect();
         let why = match (&successor.profile.zone, &successor.profile.machine) {
@@ -329,8 +341,10 @@ impl Roles {
     /// Returns the replica without a place that should vote rather than any learner, and whether that swap is due.
     pub(crate) fn wanted_newcomer(&self) -> Option<(&Newcomer, bool)> {
         let newcomers = self.newcomers.iter().filter(|one| one.is_fit).map(Candidate::newcomer);
-        let swap = self.best_swap(self.successors(Health::Away).map(Candidate::learner).chain(newcomers))?;
-        Some((self.newcomers.iter().find(|one| one.id == *swap.1.id)?, self.is_due(&swap)))
+        let learners = self.successors(Health::Away).map(Candidate::learner);
+        let (former, candidate) = self.best_swap(learners.chain(newcomers))?;
+        let newcomer = self.newcomers.iter().find(|one| one.id == *candidate.id)?;
+        Some((newcomer, self.is_due(former, candidate)))
     }
 
     /// Returns `true` if a replica can become a learner.

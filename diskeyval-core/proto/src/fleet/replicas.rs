@@ -260,7 +260,8 @@ impl Replicas {
             target.source == Source::Listed && !has_failed && !listed.contains(address)
         };
         for (_, target) in self.targets.iter_mut().filter(|(address, target)| is_omitted(address, target)) {
-            (target.source, target.seen_at) = (Source::WasListed, now);
+            target.source = Source::WasListed;
+            target.seen_at = now;
             if self.met.is_some() && is(Mutant::ForgetsMetCluster) {
                 self.met = None;
             }
@@ -287,20 +288,20 @@ impl Replicas {
     /// Makes room for another address. No address displaces that of a member, and only that of a member displaces a listed one.
     fn make_room(&mut self, new: &Address, now: Instant) -> bool {
         self.disturbed_at = now;
-        if self.targets.len() >= MAX_ADDRESSES {
-            let may_go = |(address, target): &(&Address, &Target)| {
-                !self.is_member(address, target)
-                    && (target.source != Source::Listed || self.members.contains(new))
-            };
-            let oldest = self
-                .targets
-                .iter()
-                .filter(may_go)
-                .min_by_key(|(_, target)| (target.source == Source::Listed, target.seen_at));
-            return oldest
-                .map(|(address, _)| address.clone())
-                .is_some_and(|address| self.targets.remove(&address).is_some());
+        if self.targets.len() < MAX_ADDRESSES {
+            return true;
         }
+        let may_go = |(address, target): &(&Address, &Target)| {
+            !self.is_member(address, target)
+                && (target.source != Source::Listed || self.members.contains(new))
+        };
+        let oldest = self
+            .targets
+            .iter()
+            .filter(may_go)
+            .min_by_key(|(_, target)| (target.source == Source::Listed, target.seen_at));
+        let Some(address) = oldest.map(|(address, _)| address.clone()) else { return false };
+        self.targets.remove(&address);
         true
     }
 
@@ -335,10 +336,14 @@ impl Replicas {
             let seen_at = Instant::ZERO + now.since(Instant::ZERO + age);
             if let Some(target) = self.targets.get_mut(&address) {
                 target.seen_at = target.seen_at.max(seen_at);
-            } else if address.can_be_dialled()
-                && (self.targets.len() < MAX_ADDRESSES
-                    || self.members.contains(&address) && self.make_room(&address, now))
-            {
+                continue;
+            }
+            if !address.can_be_dialled() {
+                continue;
+            }
+            let has_room = self.targets.len() < MAX_ADDRESSES
+                || (self.members.contains(&address) && self.make_room(&address, now));
+            if has_room {
                 self.targets.insert(address, Target::new(Source::Reported, seen_at));
                 self.disturbed_at = now;
                 self.schedule.wake();
@@ -363,17 +368,20 @@ impl Replicas {
     /// Returns what this node adds to a probe. If not all addresses fit, each probe has others.
     pub(crate) fn details(&self, own: &Probe, now: Instant) -> ProbeDetails {
         let first = usize::try_from(self.schedule.begun).unwrap_or(0) % self.targets.len().max(1);
-        let mut bytes = 0;
-        let own = self.unlisted_own_address(own.boot).filter(|_| own.state != ReplicaState::Blank);
+        let own = if own.state == ReplicaState::Blank { None } else { self.unlisted_own_address(own.boot) };
         let others = self.targets.iter().cycle().skip(first).take(self.targets.len());
         let others = others.map(|(address, target)| (address, millis(target.age(now))));
         let all = own.map(|address| (address, 0)).into_iter().chain(others);
-        let fitting = all.take_while(|(address, _)| {
-            // The length, the port and the age take at most so much.
+        let mut addresses = Vec::new();
+        let mut bytes = 0;
+        for (address, age) in all {
+            // The length, the port and the age take at most 16 bytes.
             bytes += address.host().len() + 16;
-            bytes <= MAX_REPORTED
-        });
-        let addresses = fitting.map(|(address, age)| (address.clone(), age)).collect();
+            if bytes > MAX_REPORTED {
+                break;
+            }
+            addresses.push((address.clone(), age));
+        }
         ProbeDetails { introduction: self.introduction(now), addresses }
     }
 
@@ -404,15 +412,19 @@ impl Replicas {
         let listed = self.targets.values().filter(|target| target.is_listed());
         let answers = listed.clone().filter_map(|target| target.answer.as_ref().ok());
         let mut answers = answers.filter(|replica| replica.said.cluster_name == cluster_name);
-        answers.clone().any(belongs)
-            || self.is_resolved
-                && !listed.into_iter().any(|target| target.ended_at.is_none())
-                && answers.all(|replica| replica.said.cluster().is_none())
+        if answers.clone().any(belongs) {
+            return true;
+        }
+        let are_all_probed = self.is_resolved && listed.into_iter().all(|target| target.ended_at.is_some());
+        are_all_probed && answers.all(|replica| replica.said.cluster().is_none())
     }
 
     /// Returns the addresses of two processes with this id that have been running at the same time.
     pub(crate) fn duplicate_of(&self, id: &NodeId) -> Option<(&Address, &Address)> {
-        let same_id = self.has_namesakes.then(|| self.preferred())?.filter(|(_, replica)| replica.id == *id);
+        if !self.has_namesakes {
+            return None;
+        }
+        let same_id = self.preferred().filter(|(_, replica)| replica.id == *id);
         same_id.clone().find_map(|(address, one)| {
             let overlaps = |other: &Replica| one.probed_at > other.since && other.probed_at > one.since;
             let other =
@@ -425,7 +437,8 @@ impl Replicas {
     pub(crate) fn forget(&mut self, id: &NodeId) {
         for target in self.targets.values_mut() {
             if target.has_answered_as(id) {
-                (target.answer, target.is_known) = (Err("it is ending".into()), false);
+                target.answer = Err("it is ending".into());
+                target.is_known = false;
             }
         }
     }
@@ -448,11 +461,14 @@ impl Replicas {
         let longest_gap = self.interval * 2 + self.rpc_timeout;
         let (address, target) = self.targets.iter_mut().find(|(_, target)| target.pending == Some(dial))?;
         let probed_at = target.probed_at?;
-        (target.pending, target.ended_at, target.checked_at) = (None, Some(now), Some(probed_at));
+        target.pending = None;
+        target.ended_at = Some(now);
+        target.checked_at = Some(probed_at);
         self.schedule.wake();
         target.answer = answer.map(|(id, said, introduction)| {
             if target.source == Source::Listed || target.boot.is_none_or(|boot| boot == said.boot) {
-                (target.boot, target.seen_at) = (Some(said.boot), now);
+                target.boot = Some(said.boot);
+                target.seen_at = now;
             } else {
                 target.source = Source::Reported;
             }

@@ -23,12 +23,15 @@ impl Allowance {
 
     #[inline]
     pub(crate) fn renew(&mut self) {
-        (self.left, self.is_short) = (self.each_turn, false);
+        self.left = self.each_turn;
+        self.is_short = false;
     }
 
     /// Returns `true` if this turn may send another chunk. Ask only if one could be sent.
     pub(crate) fn has_room(&mut self) -> bool {
-        self.is_short |= self.left == 0;
+        if self.left == 0 {
+            self.is_short = true;
+        }
         self.left > 0
     }
 

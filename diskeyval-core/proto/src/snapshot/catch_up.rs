@@ -46,8 +46,11 @@ impl CatchUps {
     /// Returns up to which entry the log can be released, `wanted` at most, if further receivers may get a state that ends with `last`.
     #[inline]
     pub(super) fn limit_for_state(&self, wanted: Index, last: Option<Index>, raft: &Raft) -> Index {
-        let (base, has_room) = (raft.log().base().index, raft.log().bytes() <= self.most);
-        last.filter(|last| *last > base || *last == base && has_room).map_or(wanted, |last| last.min(wanted))
+        let Some(last) = last else { return wanted };
+        let base = raft.log().base().index;
+        let has_room = raft.log().bytes() <= self.most;
+        let keeps_log = last > base || (last == base && has_room);
+        if keeps_log { last.min(wanted) } else { wanted }
     }
 
     /// Returns up to which entry the log can be released, `wanted` at most. `worth` is the size of a log that is as expensive as a
@@ -85,12 +88,14 @@ impl CatchUps {
             if in_transfer.is_none() && is(Mutant::LogReleasedUnderCatchUp) {
                 continue;
             }
-            let most = in_transfer.is_none().then(|| {
-                known.flatten().unwrap_or_else(|| {
+            let most = match (in_transfer, known.flatten()) {
+                (Some(_), _) => None,
+                (None, Some(most)) => Some(most),
+                (None, None) => {
                     let lag = log.bytes_after(has);
-                    (lag + lag / 4 + 2 * self.window).saturating_add(worth / 2)
-                })
-            });
+                    Some((lag + lag / 4 + 2 * self.window).saturating_add(worth / 2))
+                }
+            };
             // Only for the follower that lags most is the size of the log its lag.
             if has > base || log.bytes() <= most.unwrap_or(usize::MAX).min(self.most) {
                 self.followers.insert(peer.clone(), most);

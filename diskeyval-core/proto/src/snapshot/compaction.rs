@@ -125,15 +125,17 @@ impl Compaction {
     /// Spreads the next snapshots of new voters over one period, by their ranks. A snapshot slows the flushes of its node, and a
     /// commit need not wait for one slow voter.
     pub(super) fn stagger(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
-        if core::mem::replace(&mut self.voters, voters(kv)) == self.voters {
+        let voters = voters(kv);
+        if voters == self.voters {
             return;
         }
+        self.voters = voters;
         let count = self.voters.len() as u64;
-        let rank = self
-            .voters
-            .iter()
-            .position(|id| id == own)
-            .filter(|_| count > 1 && raft.storage() == StorageKind::Disk);
+        if count <= 1 || raft.storage() != StorageKind::Disk {
+            self.turn_at = None;
+            return;
+        }
+        let rank = self.voters.iter().position(|id| id == own);
         self.turn_at =
             rank.map(|rank| raft.log().total_taken_bytes() + self.period() / count * (rank as u64 + 1));
     }
@@ -153,7 +155,7 @@ impl Compaction {
 
     /// Returns `true` if the next part can be written, or more of the log removed.
     pub(super) fn has_work(&self, raft: &Raft) -> bool {
-        self.writing.is_some() && raft.store().snapshot_room() > 0 || self.is_releasing
+        (self.writing.is_some() && raft.store().snapshot_room() > 0) || self.is_releasing
     }
 
     /// Returns the time before which no snapshot is started.
@@ -172,7 +174,8 @@ impl Compaction {
         let is_new = kv.applied() > self.durable.index;
         let is_wanted = self.asked.iter().any(|asked| asked.wanted > self.durable.index);
         let grown = raft.log().total_taken_bytes() - self.grown_then;
-        let (store, worth) = (raft.store(), self.every.max(self.size));
+        let store = raft.store();
+        let worth = self.every.max(self.size);
         let is_crowded = store.needs_snapshot() || (store.wants_snapshot(worth, kv.applied()) && is_new);
         // A log that stays for a follower is not shortened by one snapshot after the other.
         let is_of_use = is_new && (!self.is_held || grown > self.log_bytes as u64 / 4);
@@ -183,7 +186,7 @@ impl Compaction {
             kv.touched().saturating_sub(self.touched_then) / TOUCHED_PER_LOG_BYTE > worth && is_new;
         mutate!(is_costly, ReplayUnbounded => false);
         let has_grown =
-            grown > worth || self.turn_at.is_some_and(|at| raft.log().total_taken_bytes() >= at) && is_new;
+            grown > worth || (self.turn_at.is_some_and(|at| raft.log().total_taken_bytes() >= at) && is_new);
         is_idle && has_room && (is_wanted || is_crowded || has_grown || is_costly || is_long || is_free)
     }
 
@@ -198,8 +201,11 @@ impl Compaction {
         let last = snapshot.last;
         self.grown_then = raft.log().total_taken_bytes();
         // The turns keep their distance, however late a burst has made this one. Otherwise bursts would bring the voters in step.
-        let (soon, period) = (self.grown_then + self.period() / 8, self.period().max(1));
-        if let Some(at) = self.turn_at.as_mut().filter(|at| **at <= soon) {
+        let soon = self.grown_then + self.period() / 8;
+        let period = self.period().max(1);
+        if let Some(at) = &mut self.turn_at
+            && *at <= soon
+        {
             *at += ((soon - *at) / period + 1) * period;
         }
         self.touched_then = kv.touched();
@@ -251,7 +257,10 @@ impl Compaction {
                 writing.size += slice.len() as u64;
                 raft.store_mut().push_snapshot(slice);
             }
-            Err(Corrupted) => return raft.fail(Fault::Corrupted { at: last.index }),
+            Err(Corrupted) => {
+                raft.fail(Fault::Corrupted { at: last.index });
+                return;
+            }
         }
         if writing.encoder.is_done() {
             self.size = writing.size;

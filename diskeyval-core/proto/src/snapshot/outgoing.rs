@@ -118,7 +118,8 @@ impl Transfers {
             }
         }
         if self.drop_outdated(frozen, raft) {
-            return self.send(now, frozen, raft, kv);
+            self.send(now, frozen, raft, kv);
+            return;
         }
         for (peer, ..) in lagging {
             let Some(outgoing) = self.outgoing.get_mut(&peer) else { continue };
@@ -130,9 +131,11 @@ impl Transfers {
                     outgoing.last_answer = now;
                 }
                 match outgoing.advance(self.chunk, &mut self.allowance) {
-                    Ok(chunk) => chunk.into_iter().for_each(|chunk| raft.send_chunk(&peer, chunk)),
+                    Ok(Some(chunk)) => raft.send_chunk(&peer, chunk),
+                    Ok(None) => {}
                     Err(Corrupted) => {
-                        return raft.fail(Fault::Corrupted { at: outgoing.encoder.last().index });
+                        raft.fail(Fault::Corrupted { at: outgoing.encoder.last().index });
+                        return;
                     }
                 }
                 self.served = Some(peer.clone());
@@ -166,13 +169,13 @@ impl Transfers {
 
     /// Drops the transfers that cannot continue.
     fn forget(&mut self, now: Instant, raft: &Raft) {
-        let (term, patience) = (raft.term(), self.patience);
+        let term = raft.term();
         self.outgoing.retain(|peer, outgoing| {
             let needed = match raft.progress(peer).map(|progress| &progress.replication) {
                 Some(Replication::Snapshot { .. }) if raft.is_lagging(peer) => true,
                 // The follower has no link, or does not know yet that it lags.
                 Some(Replication::Snapshot { .. } | Replication::Probe { .. }) | None => {
-                    now.since(outgoing.last_answer) < patience
+                    now.since(outgoing.last_answer) < self.patience
                 }
                 Some(Replication::Stream { .. }) => false,
             };
@@ -198,10 +201,13 @@ impl Transfers {
             .get_mut(peer)
             .filter(|outgoing| outgoing.incarnation == incarnation && outgoing.encoder.last().index >= base);
         if let Some(outgoing) = kept {
-            (outgoing.transfer_id, outgoing.is_asking, outgoing.sent) = (transfer_id, true, 0);
+            outgoing.transfer_id = transfer_id;
+            outgoing.is_asking = true;
+            outgoing.sent = 0;
             outgoing.last_answer = now;
             raft.snapshot_begins(peer, outgoing.encoder.last());
-            return raft.send_chunk(peer, outgoing.chunk(outgoing.acked, false, Bytes::new()));
+            raft.send_chunk(peer, outgoing.chunk(outgoing.acked, false, Bytes::new()));
+            return;
         }
         self.outgoing.remove(peer);
         let Some(snapshot) = frozen.share(raft, kv) else { return };
@@ -294,17 +300,21 @@ impl Outgoing {
     /// Notes that the follower has `offset` bytes. Returns `false` if no chunk continues from there.
     fn acknowledge_up_to(&mut self, offset: u64) -> bool {
         let mut end = self.acked;
-        let arrived = self.unacked.iter().take_while(|chunk| {
-            let fits = end < offset;
-            end += if fits { chunk.len() as u64 } else { 0 };
-            fits
-        });
-        let arrived = arrived.count();
-        if end > offset || end < offset && self.encoder.is_done() {
+        let mut arrived = 0;
+        for chunk in &self.unacked {
+            if end >= offset {
+                break;
+            }
+            end += chunk.len() as u64;
+            arrived += 1;
+        }
+        if end > offset || (end < offset && self.encoder.is_done()) {
             return false;
         }
         self.unacked.drain(..arrived);
-        (self.acked, self.held, self.sent) = (end, offset, self.sent.saturating_sub(arrived));
+        self.acked = end;
+        self.held = offset;
+        self.sent = self.sent.saturating_sub(arrived);
         true
     }
 

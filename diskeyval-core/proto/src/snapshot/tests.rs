@@ -34,7 +34,8 @@ fn hand_over(node: &mut Node, initial_members: Option<u64>, conn: u64, peer: &st
         configuration: EntryId::default(),
         leader_priority: 0,
     });
-    let (term, last) = (Term(term), EntryId::new(last, 1));
+    let term = Term(term);
+    let last = EntryId::new(last, 1);
     let piece = forge::piece(term, CLUSTER, last, 0, true, bytes);
     node.inputs.push(Input::Opened { conn, who: Identity::Node(id(peer)), origin: Origin::Accepted });
     let words: [Bytes; 4] = [hello, forge::confirm(), forge::heartbeat(term, 0), piece];
@@ -52,7 +53,9 @@ fn an_older_snapshot_does_not_replace_a_newer_one_in_progress() {
         let initial_members = forge::initial_members(&settings);
         let mut node = Node::start(settings, Folder::default(), 1);
         hand_over(&mut node, initial_members, 1, "n2", 2, 100);
-        (0..turns).for_each(|_| node.turn());
+        for _ in 0..turns {
+            node.turn();
+        }
         hand_over(&mut node, initial_members, 2, "n3", 3, 95);
         node.settle();
         assert_eq!((node.engine.vitals().applied, node.halted.clone()), (Index(100), None), "{turns} turns");

@@ -66,12 +66,14 @@ impl CatchUps {
                 rounds: 0,
                 setbacks: self.setbacks,
             });
-            let has_moved = core::mem::replace(&mut known.seen, seen) != seen;
+            let has_moved = known.seen != seen;
+            known.seen = seen;
             if seen.is_ready {
                 known.ready_at = now;
             } else if has_moved && now.since(known.ready_at) >= moment {
                 if seen.stored.0 >= known.goal {
-                    (known.goal, known.rounds) = (last, known.rounds.saturating_add(1));
+                    known.goal = last;
+                    known.rounds = known.rounds.saturating_add(1);
                 }
                 has_progress |= known.rounds < MAX_ROUNDS
                     && (self.setbacks <= MAX_SETBACKS || seen.stored > self.furthest);

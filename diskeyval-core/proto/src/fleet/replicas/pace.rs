@@ -81,7 +81,9 @@ impl Replicas {
         let is_it = |target: &&mut Target| {
             target.pending.is_none() && target.answer.as_ref().is_ok_and(|one| one.id == *id)
         };
-        self.targets.values_mut().filter(is_it).for_each(|target| target.probed_at = None);
+        for target in self.targets.values_mut().filter(is_it) {
+            target.probed_at = None;
+        }
         self.schedule.since = now;
         self.schedule.wake();
     }
@@ -89,12 +91,13 @@ impl Replicas {
     /// Sets the pace. Returns `true` if that is news.
     pub(crate) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>, now: Instant) -> bool {
         mutate!(pace, EverybodyProbesAll => Pace::All);
-        let is_news = (pace, &focus) != (self.schedule.pace, &self.schedule.focus);
+        let is_news = pace != self.schedule.pace || focus != self.schedule.focus;
         if pace != self.schedule.pace {
             self.schedule.since = now;
         }
         if is_news {
-            (self.schedule.pace, self.schedule.focus) = (pace, focus);
+            self.schedule.pace = pace;
+            self.schedule.focus = focus;
             self.schedule.wake();
         }
         is_news
@@ -119,7 +122,7 @@ impl Replicas {
         let Schedule { pace, focus, turn_at, .. } = &self.schedule;
         let is_urgent = |address: &Address, target: &Target| {
             *pace == Pace::All
-                || matches!(pace, Pace::Leading | Pace::Isolated) && target.answer.is_err()
+                || (matches!(pace, Pace::Leading | Pace::Isolated) && target.answer.is_err())
                 || focus.contains(address)
                 || namesakes.contains(address)
         };
@@ -130,7 +133,8 @@ impl Replicas {
             target.ended_at.is_none() && target.probed_at.is_some_and(|at| now < at + ramp)
         };
         first_probes = first_probes.saturating_sub(self.targets.values().filter(is_recent).count());
-        let (again, calm) = (self.interval * self.slowdown(now), self.interval * 2);
+        let again = self.interval * self.slowdown(now);
+        let calm = self.interval * 2;
         let gap = if matches!(pace, Pace::Searching | Pace::Isolated) { calm.min(again / 4) } else { calm };
         let mut turn_at = turn_at.map_or(now, |at| at + gap);
 
@@ -142,8 +146,10 @@ impl Replicas {
             .collect();
         free.small_sort_by_cached_key(|(address, target)| (target.probed_at, order(address, boot)));
 
+        let mut due = Vec::new();
+        let mut has_turned = false;
         // Links end, and probes time out, without a word to this schedule.
-        let (mut due, mut next_at, mut has_turned) = (Vec::new(), now + self.interval, false);
+        let mut next_at = now + self.interval;
         for (address, target) in free {
             // A leader needs fresh answers of those that it could admit.
             let is_candidate = *pace == Pace::Leading && target.answer.is_ok();
@@ -158,26 +164,33 @@ impl Replicas {
                 }
                 _ if is_urgent(address, target) => earliest,
                 _ if earliest.max(turn_at) <= now => {
-                    (turn_at, has_turned) = (now + gap, true);
+                    turn_at = now + gap;
+                    has_turned = true;
                     now
                 }
                 _ => earliest.max(turn_at),
             };
-            match at <= now {
-                true => due.push(address.clone()),
-                false => next_at = next_at.min(at),
+            if at <= now {
+                due.push(address.clone());
+            } else {
+                next_at = next_at.min(at);
             }
         }
         self.schedule.next_at = next_at;
-        self.schedule.turn_at = if has_turned { Some(now) } else { self.schedule.turn_at };
+        if has_turned {
+            self.schedule.turn_at = Some(now);
+        }
         self.schedule.begun += due.len() as u64;
-        let begin = |address: Address| {
-            let (target, dial) = (self.targets.get_mut(&address)?, DialId(*next_dial));
+        let mut probes = Vec::new();
+        for address in due {
+            let Some(target) = self.targets.get_mut(&address) else { continue };
+            let dial = DialId(*next_dial);
             *next_dial += 1;
-            (target.pending, target.probed_at) = (Some(dial), Some(now));
-            Some((dial, address))
-        };
-        due.into_iter().filter_map(begin).collect()
+            target.pending = Some(dial);
+            target.probed_at = Some(now);
+            probes.push((dial, address));
+        }
+        probes
     }
 
     /// Ends the probes that have timed out, and notes which addresses need none. Returns those at which one id has several processes.
@@ -195,8 +208,10 @@ impl Replicas {
         let limit = self.rpc_timeout * 2 + self.interval;
         for (address, target) in &mut self.targets {
             let is_late = target.probed_at.is_some_and(|at| now.since(at) >= limit);
-            if target.pending.take_if(|_| is_late).is_some() {
-                (target.answer, target.ended_at) = (Err("it does not answer".into()), Some(now));
+            if is_late && target.pending.is_some() {
+                target.pending = None;
+                target.answer = Err("it does not answer".into());
+                target.ended_at = Some(now);
                 target.checked_at = target.probed_at;
             }
             target.is_known = target.answer.as_ref().is_ok_and(&is_known) && !namesakes.contains(address);
