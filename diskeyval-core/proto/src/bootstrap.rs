@@ -50,25 +50,25 @@ impl Bootstrap {
         now: Instant,
         peers: impl Iterator<Item = PeerView<'m>> + Clone,
     ) -> BootstrapStatus {
-        let named = |state: fn(PeerState) -> bool| -> Vec<&str> {
-            peers.clone().filter(|peer| state(peer.state)).map(|peer| peer.id.as_str()).collect()
+        let ids_where = |matches: fn(PeerState) -> bool| -> Vec<&str> {
+            peers.clone().filter(|peer| matches(peer.state)).map(|peer| peer.id.as_str()).collect()
         };
-        let founded = named(|state| matches!(state, PeerState::InCluster(_)));
-        if !founded.is_empty() {
-            return BootstrapStatus::Exists(founded.join(", "));
+        let in_cluster = ids_where(|state| matches!(state, PeerState::InCluster(_)));
+        if !in_cluster.is_empty() {
+            return BootstrapStatus::Exists(in_cluster.join(", "));
         }
-        let disagreeing = named(|state| state == PeerState::Disagrees);
+        let disagreeing = ids_where(|state| state == PeerState::Disagrees);
         if !disagreeing.is_empty() {
             return BootstrapStatus::Disagreement(format!(
                 "{} was started with other initial members: give every node the same set of ids, then restart",
                 disagreeing.join(", ")
             ));
         }
-        let mixed = named(|state| state == PeerState::OtherStorage);
-        if !mixed.is_empty() {
+        let other_storage = ids_where(|state| state == PeerState::OtherStorage);
+        if !other_storage.is_empty() {
             return BootstrapStatus::Disagreement(format!(
                 "{} and this node do not keep their logs in the same kind of storage: start all members memory-only, or all on disks",
-                mixed.join(", ")
+                other_storage.join(", ")
             ));
         }
         let missing: Vec<String> = peers

@@ -38,7 +38,7 @@ pub(crate) struct Snapshots {
     /// A verified snapshot that is not durable yet.
     installing: Option<Snapshot>,
     /// No leader waits for that snapshot: it comes from the member of an observer.
-    is_fed: bool,
+    is_for_observer: bool,
 }
 
 /// Returns a snapshot of the current state; `None` before the first ordinary entry.
@@ -65,7 +65,7 @@ impl Snapshots {
             catch_ups: CatchUps::new(settings),
             incoming: None,
             installing: None,
-            is_fed: false,
+            is_for_observer: false,
         }
     }
 
@@ -86,7 +86,7 @@ impl Snapshots {
 
     /// Describes why copies do not end, if that is the case.
     pub(crate) fn trouble(&self) -> Option<String> {
-        if !self.frozen.is_outrun {
+        if !self.frozen.has_lost_log {
             return None;
         }
         let trouble = "writes have filled the log while a replica was copying the data, so the copy begins again: lower the load, or raise `logBytes`";
@@ -109,14 +109,14 @@ impl Snapshots {
     }
 
     fn has_work(&self, raft: &Raft) -> bool {
-        self.compaction.has_work(raft) || !self.frozen.old.is_empty()
+        self.compaction.has_work(raft) || !self.frozen.old_states.is_empty()
     }
 
     /// Returns when the next step is due, or a request expires.
     pub(crate) fn deadline(&self, raft: &Raft) -> Option<Deadline> {
         let work_at =
             if self.has_work(raft) { Some(self.now) } else { self.transfers.allowance.deadline(self.now) };
-        let next = work_at.into_iter().chain(self.compaction.again_at()).min();
+        let next = work_at.into_iter().chain(self.compaction.paused_until()).min();
         let next = next.map(|at| Deadline { at, why: Timer::Snapshot });
         let request = self.compaction.request_deadline().map(|at| Deadline { at, why: Timer::Request });
         next.into_iter().chain(request).min()
@@ -150,7 +150,7 @@ impl Snapshots {
 
     /// Returns `true` if the disk had no room for the last snapshot.
     pub(crate) fn lacks_room(&self) -> bool {
-        self.compaction.again_at().is_some()
+        self.compaction.paused_until().is_some()
     }
 
     /// Cancels the installation of a snapshot.
@@ -167,26 +167,26 @@ impl Snapshots {
     /// the sender of the last message violated the protocol.
     pub(crate) fn receive_message(
         &mut self,
-        word: SnapshotMessage,
+        message: SnapshotMessage,
         raft: &mut Raft,
         kv: &mut Machine,
         requests: &mut PendingRequests,
     ) -> Result<bool, CloseReason> {
-        match word {
+        match message {
             SnapshotMessage::Received { from, transfer_id, last, offset } => {
-                self.transfers.received(&from, transfer_id, last, offset, self.now, raft);
+                self.transfers.on_acknowledgement(&from, transfer_id, last, offset, self.now, raft);
                 // A receiver that begins again, and is the only one, gets the present state.
-                self.frozen.check(raft, !self.transfers.is_empty());
+                self.frozen.drop_if_unusable(raft, !self.transfers.is_empty());
                 Ok(false)
             }
             SnapshotMessage::Chunk { from, chunk } => {
-                let Some(snapshot) = incoming::take(&mut self.incoming, &from, &chunk, raft)? else {
+                let Some(snapshot) = incoming::receive_chunk(&mut self.incoming, &from, &chunk, raft)? else {
                     return Ok(false);
                 };
-                self.is_fed = false;
+                self.is_for_observer = false;
                 // A new leader may know less of the log as committed than the one that has sent the
                 // snapshot in progress. That one is committed all the same.
-                if self.has_newer_than(&snapshot) {
+                if self.is_installing_same_or_newer(&snapshot) {
                     return Ok(false);
                 }
                 Ok(self.install(snapshot, raft, kv, requests))
@@ -194,8 +194,8 @@ impl Snapshots {
         }
     }
 
-    fn has_newer_than(&self, snapshot: &Snapshot) -> bool {
-        self.installing.as_ref().is_some_and(|kept| kept.last.index >= snapshot.last.index)
+    fn is_installing_same_or_newer(&self, snapshot: &Snapshot) -> bool {
+        self.installing.as_ref().is_some_and(|installing| installing.last.index >= snapshot.last.index)
     }
 
     /// Installs the snapshot that an observer has got from a member, unless it has nothing new. Returns `true` if that has already
@@ -207,11 +207,11 @@ impl Snapshots {
         kv: &mut Machine,
         requests: &mut PendingRequests,
     ) -> bool {
-        if self.has_newer_than(&snapshot) || raft.commit_if_held(snapshot.last) {
+        if self.is_installing_same_or_newer(&snapshot) || raft.commit_if_held(snapshot.last) {
             return false;
         }
         if self.installing.is_none() {
-            self.is_fed = true;
+            self.is_for_observer = true;
         }
         self.install(snapshot, raft, kv, requests)
     }
@@ -255,7 +255,7 @@ impl Snapshots {
             self.compaction.begin(snapshot, raft, kv, requests);
         }
         self.compaction.write_slice(raft);
-        self.compaction.note_durable(raft, kv, requests);
+        self.compaction.record_durable(raft, kv, requests);
         if self.incoming.is_none() && self.installing.is_none() {
             return false;
         }
@@ -265,17 +265,18 @@ impl Snapshots {
     /// Compacts the log, and answers expired requests for snapshots.
     pub(crate) fn finish(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
         let wanted = self.compaction.releasable();
-        let worth = self.compaction.worth(kv);
+        let snapshot_cost = self.compaction.snapshot_cost(kv);
         if !self.transfers.is_empty() {
             self.transfers.drop_outdated(&self.frozen, raft);
         }
-        self.frozen.check(raft, !self.transfers.is_empty());
-        let up_to = self.catch_ups.limit(wanted, worth, self.now, &self.transfers, raft);
+        self.frozen.drop_if_unusable(raft, !self.transfers.is_empty());
+        let up_to =
+            self.catch_ups.limit_for_followers(wanted, snapshot_cost, self.now, &self.transfers, raft);
         let up_to = self.catch_ups.limit_for_state(up_to, self.frozen.needs_log_after(), raft);
         self.compaction.release_log(up_to, raft);
         self.compaction.expire(self.now, requests);
-        if !self.frozen.old.is_empty() {
-            self.frozen.old.free_slice();
+        if !self.frozen.old_states.is_empty() {
+            self.frozen.old_states.free_slice();
         }
     }
 
@@ -288,7 +289,7 @@ impl Snapshots {
             return false;
         };
         self.incoming = None;
-        let is_fed = core::mem::take(&mut self.is_fed);
+        let is_for_observer = core::mem::take(&mut self.is_for_observer);
         if raft.has_all_of(snapshot.last) {
             return false;
         }
@@ -297,7 +298,7 @@ impl Snapshots {
         let checkpoint = machine.checkpoint();
         let level = machine.level();
         raft.install(Base { last, level, genesis, configuration, members }, checkpoint);
-        if is_fed {
+        if is_for_observer {
             raft.drop_acknowledgement();
         }
         // The copies of this node are of a state that no log continues.

@@ -38,8 +38,8 @@ pub(super) struct Share {
     pub(super) members: usize,
     /// The size of a majority of them.
     pub(super) needed: usize,
-    /// The part of the others.
-    others: Part,
+    /// The role that is not counted: `Coming` in the share of the old voters, `Going` in that of the new voters.
+    excluded_role: Part,
 }
 
 impl Share {
@@ -99,16 +99,16 @@ impl<'s> Scene<'s> {
         });
         let views = of_one_cluster(all, &mut findings);
         // A stopping node has closed its connections and lists only itself.
-        let telling = views.iter().filter(|view| view.standing != Standing::Stopping);
-        let source = telling.max_by_key(|view| {
+        let not_stopping = views.iter().filter(|view| view.standing != Standing::Stopping);
+        let source = not_stopping.max_by_key(|view| {
             let log = (view.last_term, view.last_index, view.commit_index);
             (is_at_work(view), view.cluster_id.is_some(), has_links(view), log, view.members.len())
         });
         let voters = source.iter().flat_map(|view| &view.members).filter(|member| member.part.votes());
         let mut members: Vec<&MemberStatus> = voters.collect();
-        members.small_sort_by(|one, other| one.node_id.cmp(&other.node_id));
-        members.dedup_by(|one, other| one.node_id == other.node_id);
-        let views = one_for_each(views, &members, &mut findings);
+        members.small_sort_by(|left, right| left.node_id.cmp(&right.node_id));
+        members.dedup_by(|left, right| left.node_id == right.node_id);
+        let views = one_per_node(views, &members, &mut findings);
         let founded = views.iter().any(|view| view.cluster_id.is_some());
         let members = members.into_iter().map(|member| Member {
             id: &member.node_id,
@@ -148,19 +148,19 @@ impl<'s> Scene<'s> {
     }
 
     /// Counts the members that are up and fit.
-    pub(super) fn share(&self, fits: impl Fn(&Member<'s>) -> bool) -> Share {
-        let [old, new] = self.shares(fits);
-        let lacks = |share: &Share| share.needed.saturating_sub(share.counted);
-        if lacks(&old) > lacks(&new) { old } else { new }
+    pub(super) fn share(&self, condition: impl Fn(&Member<'s>) -> bool) -> Share {
+        let [old, new] = self.shares(condition);
+        let shortfall = |share: &Share| share.needed.saturating_sub(share.counted);
+        if shortfall(&old) > shortfall(&new) { old } else { new }
     }
 
     /// Counts the members that are up and fit, among the old voters and among the new ones.
-    pub(super) fn shares(&self, fits: impl Fn(&Member<'s>) -> bool) -> [Share; 2] {
-        [Part::Coming, Part::Going].map(|others| {
-            let voters = || self.members.iter().filter(move |member| member.part != others);
+    pub(super) fn shares(&self, condition: impl Fn(&Member<'s>) -> bool) -> [Share; 2] {
+        [Part::Coming, Part::Going].map(|excluded_role| {
+            let voters = || self.members.iter().filter(move |member| member.part != excluded_role);
             let members = voters().count();
-            let counted = voters().filter(|member| member.up && fits(member)).count();
-            Share { counted, members, needed: members / 2 + 1, others }
+            let counted = voters().filter(|member| member.up && condition(member)).count();
+            Share { counted, members, needed: members / 2 + 1, excluded_role }
         })
     }
 
@@ -170,9 +170,10 @@ impl<'s> Scene<'s> {
     }
 
     pub(super) fn reaches(&self, view: &Status, member: &Member<'_>) -> bool {
-        let itself = *member.id == view.node_id;
-        let mutual = || hears(view, member.id) && member.view.is_none_or(|other| hears(other, &view.node_id));
-        member.up && (itself || mutual())
+        let is_itself = *member.id == view.node_id;
+        let is_linked_both_ways =
+            || hears(view, member.id) && member.view.is_none_or(|other| hears(other, &view.node_id));
+        member.up && (is_itself || is_linked_both_ways())
     }
 
     /// Returns the members that a node does not reach, and why.
@@ -197,18 +198,19 @@ impl<'s> Scene<'s> {
 
     /// Returns the members that are not up, and would count for this majority again after a restart.
     pub(super) fn could_return(&self, share: &Share) -> Vec<NodeId> {
-        let able = self.members.iter().filter(|member| member.part != share.others).filter(|member| {
-            let in_seat = !self.founded || member.seat.is_some();
-            let same_life = member.view.is_none_or(|view| match view.standing {
-                Standing::Damaged(_) | Standing::Waiting(_) | Standing::Removed(_) => false,
-                Standing::Opening | Standing::Stopping | Standing::Halted(_) => true,
-                Standing::Founding(_) | Standing::Member | Standing::Learner | Standing::Observer => {
-                    member.seat == Some(view.incarnation)
-                }
+        let restartable =
+            self.members.iter().filter(|member| member.part != share.excluded_role).filter(|member| {
+                let is_admitted = !self.founded || member.seat.is_some();
+                let has_its_data = member.view.is_none_or(|view| match view.standing {
+                    Standing::Damaged(_) | Standing::Waiting(_) | Standing::Removed(_) => false,
+                    Standing::Opening | Standing::Stopping | Standing::Halted(_) => true,
+                    Standing::Founding(_) | Standing::Member | Standing::Learner | Standing::Observer => {
+                        member.seat == Some(view.incarnation)
+                    }
+                });
+                !member.up && is_admitted && has_its_data
             });
-            !member.up && in_seat && same_life
-        });
-        able.map(|member| member.id.clone()).collect()
+        restartable.map(|member| member.id.clone()).collect()
     }
 }
 
@@ -232,34 +234,38 @@ fn of_one_cluster<'s>(all: Vec<&'s Status>, findings: &mut Vec<Finding>) -> Vec<
             None => clusters.push((cluster, alloc::vec![view.node_id.clone()])),
         }
     }
-    clusters.small_sort_by(|one, other| other.1.len().cmp(&one.1.len()).then_with(|| one.0.cmp(&other.0)));
+    clusters.small_sort_by(|(left_id, left_nodes), (right_id, right_nodes)| {
+        right_nodes.len().cmp(&left_nodes.len()).then_with(|| left_id.cmp(right_id))
+    });
     if clusters.len() < 2 {
         return all;
     }
-    let first = clusters.first().map(|(cluster, _)| *cluster);
+    let largest = clusters.first().map(|(cluster, _)| *cluster);
     findings.push(Finding::Apart { clusters });
-    all.into_iter().filter(|view| view.cluster_id.is_none() || view.cluster_id == first).collect()
+    all.into_iter().filter(|view| view.cluster_id.is_none() || view.cluster_id == largest).collect()
 }
 
 /// Keeps one status for each node: that of the admitted incarnation, or else the latest. `views` are sorted
 /// by id and incarnation.
-fn one_for_each<'s>(
+fn one_per_node<'s>(
     views: Vec<&'s Status>,
     members: &[&MemberStatus],
     findings: &mut Vec<Finding>,
 ) -> Vec<&'s Status> {
     let mut kept: Vec<&Status> = Vec::new();
-    for same_name in views.chunk_by(|one, other| one.node_id == other.node_id) {
+    for same_id in views.chunk_by(|left, right| left.node_id == right.node_id) {
         // The last status of each incarnation is the latest.
-        let lives: Vec<&Status> = same_name
-            .chunk_by(|one, other| one.incarnation == other.incarnation)
-            .filter_map(|life| life.last().copied())
+        let latest: Vec<&Status> = same_id
+            .chunk_by(|left, right| left.incarnation == right.incarnation)
+            .filter_map(|statuses| statuses.last().copied())
             .collect();
         let seat = |view: &Status| members.iter().find(|member| member.node_id == view.node_id)?.seat;
-        let seated = lives.iter().find(|view| seat(view) == Some(view.incarnation));
-        let Some(view) = seated.or_else(|| lives.iter().max_by_key(|view| progress(view))) else { continue };
-        if lives.len() > 1 {
-            let incarnations = lives.iter().map(|view| view.incarnation).collect();
+        let admitted = latest.iter().find(|view| seat(view) == Some(view.incarnation));
+        let Some(view) = admitted.or_else(|| latest.iter().max_by_key(|view| progress(view))) else {
+            continue;
+        };
+        if latest.len() > 1 {
+            let incarnations = latest.iter().map(|view| view.incarnation).collect();
             findings.push(Finding::SameName { node: view.node_id.clone(), incarnations });
         }
         kept.push(view);
@@ -267,20 +273,20 @@ fn one_for_each<'s>(
     kept
 }
 
-fn is_up(seat: &Member<'_>, views: &[&Status], founded: bool) -> bool {
-    if seat.view.is_none() && is_only_observed(views) {
+fn is_up(voter: &Member<'_>, views: &[&Status], founded: bool) -> bool {
+    if voter.view.is_none() && is_only_observed(views) {
         return true;
     }
-    if founded && seat.seat.is_none() {
+    if founded && voter.seat.is_none() {
         return false;
     }
-    match seat.view {
+    match voter.view {
         Some(view) => match view.standing {
             Standing::Member | Standing::Learner | Standing::Observer => {
-                !founded || seat.seat == Some(view.incarnation)
+                !founded || voter.seat == Some(view.incarnation)
             }
             // After the bootstrap the admitted incarnation counts; before it, the node id.
-            Standing::Founding(_) | Standing::Waiting(_) if founded => seat.seat == Some(view.incarnation),
+            Standing::Founding(_) | Standing::Waiting(_) if founded => voter.seat == Some(view.incarnation),
             Standing::Founding(_) => true,
             Standing::Waiting(_)
             | Standing::Removed(_)
@@ -292,6 +298,6 @@ fn is_up(seat: &Member<'_>, views: &[&Status], founded: bool) -> bool {
         None => views
             .iter()
             .filter(|view| is_at_work(view))
-            .any(|view| member(view, seat.id).is_some_and(|seen| seen.linked && seen.trouble.is_none())),
+            .any(|view| member(view, voter.id).is_some_and(|seen| seen.linked && seen.trouble.is_none())),
     }
 }

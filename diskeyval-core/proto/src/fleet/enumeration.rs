@@ -9,7 +9,7 @@ use super::ranking::tests::roles;
 use super::ranking::{Choice, Health, Observed, Roles, has_majority};
 use crate::types::MemberChange;
 
-const MOST: usize = 6;
+const MAX_REPLICAS: usize = 6;
 
 /// Returns all lists of so many kinds. The order of replicas matters only for ties.
 fn lists<'k>(kinds: &[&'k str], count: usize) -> Vec<Vec<&'k str>> {
@@ -25,8 +25,8 @@ fn lists<'k>(kinds: &[&'k str], count: usize) -> Vec<Vec<&'k str>> {
 /// Checks each fleet whose voters and other replicas have these marks, and returns their number. The first mark of a newcomer is `|`.
 fn for_all(of_voters: &[&str], of_others: &[&str], mut check: impl FnMut(Roles, &str)) -> usize {
     let mut count = 0;
-    for voters in (1..=MOST).flat_map(|voters| lists(of_voters, voters)) {
-        for others in (0..=MOST - voters.len()).flat_map(|others| lists(of_others, others)) {
+    for voters in (1..=MAX_REPLICAS).flat_map(|voters| lists(of_voters, voters)) {
+        for others in (0..=MAX_REPLICAS - voters.len()).flat_map(|others| lists(of_others, others)) {
             let words = ('A'..).zip(&voters).chain(('a'..).zip(&others));
             let (outside, inside): (Vec<String>, Vec<String>) =
                 words.map(|(id, marks)| format!("{id}{marks} ")).partition(|word| word.contains('|'));
@@ -48,35 +48,38 @@ fn count(fleet: &Roles, counts: impl Fn(&Observed) -> bool) -> usize {
 }
 
 /// Returns `true` if the data of a replica is there now, or can come back.
-fn has_copy(one: &Observed) -> bool {
-    one.health == Health::Ready || !one.profile.is_temporary
+fn has_data(replica: &Observed) -> bool {
+    replica.health == Health::Ready || !replica.profile.is_temporary
 }
 
-fn stays(one: &Observed) -> bool {
-    one.health == Health::Ready && one.departure.is_none()
+fn stays(replica: &Observed) -> bool {
+    replica.health == Health::Ready && replica.departure.is_none()
 }
 
 /// Takes the steps of the leader until none is left. Each keeps a majority, and the copies until a voter is overdue.
 fn settle(fleet: &mut Roles, name: &str) {
-    for _ in 0..3 * MOST {
+    for _ in 0..3 * MAX_REPLICAS {
         let Some(Choice { change, demoted, decision }) = fleet.next_change() else { return };
-        let least = if count(fleet, |voter| voter.is_overdue) > 0 {
+        let min_voters = if count(fleet, |voter| voter.is_overdue) > 0 {
             1
         } else {
             count(fleet, |_| true).min(fleet.voters)
         };
         let staying = count(fleet, stays);
         match change {
-            MemberChange::Reconfigure { members } => fleet.members.retain_mut(|one| {
-                let was_voter = one.is_voter;
-                one.is_voter = members.iter().any(|next| next.node == one.id);
-                assert!(was_voter || !one.is_voter || stays(one), "{name}: {decision}");
-                one.is_voter || !was_voter || demoted.contains(&one.id)
+            MemberChange::Reconfigure { members } => fleet.members.retain_mut(|replica| {
+                let was_voter = replica.is_voter;
+                replica.is_voter = members.iter().any(|next| next.node == replica.id);
+                assert!(was_voter || !replica.is_voter || stays(replica), "{name}: {decision}");
+                replica.is_voter || !was_voter || demoted.contains(&replica.id)
             }),
-            MemberChange::Remove { node } => fleet.members.retain(|one| one.id != node),
+            MemberChange::Remove { node } => fleet.members.retain(|replica| replica.id != node),
             MemberChange::AddLearner { member } => {
-                let new =
-                    fleet.newcomers.extract_if(.., |one| one.id == member.node).next().expect("a newcomer");
+                let new = fleet
+                    .newcomers
+                    .extract_if(.., |replica| replica.id == member.node)
+                    .next()
+                    .expect("a newcomer");
                 fleet.members.push(Observed {
                     id: new.id,
                     profile: new.profile,
@@ -86,7 +89,7 @@ fn settle(fleet: &mut Roles, name: &str) {
             other => panic!("{name}: {other:?}"),
         }
         assert!(has_majority(&fleet.present_voters().collect::<Vec<_>>()), "{name}: {decision}");
-        assert!(count(fleet, |_| true) >= least && count(fleet, stays) >= staying, "{name}: {decision}");
+        assert!(count(fleet, |_| true) >= min_voters && count(fleet, stays) >= staying, "{name}: {decision}");
     }
     panic!("{name}: the steps do not come to rest");
 }
@@ -95,7 +98,8 @@ fn settle(fleet: &mut Roles, name: &str) {
 fn every_ending_leaves_a_majority_if_a_replica_or_the_directory_of_a_voter_stays() {
     let fleets =
         for_all(&["", "%", ",", "%.", "?", "%?"], &["", "%", ".", "%.", "|", "|%"], |mut fleet, name| {
-            let staying = fleet.members.iter().filter(|one| stays(one)).count() + fleet.newcomers.len();
+            let staying =
+                fleet.members.iter().filter(|replica| stays(replica)).count() + fleet.newcomers.len();
             let survives = staying > 0
                 || count(&fleet, |voter| voter.health == Health::Ready && !voter.profile.is_temporary) > 0;
             let serves =
@@ -106,26 +110,26 @@ fn every_ending_leaves_a_majority_if_a_replica_or_the_directory_of_a_voter_stays
                 wanted: fleet.voters,
                 present: count(&fleet, |_| true),
                 lasting_and_staying: count(&fleet, |voter| stays(voter) && !voter.profile.is_temporary),
-                may_have_successor: fleet.members.iter().any(|one| !one.is_voter && stays(one)),
+                may_have_successor: fleet.members.iter().any(|replica| !replica.is_voter && stays(replica)),
             };
-            for one in fleet.members.iter_mut().filter(|one| one.departure.is_some()) {
-                one.keeps_vote = false;
-                if voters.can_spare(Departure::End, one.profile.is_temporary) {
-                    one.health = Health::Away;
-                    one.departure = None;
+            for replica in fleet.members.iter_mut().filter(|replica| replica.departure.is_some()) {
+                replica.keeps_vote = false;
+                if voters.can_spare(Departure::End, replica.profile.is_temporary) {
+                    replica.health = Health::Away;
+                    replica.departure = None;
                 }
             }
             assert!(has_majority(&fleet.present_voters().collect::<Vec<_>>()), "{name}");
             settle(&mut fleet, name);
-            for one in &mut fleet.members {
-                one.is_overdue = one.departure.is_some();
+            for replica in &mut fleet.members {
+                replica.is_overdue = replica.departure.is_some();
             }
             settle(&mut fleet, name);
-            for one in fleet.members.iter_mut().filter(|one| one.departure.is_some()) {
-                one.health = Health::Away;
+            for replica in fleet.members.iter_mut().filter(|replica| replica.departure.is_some()) {
+                replica.health = Health::Away;
             }
             let all = count(&fleet, |_| true);
-            assert!(!survives || count(&fleet, has_copy) > all / 2, "{name}");
+            assert!(!survives || count(&fleet, has_data) > all / 2, "{name}");
             assert!(!serves || count(&fleet, stays) == all, "{name}");
         });
     assert!(fleets > 30_000, "{fleets}");
@@ -136,11 +140,11 @@ fn every_fleet_comes_to_rest_at_the_best_voters() {
     /// Returns the temporary replicas, and the pairs in one zone and on one machine.
     fn weakness(voters: &[&Observed]) -> [usize; 3] {
         let pairs =
-            || voters.iter().flat_map(|one| voters.iter().map(|other| (&one.profile, &other.profile)));
+            || voters.iter().flat_map(|first| voters.iter().map(|second| (&first.profile, &second.profile)));
         [
             voters.iter().filter(|voter| voter.profile.is_temporary).count(),
-            pairs().filter(|(one, other)| one.zone == other.zone).count(),
-            pairs().filter(|(one, other)| one.machine == other.machine).count(),
+            pairs().filter(|(first, second)| first.zone == second.zone).count(),
+            pairs().filter(|(first, second)| first.machine == second.machine).count(),
         ]
     }
     let kinds = ["1m", "1n", "2o", "3p", "1m%", "2o%", "3p%"];
@@ -158,7 +162,7 @@ fn every_fleet_comes_to_rest_at_the_best_voters() {
             all.iter()
                 .enumerate()
                 .filter(|(nth, _)| bits >> nth & 1 == 1)
-                .map(|(_, one)| one)
+                .map(|(_, replica)| replica)
                 .collect::<Vec<_>>()
         };
         let subsets = (0..1_usize << all.len()).filter(|bits| bits.count_ones() as usize == voters.len());

@@ -90,11 +90,11 @@ impl Founding<'_> {
         let replicas = self.replicas.answered().map(|(_, replica)| replica);
         let since =
             replicas.clone().map(|replica| replica.since).fold(self.replicas.disturbed_at, Instant::max);
-        let has_lasted = |replica: &Replica| {
+        let has_outlasted_grace = |replica: &Replica| {
             replica.probed_at >= since + self.grace && self.replicas.is_fresh(replica, self.now)
         };
         let is_alone = self.is_one_address && self.replicas.targets.len() == 1;
-        let is_grace_over = is_alone || replicas.into_iter().all(has_lasted);
+        let is_grace_over = is_alone || replicas.into_iter().all(has_outlasted_grace);
         mutate!(is_grace_over, FoundsWithoutGrace => true);
         if !is_grace_over {
             let grace = self.grace.as_secs();
@@ -150,8 +150,8 @@ impl Founding<'_> {
                     replica.id
                 ));
             }
-            let (first, known) = *found.entry(&replica.id).or_insert((address, replica));
-            if known.said.boot != replica.said.boot {
+            let (first, first_replica) = *found.entry(&replica.id).or_insert((address, replica));
+            if first_replica.said.boot != replica.said.boot {
                 return Err(duplicate(&replica.id, first, address));
             }
         }

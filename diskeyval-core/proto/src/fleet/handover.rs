@@ -103,27 +103,27 @@ pub(crate) enum Step {
 pub(crate) struct Handover {
     pub(crate) departure: Departure,
     pub(crate) notice: Option<Notice>,
-    limit: Duration,
+    timeout: Duration,
     /// From then on, the kill is near.
     overdue_at: Instant,
     progress_at: Instant,
     /// `None` while its data is awaited.
-    awaited_until: Option<Instant>,
-    has_outlasted: bool,
+    unawaited_since: Option<Instant>,
+    has_reported_stay: bool,
 }
 
 impl Handover {
     /// `grace` is the time from the beginning until the platform kills the process.
-    pub(crate) fn new(departure: Departure, began: Instant, limit: Duration, grace: Duration) -> Handover {
-        mutate!(grace, GraceIgnored => limit, GraceNeverEnds => grace * 100);
+    pub(crate) fn new(departure: Departure, began: Instant, timeout: Duration, grace: Duration) -> Handover {
+        mutate!(grace, GraceIgnored => timeout, GraceNeverEnds => grace * 100);
         Handover {
             departure,
             notice: None,
-            limit,
-            overdue_at: began + grace.saturating_sub(limit.min(grace) / 2),
+            timeout,
+            overdue_at: began + grace.saturating_sub(timeout.min(grace) / 2),
             progress_at: began,
-            awaited_until: Some(began),
-            has_outlasted: false,
+            unawaited_since: Some(began),
+            has_reported_stay: false,
         }
     }
 
@@ -140,16 +140,16 @@ impl Handover {
         let is_awaited = situation.is_awaited && self.departure == Departure::End;
         mutate!(is_awaited, LastHolderGivesUp => false);
         if is_awaited {
-            self.awaited_until = None;
-        } else if self.awaited_until.is_none() {
-            self.awaited_until = Some(now);
+            self.unawaited_since = None;
+        } else if self.unawaited_since.is_none() {
+            self.unawaited_since = Some(now);
         }
         let without_progress = now.since(self.progress_at);
-        let in_vain = without_progress.min(now.since(self.awaited_until.unwrap_or(now)));
+        let waited_in_vain = without_progress.min(now.since(self.unawaited_since.unwrap_or(now)));
         let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
             || now >= self.overdue_at
-            || in_vain >= self.limit / 2;
-        mutate!(is_overdue, AwaitedVoterIsOverdue => is_overdue || without_progress >= self.limit / 2);
+            || waited_in_vain >= self.timeout / 2;
+        mutate!(is_overdue, AwaitedVoterIsOverdue => is_overdue || without_progress >= self.timeout / 2);
         mutate!(is_overdue, EarlyRemoval => true);
         match self.notice {
             None if situation.is_busy => None,
@@ -158,20 +158,20 @@ impl Handover {
                     Some(Step::Stop("stops, since no other member counts on it"))
                 } else if situation.can_be_spared && now.since(notice.since) >= STOP_TOGETHER {
                     Some(Step::Stop("stops as a member, since it has no successor"))
-                } else if without_progress < self.limit {
+                } else if without_progress < self.timeout {
                     None
-                } else if in_vain >= self.limit {
+                } else if waited_in_vain >= self.timeout {
                     Some(Step::Stop("stops as a member, since it was not replaced in time"))
-                } else if situation.is_awaited && !self.has_outlasted {
-                    self.has_outlasted = true;
+                } else if situation.is_awaited && !self.has_reported_stay {
+                    self.has_reported_stay = true;
                     let why = "stays although its successor makes no progress, since its data would go with it: check that successor";
                     Some(Step::Stay(why))
                 } else {
                     None
                 }
             }
-            former => {
-                let since = former.map_or(now, |notice| notice.since);
+            previous => {
+                let since = previous.map_or(now, |notice| notice.since);
                 self.notice = Some(Notice { departure: self.departure, since, is_overdue });
                 Some(Step::Notify)
             }
@@ -188,31 +188,34 @@ impl Roles {
             (voter.health > Health::Lagging, voter.profile.is_temporary, !voter.is_leader)
         });
         // Voters that all stop together keep their votes, also surplus ones.
-        let goes_on = next.iter().any(|voter| voter.departure.is_none() && voter.health <= Health::Near);
+        let has_staying_voter =
+            next.iter().any(|voter| voter.departure.is_none() && voter.health <= Health::Near);
         let wanted = self.voters;
         mutate!(wanted, SurplusVoterStays => wanted.max(self.present_voters().count()));
-        let missing = if goes_on { wanted.saturating_sub(next.len()) } else { usize::MAX };
+        let missing = if has_staying_voter { wanted.saturating_sub(next.len()) } else { usize::MAX };
         next.extend(ending.iter().filter(|voter| voter.departure == Some(Departure::End)).take(missing));
 
-        let vanishes = |voter: &Observed| voter.departure.is_some() && voter.profile.is_temporary;
-        let removes_temporary =
-            self.present_voters().any(|voter| voter.is_overdue) && self.present_voters().any(vanishes);
+        let ends_with_its_data = |voter: &Observed| voter.departure.is_some() && voter.profile.is_temporary;
+        let removes_temporary = self.present_voters().any(|voter| voter.is_overdue)
+            && self.present_voters().any(ends_with_its_data);
         mutate!(removes_temporary, TemporaryStaysMember => false);
         if removes_temporary {
-            let mut rest: Vec<&Observed> = next.iter().copied().filter(|voter| !vanishes(voter)).collect();
+            let mut remaining: Vec<&Observed> =
+                next.iter().copied().filter(|voter| !ends_with_its_data(voter)).collect();
             // This is the last moment at which a majority can do without the voters that do not answer.
             let answers = |voter: &&Observed| voter.health <= Health::Lagging;
-            if rest.iter().copied().filter(answers).count() <= rest.len() / 2 && !self.is_newly_led {
-                rest.retain(answers);
+            if remaining.iter().copied().filter(answers).count() <= remaining.len() / 2 && !self.is_newly_led
+            {
+                remaining.retain(answers);
             }
-            if has_majority(&rest) {
-                return rest;
+            if has_majority(&remaining) {
+                return remaining;
             }
         }
         // The last voter has to stay, and so do those without which the others are no majority.
-        let most = self.voters.max(self.present_voters().count());
+        let max_voters = self.voters.max(self.present_voters().count());
         for voter in ending {
-            if !has_majority(&next) && !is_among(&next, voter) && next.len() < most {
+            if !has_majority(&next) && !is_among(&next, voter) && next.len() < max_voters {
                 next.push(voter);
             }
         }

@@ -56,7 +56,7 @@ pub(crate) enum Authenticity {
 impl Replicas {
     /// Returns the address that a process has to report for itself: none if the name has one, or if the process is a copy.
     pub(crate) fn unlisted_own_address(&self, boot: u128) -> Option<&Address> {
-        if self.lists(boot) || self.original_of(boot).is_some() {
+        if self.is_process_listed(boot) || self.original_of(boot).is_some() {
             return None;
         }
         let address = self.names.own_address.as_ref();
@@ -64,7 +64,7 @@ impl Replicas {
         address
     }
 
-    fn lists(&self, boot: u128) -> bool {
+    fn is_process_listed(&self, boot: u128) -> bool {
         self.targets.values().any(|target| target.is_listed() && target.boot == Some(boot))
     }
 
@@ -92,13 +92,13 @@ impl Replicas {
     pub(crate) fn may_dial(&self, address: &Address, now: Instant) -> bool {
         let listed = || self.targets.values().filter(|target| target.is_listed());
         // A resolver that is down can take long to say so.
-        let has_tried = || {
+        let has_tried_name = || {
             (self.is_resolved && listed().all(|target| target.checked_at.is_some()))
                 || now.since(self.names.opened_at) >= self.rpc_timeout
         };
         let may_dial = !self.names.stored.contains(address)
             || self.targets.contains_key(address)
-            || (listed().all(|target| target.answer.is_err()) && has_tried());
+            || (listed().all(|target| target.answer.is_err()) && has_tried_name());
         mutate!(may_dial, DialsStoredAddresses => true);
         may_dial
     }
@@ -119,37 +119,38 @@ impl Replicas {
     pub(crate) fn check_process(&mut self, process: Process<'_>, now: Instant) -> Authenticity {
         let boot = process.boot;
         let claims = &mut self.names.claims;
-        let known = claims.iter().position(|claim| claim.boot == boot).and_then(|place| claims.remove(place));
-        if self.lists(boot) {
+        let known = claims.iter().position(|claim| claim.boot == boot).and_then(|index| claims.remove(index));
+        if self.is_process_listed(boot) {
             return Authenticity::Original;
         }
         if is(Mutant::LinksToClones) {
             return Authenticity::Original;
         }
         let mut claim = known.unwrap_or(Claim { boot, since: now, original: None });
-        let mut is_open = !self.is_resolved && now.since(claim.since) < self.rpc_timeout;
+        let mut awaits_probes = !self.is_resolved && now.since(claim.since) < self.rpc_timeout;
         let may_be_there = |address: &Address, target: &Target| {
             target.is_listed() && (process.address == Some(address) || target.has_answered_as(process.id))
         };
-        let is_rival = |one: &Replica| one.id == *process.id && one.said.incarnation == process.incarnation;
+        let is_rival =
+            |replica: &Replica| replica.id == *process.id && replica.said.incarnation == process.incarnation;
         let mut rival = None;
         for (address, target) in
             self.targets.iter_mut().filter(|(address, target)| may_be_there(address, target))
         {
             if target.checked_at.is_none_or(|at| at < claim.since) {
                 target.wanted_since = target.wanted_since.max(Some(claim.since));
-                is_open = true;
+                awaits_probes = true;
                 self.schedule.wake();
             } else if target.answer.as_ref().is_ok_and(is_rival) {
                 rival = Some(address.clone());
             }
         }
-        if claim.original.is_none() && !is_open {
+        if claim.original.is_none() && !awaits_probes {
             claim.original = rival;
         }
         let result = match &claim.original {
             Some(original) => Authenticity::Copy(original.clone()),
-            None if is_open => Authenticity::Unknown,
+            None if awaits_probes => Authenticity::Unknown,
             None => Authenticity::Original,
         };
         if self.names.claims.len() == MAX_ADDRESSES {

@@ -75,7 +75,7 @@ impl Observed {
         (self.departure.is_some() && !self.keeps_vote) || self.health >= Health::Unfit
     }
 
-    fn why_it_goes(&self) -> String {
+    fn describe_removal(&self) -> String {
         let why = match self.health {
             _ if self.departure.is_some() => "it is ending",
             Health::Unfit => "its disk is full, or stores nothing",
@@ -158,16 +158,16 @@ impl<'r> Candidate<'r> {
         Candidate { id: &member.id, profile: &member.profile, member: Some(member) }
     }
 
-    fn newcomer(one: &'r Newcomer) -> Candidate<'r> {
-        Candidate { id: &one.id, profile: &one.profile, member: None }
+    fn newcomer(newcomer: &'r Newcomer) -> Candidate<'r> {
+        Candidate { id: &newcomer.id, profile: &newcomer.profile, member: None }
     }
 
     /// Returns what decides between equal ranks. It never moves a vote.
     fn tie_break(self) -> impl Ord {
         let uptime = self.profile.uptime;
         mutate!(uptime, NewestGetsTheVote => Duration::MAX - uptime);
-        let known = self.member.map(|member| (Reverse(member.priority), member.health));
-        (known.is_none(), known, Reverse(uptime), self.id)
+        let as_member = self.member.map(|member| (Reverse(member.priority), member.health));
+        (as_member.is_none(), as_member, Reverse(uptime), self.id)
     }
 }
 
@@ -188,9 +188,10 @@ impl Roles {
         self.members.iter().filter(|member| !member.is_voter)
     }
 
-    fn successors(&self, at_least: Health) -> impl Iterator<Item = &Observed> {
+    fn successors(&self, worst_health: Health) -> impl Iterator<Item = &Observed> {
         let stays = |learner: &Observed| learner.departure.is_none();
-        self.learners().filter(move |learner| self.promotes && learner.health <= at_least && stays(learner))
+        self.learners()
+            .filter(move |learner| self.promotes && learner.health <= worst_health && stays(learner))
     }
 
     /// Returns the rank of a replica beside these members.
@@ -214,10 +215,10 @@ impl Roles {
 
     /// Returns the learner that joins these voters best. A learner that lags is worth waiting for.
     fn best_successor(&self, voters: &[&Observed]) -> Option<&Observed> {
-        let at_least = Health::Lagging;
-        mutate!(at_least, FastestGetsTheVote => Health::Ready);
-        let free = self.successors(at_least).filter(|learner| !is_among(voters, learner));
-        free.min_by_key(|learner| {
+        let worst_health = Health::Lagging;
+        mutate!(worst_health, FastestGetsTheVote => Health::Ready);
+        let candidates = self.successors(worst_health).filter(|learner| !is_among(voters, learner));
+        candidates.min_by_key(|learner| {
             let rank = self.rank(&learner.profile, voters.iter().copied());
             mutate!(rank, SuccessorIgnoresZones => Rank { in_zone: 0, on_machine: 0, ..rank });
             (rank, Candidate::learner(learner).tie_break())
@@ -248,7 +249,7 @@ impl Roles {
         next.extend(failed.into_iter().skip(promoted.len()));
         let next = self.with_ending_voters(next);
         let replaced = || voters().filter(|voter| !is_among(&next, voter));
-        let removed: Vec<String> = replaced().map(Observed::why_it_goes).collect();
+        let removed: Vec<String> = replaced().map(Observed::describe_removal).collect();
         let decision = match (&removed.join(", ")[..], &promoted.join(", ")[..]) {
             ("", "") => return None,
             ("", promoted) => {
@@ -269,23 +270,23 @@ impl Roles {
             goes
         };
         let learner = self.learners().find(goes)?;
-        let decision = format!("removes the learner {}", learner.why_it_goes());
+        let decision = format!("removes the learner {}", learner.describe_removal());
         Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
     }
 
     /// Returns what the cluster gains if a replica takes the vote of a voter. The lowest is the most; `None` is no gain.
-    fn gain(&self, former: &Observed, next: &Profile) -> Option<impl Ord + use<>> {
-        let others = self.present_voters().filter(|voter| voter.id != former.id && !voter.is_going());
-        let before = Rank { is_new: false, ..self.rank(&former.profile, others.clone()) };
-        let after = self.rank(next, others);
+    fn gain(&self, previous: &Observed, successor: &Profile) -> Option<impl Ord + use<>> {
+        let others = self.present_voters().filter(|voter| voter.id != previous.id && !voter.is_going());
+        let before = Rank { is_new: false, ..self.rank(&previous.profile, others.clone()) };
+        let after = self.rank(successor, others);
         let lasts_longer = before.is_temporary && !after.is_temporary;
         // An unknown zone or machine may be any.
-        let is_known = next.zone.is_some() == former.profile.zone.is_some()
-            && (next.machine.is_some() || after.in_zone < before.in_zone);
-        let spreads = is_known && after < before;
-        mutate!(spreads, VotesStayInOneZone => false);
-        mutate!(spreads, VotesFlap => spreads || (after == before && next.zone.is_some()));
-        if !former.is_going() && !lasts_longer && !spreads {
+        let is_comparable = successor.zone.is_some() == previous.profile.zone.is_some()
+            && (successor.machine.is_some() || after.in_zone < before.in_zone);
+        let improves_spread = is_comparable && after < before;
+        mutate!(improves_spread, VotesStayInOneZone => false);
+        mutate!(improves_spread, VotesFlap => improves_spread || (after == before && successor.zone.is_some()));
+        if !previous.is_going() && !lasts_longer && !improves_spread {
             return None;
         }
         let change = Rank {
@@ -293,7 +294,7 @@ impl Roles {
             on_machine: after.on_machine - before.on_machine,
             ..after
         };
-        Some((!former.is_going(), !lasts_longer, change))
+        Some((!previous.is_going(), !lasts_longer, change))
     }
 
     /// Returns the voter and the candidate whose swap gains most.
@@ -301,50 +302,58 @@ impl Roles {
         &'r self,
         candidates: impl Iterator<Item = Candidate<'r>>,
     ) -> Option<(&'r Observed, Candidate<'r>)> {
-        let pairs = candidates.flat_map(|next| self.present_voters().map(move |former| (former, next)));
-        let ranked = pairs.filter_map(|(former, next)| {
-            let worst =
-                (former.health <= Health::Lagging, former.is_leader, former.priority, former.profile.uptime);
-            Some(((self.gain(former, next.profile)?, next.tie_break(), worst), (former, next)))
+        let pairs =
+            candidates.flat_map(|successor| self.present_voters().map(move |previous| (previous, successor)));
+        let ranked = pairs.filter_map(|(previous, successor)| {
+            let voter_tie_break = (
+                previous.health <= Health::Lagging,
+                previous.is_leader,
+                previous.priority,
+                previous.profile.uptime,
+            );
+            Some((
+                (self.gain(previous, successor.profile)?, successor.tie_break(), voter_tie_break),
+                (previous, successor),
+            ))
         });
-        ranked.min_by(|one, other| one.0.cmp(&other.0)).map(|(_, swap)| swap)
+        ranked.min_by(|(left, _), (right, _)| left.cmp(right)).map(|(_, swap)| swap)
     }
 
     /// Returns `true` if a swap may begin now. A better spread waits for calm.
-    fn is_due(&self, former: &Observed, next: Candidate<'_>) -> bool {
+    fn is_due(&self, previous: &Observed, successor: Candidate<'_>) -> bool {
         let is_steady = |voter: &Observed| voter.health == Health::Ready && voter.departure.is_none();
-        former.is_going()
-            || (former.profile.is_temporary && !next.profile.is_temporary)
+        previous.is_going()
+            || (previous.profile.is_temporary && !successor.profile.is_temporary)
             || (self.is_calm && self.present_voters().all(is_steady))
     }
 
     fn swap(&self) -> Option<Choice> {
-        let (former, successor) = self.best_swap(self.successors(Health::Ready).map(Candidate::learner))?;
-        if former.is_going() || !self.is_due(former, successor) {
+        let (previous, successor) = self.best_swap(self.successors(Health::Ready).map(Candidate::learner))?;
+        if previous.is_going() || !self.is_due(previous, successor) {
             return None;
         }
         let next: Vec<&Observed> =
-            self.present_voters().filter(|voter| voter.id != former.id).chain(successor.member).collect();
+            self.present_voters().filter(|voter| voter.id != previous.id).chain(successor.member).collect();
         let why = match (&successor.profile.zone, &successor.profile.machine) {
-            _ if former.profile.is_temporary != successor.profile.is_temporary => {
+            _ if previous.profile.is_temporary != successor.profile.is_temporary => {
                 ", whose directory lasts".into()
             }
-            (Some(zone), _) if successor.profile.zone != former.profile.zone => {
+            (Some(zone), _) if successor.profile.zone != previous.profile.zone => {
                 format!(" in the zone {zone}")
             }
             (_, machine) => format!(" on the machine {}", machine.as_deref().unwrap_or_default()),
         };
-        let decision = format!("moves the vote of {} to {}{why}", former.id, successor.id);
-        has_majority(&next).then(|| Choice::of_voters(&next, alloc::vec![former.id.clone()], decision))
+        let decision = format!("moves the vote of {} to {}{why}", previous.id, successor.id);
+        has_majority(&next).then(|| Choice::of_voters(&next, alloc::vec![previous.id.clone()], decision))
     }
 
     /// Returns the replica without a place that should vote rather than any learner, and whether that swap is due.
     pub(crate) fn wanted_newcomer(&self) -> Option<(&Newcomer, bool)> {
-        let newcomers = self.newcomers.iter().filter(|one| one.is_fit).map(Candidate::newcomer);
+        let newcomers = self.newcomers.iter().filter(|newcomer| newcomer.is_fit).map(Candidate::newcomer);
         let learners = self.successors(Health::Away).map(Candidate::learner);
-        let (former, candidate) = self.best_swap(learners.chain(newcomers))?;
-        let newcomer = self.newcomers.iter().find(|one| one.id == *candidate.id)?;
-        Some((newcomer, self.is_due(former, candidate)))
+        let (previous, candidate) = self.best_swap(learners.chain(newcomers))?;
+        let newcomer = self.newcomers.iter().find(|newcomer| newcomer.id == *candidate.id)?;
+        Some((newcomer, self.is_due(previous, candidate)))
     }
 
     /// Returns `true` if a replica can become a learner.
@@ -354,10 +363,10 @@ impl Roles {
 
     /// Returns the replica that gets the next place.
     fn best_newcomer(&self) -> Option<&Newcomer> {
-        let wanted = self.wanted_newcomer().map(|(one, _)| &one.id);
-        self.newcomers.iter().filter(|one| one.is_fresh).min_by_key(|one| {
-            let rank = self.rank(&one.profile, self.members.iter());
-            (Some(&one.id) != wanted, !one.is_fit, rank, Candidate::newcomer(one).tie_break())
+        let wanted = self.wanted_newcomer().map(|(newcomer, _)| &newcomer.id);
+        self.newcomers.iter().filter(|newcomer| newcomer.is_fresh).min_by_key(|newcomer| {
+            let rank = self.rank(&newcomer.profile, self.members.iter());
+            (Some(&newcomer.id) != wanted, !newcomer.is_fit, rank, Candidate::newcomer(newcomer).tie_break())
         })
     }
 
@@ -414,6 +423,6 @@ pub(super) fn has_majority(voters: &[&Observed]) -> bool {
     voters.iter().filter(|voter| voter.health == Health::Ready).count() > voters.len() / 2
 }
 
-pub(super) fn is_among(members: &[&Observed], one: &Observed) -> bool {
-    members.iter().any(|member| member.id == one.id)
+pub(super) fn is_among(members: &[&Observed], wanted: &Observed) -> bool {
+    members.iter().any(|member| member.id == wanted.id)
 }

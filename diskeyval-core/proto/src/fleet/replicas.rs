@@ -25,7 +25,7 @@ pub(crate) use pace::order;
 pub(crate) const MAX_ADDRESSES: usize = 256;
 
 /// The most bytes of addresses in one probe. The frames of a handshake are small.
-const MAX_REPORTED: usize = 3500;
+const MAX_REPORTED_BYTES: usize = 3500;
 
 /// What both ends of a probe say about themselves. The certificate has the id.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -53,7 +53,7 @@ impl Probe {
     }
 
     pub(crate) fn is_of_another_cluster_than(&self, other: &Probe) -> bool {
-        self.cluster().zip(other.cluster()).is_some_and(|(one, other)| one != other)
+        self.cluster().zip(other.cluster()).is_some_and(|(own, other)| own != other)
     }
 }
 
@@ -165,7 +165,7 @@ impl Target {
     }
 
     /// Notes that the name lists the address, and with it the process that has answered there last.
-    fn list(&mut self) {
+    fn mark_listed(&mut self) {
         self.source = Source::Listed;
         let Ok(replica) = &self.answer else { return };
         if is(Mutant::ListsFormerProcess) {
@@ -180,7 +180,7 @@ impl Target {
     }
 
     pub(super) fn has_answered_as(&self, id: &NodeId) -> bool {
-        self.answer.as_ref().is_ok_and(|one| one.id == *id)
+        self.answer.as_ref().is_ok_and(|replica| replica.id == *id)
     }
 
     /// Returns the time since the last sign of the address.
@@ -211,7 +211,7 @@ pub(crate) struct Replicas {
     /// The addresses of the members in the log.
     pub(crate) members: Vec<Address>,
     /// Some id has answered as several processes.
-    has_namesakes: bool,
+    has_duplicate_ids: bool,
     zone: Option<String>,
     started_at: Option<Instant>,
     pub(super) schedule: pace::Schedule,
@@ -240,7 +240,7 @@ impl Replicas {
             placement: Placement::default(),
             members: Vec::new(),
             zone,
-            has_namesakes: false,
+            has_duplicate_ids: false,
             started_at: None,
             schedule: pace::Schedule::default(),
             interval: interval.min(Duration::from_secs(1)),
@@ -276,7 +276,7 @@ impl Replicas {
                 trouble = Some(alloc::format!("the name lists more than {MAX_ADDRESSES} addresses"));
                 continue;
             }
-            self.targets.entry(address).or_insert_with(|| Target::new(Source::Listed, now)).list();
+            self.targets.entry(address).or_insert_with(|| Target::new(Source::Listed, now)).mark_listed();
         }
         if trouble != self.trouble {
             self.disturbed_at = now;
@@ -291,14 +291,14 @@ impl Replicas {
         if self.targets.len() < MAX_ADDRESSES {
             return true;
         }
-        let may_go = |(address, target): &(&Address, &Target)| {
+        let is_evictable = |(address, target): &(&Address, &Target)| {
             !self.is_member(address, target)
                 && (target.source != Source::Listed || self.members.contains(new))
         };
         let oldest = self
             .targets
             .iter()
-            .filter(may_go)
+            .filter(is_evictable)
             .min_by_key(|(_, target)| (target.source == Source::Listed, target.seen_at));
         let Some(address) = oldest.map(|(address, _)| address.clone()) else { return false };
         self.targets.remove(&address);
@@ -307,7 +307,8 @@ impl Replicas {
 
     /// Returns `true` if the log or the last answer says that an address is that of a member.
     fn is_member(&self, address: &Address, target: &Target) -> bool {
-        self.members.contains(address) || target.answer.as_ref().is_ok_and(|one| one.said.cluster().is_some())
+        self.members.contains(address)
+            || target.answer.as_ref().is_ok_and(|replica| replica.said.cluster().is_some())
     }
 
     /// Returns the addresses that count, and at which the log has a member.
@@ -317,10 +318,10 @@ impl Replicas {
 
     /// Returns the addresses at which a member may be, and whose last probe has ended before this time.
     pub(crate) fn unchecked_since(&self, since: Instant) -> impl Iterator<Item = &Address> {
-        let is_open = move |(address, target): &(&Address, &Target)| {
+        let is_unchecked = move |(address, target): &(&Address, &Target)| {
             !target.is_known && target.ended_at.is_none_or(|at| at < since && self.is_member(address, target))
         };
-        self.targets.iter().filter(is_open).map(|(address, _)| address)
+        self.targets.iter().filter(is_unchecked).map(|(address, _)| address)
     }
 
     /// Takes the addresses that a peer knows.
@@ -377,7 +378,7 @@ impl Replicas {
         for (address, age) in all {
             // The length, the port and the age take at most 16 bytes.
             bytes += address.host().len() + 16;
-            if bytes > MAX_REPORTED {
+            if bytes > MAX_REPORTED_BYTES {
                 break;
             }
             addresses.push((address.clone(), age));
@@ -397,7 +398,8 @@ impl Replicas {
 
     /// Returns the addresses that have not answered their last probes, or not lately.
     pub(crate) fn without_fresh_answer(&self, now: Instant) -> impl Iterator<Item = &Address> {
-        let is_fresh = move |target: &Target| target.answer.as_ref().is_ok_and(|one| self.is_fresh(one, now));
+        let is_fresh =
+            move |target: &Target| target.answer.as_ref().is_ok_and(|replica| self.is_fresh(replica, now));
         self.targets.iter().filter(move |(_, target)| !is_fresh(target)).map(|(address, _)| address)
     }
 
@@ -421,14 +423,15 @@ impl Replicas {
 
     /// Returns the addresses of two processes with this id that have been running at the same time.
     pub(crate) fn duplicate_of(&self, id: &NodeId) -> Option<(&Address, &Address)> {
-        if !self.has_namesakes {
+        if !self.has_duplicate_ids {
             return None;
         }
         let same_id = self.preferred().filter(|(_, replica)| replica.id == *id);
-        same_id.clone().find_map(|(address, one)| {
-            let overlaps = |other: &Replica| one.probed_at > other.since && other.probed_at > one.since;
+        same_id.clone().find_map(|(address, replica)| {
+            let overlaps =
+                |other: &Replica| replica.probed_at > other.since && other.probed_at > replica.since;
             let other =
-                same_id.clone().find(|(_, other)| other.said.boot != one.said.boot && overlaps(other));
+                same_id.clone().find(|(_, other)| other.said.boot != replica.said.boot && overlaps(other));
             Some((address, other?.0))
         })
     }
@@ -458,7 +461,7 @@ impl Replicas {
         answer: Result<(NodeId, Probe, Introduction), String>,
         now: Instant,
     ) -> Option<Address> {
-        let longest_gap = self.interval * 2 + self.rpc_timeout;
+        let max_gap = self.interval * 2 + self.rpc_timeout;
         let (address, target) = self.targets.iter_mut().find(|(_, target)| target.pending == Some(dial))?;
         let probed_at = target.probed_at?;
         target.pending = None;
@@ -473,10 +476,11 @@ impl Replicas {
                 target.source = Source::Reported;
             }
             // After a pause of this process, nobody knows what has happened meanwhile.
-            let goes_on = |former: &&Replica| {
-                former.id == id && former.said == said && now.since(former.probed_at) <= longest_gap
+            let is_unchanged = |previous: &&Replica| {
+                previous.id == id && previous.said == said && now.since(previous.probed_at) <= max_gap
             };
-            let since = target.answer.as_ref().ok().filter(goes_on).map_or(now, |former| former.since);
+            let since =
+                target.answer.as_ref().ok().filter(is_unchanged).map_or(now, |previous| previous.since);
             Replica { id, said, introduction, since, probed_at }
         });
         Some(address.clone())

@@ -9,47 +9,47 @@ use crate::types::{Instant, Settings, state_bytes};
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Allowance {
     /// In bytes. A key counts as much more as in the size of the state.
-    each_turn: usize,
-    left: usize,
+    bytes_per_turn: usize,
+    bytes_left: usize,
     /// Work has waited in this turn.
-    is_short: bool,
+    has_deferred_work: bool,
 }
 
 impl Allowance {
     pub(crate) fn new(settings: &Settings) -> Allowance {
-        let each_turn = settings.allowance();
-        Allowance { each_turn, left: each_turn, is_short: false }
+        let bytes_per_turn = settings.allowance();
+        Allowance { bytes_per_turn, bytes_left: bytes_per_turn, has_deferred_work: false }
     }
 
     #[inline]
     pub(crate) fn renew(&mut self) {
-        self.left = self.each_turn;
-        self.is_short = false;
+        self.bytes_left = self.bytes_per_turn;
+        self.has_deferred_work = false;
     }
 
     /// Returns `true` if this turn may send another chunk. Ask only if one could be sent.
     pub(crate) fn has_room(&mut self) -> bool {
-        if self.left == 0 {
-            self.is_short = true;
+        if self.bytes_left == 0 {
+            self.has_deferred_work = true;
         }
-        self.left > 0
+        self.bytes_left > 0
     }
 
     pub(crate) fn spend(&mut self, bytes: usize) {
-        self.left = self.left.saturating_sub(bytes);
+        self.bytes_left = self.bytes_left.saturating_sub(bytes);
     }
 
     /// Returns the next bytes of a state, and spends their work.
-    pub(crate) fn encode(&mut self, encoder: &mut Encoder, count: usize) -> Result<Bytes, Corrupted> {
-        let before = encoder.pairs_made();
-        let bytes = encoder.next(count)?;
-        self.spend(bytes.len() + (encoder.pairs_made() - before) * state_bytes::OVERHEAD);
+    pub(crate) fn encode(&mut self, encoder: &mut Encoder, max_bytes: usize) -> Result<Bytes, Corrupted> {
+        let pairs_before = encoder.pairs_made();
+        let bytes = encoder.next(max_bytes)?;
+        self.spend(bytes.len() + (encoder.pairs_made() - pairs_before) * state_bytes::OVERHEAD);
         Ok(bytes)
     }
 
     /// Returns when the next turn is due.
     #[inline]
     pub(crate) fn deadline(&self, now: Instant) -> Option<Instant> {
-        self.is_short.then_some(now)
+        self.has_deferred_work.then_some(now)
     }
 }

@@ -20,11 +20,11 @@ pub(super) struct CatchUps {
     /// receiving a snapshot.
     followers: SmallMap<NodeId, Option<usize>>,
     /// The size of the log at which any follower is given up. It leaves room for writes.
-    most: usize,
+    max_log_bytes: usize,
     /// The bytes that can be in flight to a follower.
-    window: usize,
+    window_bytes: usize,
     /// How long entries stay for a follower that does not answer.
-    patience: Duration,
+    contact_timeout: Duration,
 }
 
 /// Returns the size of a log that still has room for writes, and at least a half.
@@ -37,9 +37,9 @@ impl CatchUps {
         let limits = &settings.limits;
         CatchUps {
             followers: SmallMap::new(),
-            most: nearly_full(limits),
-            window: limits.append_window,
-            patience: settings.rpc_timeout * 4,
+            max_log_bytes: nearly_full(limits),
+            window_bytes: limits.append_window,
+            contact_timeout: settings.rpc_timeout * 4,
         }
     }
 
@@ -48,17 +48,17 @@ impl CatchUps {
     pub(super) fn limit_for_state(&self, wanted: Index, last: Option<Index>, raft: &Raft) -> Index {
         let Some(last) = last else { return wanted };
         let base = raft.log().base().index;
-        let has_room = raft.log().bytes() <= self.most;
+        let has_room = raft.log().bytes() <= self.max_log_bytes;
         let keeps_log = last > base || (last == base && has_room);
         if keeps_log { last.min(wanted) } else { wanted }
     }
 
     /// Returns up to which entry the log can be released, `wanted` at most. `worth` is the size of a log that is as expensive as a
     /// snapshot.
-    pub(super) fn limit(
+    pub(super) fn limit_for_followers(
         &mut self,
         wanted: Index,
-        worth: usize,
+        snapshot_cost: usize,
         now: Instant,
         transfers: &Transfers,
         raft: &Raft,
@@ -69,37 +69,37 @@ impl CatchUps {
         if has_nothing_to_keep && self.followers.is_empty() {
             return wanted;
         }
-        let mut former = core::mem::take(&mut self.followers);
+        let mut previous = core::mem::take(&mut self.followers);
         let mut limit = wanted;
         for (peer, progress) in raft.followers() {
-            let known = former.remove(peer);
-            let in_transfer = transfers.last_for(peer);
-            let has = in_transfer.unwrap_or(progress.matched);
-            let answers = progress.last_contact.is_some_and(|at| now.since(at) < self.patience);
-            let streams = raft.linked_incarnation(peer).is_some()
+            let previous_limit = previous.remove(peer);
+            let transfer_last = transfers.last_for(peer);
+            let last_held = transfer_last.unwrap_or(progress.matched);
+            let is_responsive = progress.last_contact.is_some_and(|at| now.since(at) < self.contact_timeout);
+            let is_streaming = raft.linked_incarnation(peer).is_some()
                 && matches!(progress.replication, Replication::Stream { .. });
-            let catches_up = answers && (streams || known.is_some());
-            if !(base..wanted).contains(&has) {
+            let is_catching_up = is_responsive && (is_streaming || previous_limit.is_some());
+            if !(base..wanted).contains(&last_held) {
                 continue;
             }
-            if in_transfer.is_none() && !catches_up {
+            if transfer_last.is_none() && !is_catching_up {
                 continue;
             }
-            if in_transfer.is_none() && is(Mutant::LogReleasedUnderCatchUp) {
+            if transfer_last.is_none() && is(Mutant::LogReleasedUnderCatchUp) {
                 continue;
             }
-            let most = match (in_transfer, known.flatten()) {
+            let max_bytes = match (transfer_last, previous_limit.flatten()) {
                 (Some(_), _) => None,
-                (None, Some(most)) => Some(most),
+                (None, Some(max_bytes)) => Some(max_bytes),
                 (None, None) => {
-                    let lag = log.bytes_after(has);
-                    Some((lag + lag / 4 + 2 * self.window).saturating_add(worth / 2))
+                    let lag = log.bytes_after(last_held);
+                    Some((lag + lag / 4 + 2 * self.window_bytes).saturating_add(snapshot_cost / 2))
                 }
             };
             // Only for the follower that lags most is the size of the log its lag.
-            if has > base || log.bytes() <= most.unwrap_or(usize::MAX).min(self.most) {
-                self.followers.insert(peer.clone(), most);
-                limit = limit.min(has);
+            if last_held > base || log.bytes() <= max_bytes.unwrap_or(usize::MAX).min(self.max_log_bytes) {
+                self.followers.insert(peer.clone(), max_bytes);
+                limit = limit.min(last_held);
             }
         }
         limit

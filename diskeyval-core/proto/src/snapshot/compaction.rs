@@ -16,40 +16,40 @@ use crate::requests::PendingRequests;
 use crate::types::{Asker, Doubt, EntryId, Error, Fault, Index, Instant, NodeId, Settings, StorageKind};
 
 /// The largest part of a snapshot that one turn writes, in bytes.
-const SLICE: usize = 256 << 10;
+const MAX_SLICE_BYTES: usize = 256 << 10;
 
 /// The number of log entries that one turn removes. Freeing hundreds of thousands at once would take longer
 /// than a commit.
-const MAX_RELEASED: u64 = 4096;
+const MAX_RELEASED_PER_TURN: u64 = 4096;
 
 /// In a replay, so many touched bytes take about as long as one byte of log.
 const TOUCHED_PER_LOG_BYTE: u64 = 16;
 
 /// The pause after a snapshot for which the disk had no room.
-const PAUSE: Duration = Duration::from_secs(1);
+const FULL_DISK_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Compaction {
     /// A snapshot is due when the log has grown by more than this since the last one, or by the size of
     /// that snapshot.
-    every: u64,
+    compact_every: u64,
     /// The configured limit of the log.
-    log_bytes: usize,
+    max_log_bytes: usize,
     /// The part of the log that stays after a snapshot, so that slightly lagging followers need none.
-    tail: u64,
+    tail_bytes: u64,
     /// A longer log makes a snapshot necessary, however large the state is. Otherwise the log would become full.
-    long: usize,
+    long_log_bytes: usize,
     /// The voters, and the total size of the applied entries at which this one takes its turn among them.
     voters: Vec<NodeId>,
     pub(super) turn_at: Option<u64>,
-    size: u64,
+    snapshot_bytes: u64,
     /// The total size of the applied entries when the last snapshot was started.
-    grown_then: u64,
+    applied_bytes_at_start: u64,
     /// The same for the bytes that applying has touched.
-    touched_then: u64,
+    touched_bytes_at_start: u64,
     writing: Option<Writing>,
     /// The snapshot that is completely written, but not durable yet.
-    ended: Option<EntryId>,
+    written: Option<EntryId>,
     /// The last durable snapshot.
     durable: EntryId,
     /// The log can be compacted up to this index.
@@ -59,24 +59,24 @@ pub(super) struct Compaction {
     /// The next turn continues to compact.
     is_releasing: bool,
     /// Entries that could be compacted stay for a follower.
-    is_held: bool,
-    asked: Vec<Asked>,
+    is_held_for_follower: bool,
+    open_requests: Vec<SnapshotRequest>,
     /// There was no room for the last snapshot. No new one is started before this time.
-    again_at: Option<Instant>,
+    paused_until: Option<Instant>,
 }
 
 #[derive(Clone, Debug, Hash)]
 struct Writing {
     encoder: Encoder,
-    size: u64,
+    bytes: u64,
 }
 
 /// A request for a snapshot.
 #[derive(Clone, Debug, Hash)]
-struct Asked {
+struct SnapshotRequest {
     ticket: Asker,
     /// The first index that the snapshot must include.
-    wanted: Index,
+    min_index: Index,
     deadline: Instant,
 }
 
@@ -86,40 +86,41 @@ fn voters(kv: &Machine) -> Vec<NodeId> {
 
 impl Compaction {
     pub(super) fn new(settings: &Settings) -> Compaction {
-        let log_bytes = settings.limits.log_bytes;
-        let tail = (usize::try_from(settings.compact_every).unwrap_or(usize::MAX) / 4).min(log_bytes / 4);
+        let max_log_bytes = settings.limits.log_bytes;
+        let tail_bytes =
+            (usize::try_from(settings.compact_every).unwrap_or(usize::MAX) / 4).min(max_log_bytes / 4);
         Compaction {
-            every: settings.compact_every,
-            log_bytes,
-            tail: tail as u64,
-            long: (log_bytes / 2 + tail).min(nearly_full(&settings.limits)),
+            compact_every: settings.compact_every,
+            max_log_bytes,
+            tail_bytes: tail_bytes as u64,
+            long_log_bytes: (max_log_bytes / 2 + tail_bytes).min(nearly_full(&settings.limits)),
             voters: Vec::new(),
             turn_at: None,
-            size: 0,
-            grown_then: 0,
-            touched_then: 0,
+            snapshot_bytes: 0,
+            applied_bytes_at_start: 0,
+            touched_bytes_at_start: 0,
             writing: None,
-            ended: None,
+            written: None,
             durable: EntryId::default(),
             release_to: Index(0),
             replicated: None,
             is_releasing: false,
-            is_held: false,
-            asked: Vec::new(),
-            again_at: None,
+            is_held_for_follower: false,
+            open_requests: Vec::new(),
+            paused_until: None,
         }
     }
 
     /// Continues from the snapshot that was read at the start.
     pub(super) fn recall(&mut self, raft: &Raft, kv: &Machine) {
         self.durable = raft.store().durable_snapshot();
-        self.size = raft.store().snapshot_bytes();
+        self.snapshot_bytes = raft.store().snapshot_bytes();
         self.voters = voters(kv);
     }
 
     /// Returns about how much the log grows from one snapshot to the next.
     fn period(&self) -> u64 {
-        self.every.max(self.size).min(self.log_bytes as u64 / 2)
+        self.compact_every.max(self.snapshot_bytes).min(self.max_log_bytes as u64 / 2)
     }
 
     /// Spreads the next snapshots of new voters over one period, by their ranks. A snapshot slows the flushes of its node, and a
@@ -140,8 +141,8 @@ impl Compaction {
             rank.map(|rank| raft.log().total_taken_bytes() + self.period() / count * (rank as u64 + 1));
     }
 
-    pub(super) fn ask(&mut self, ticket: Asker, wanted: Index, deadline: Instant) {
-        self.asked.push(Asked { ticket, wanted, deadline });
+    pub(super) fn ask(&mut self, ticket: Asker, min_index: Index, deadline: Instant) {
+        self.open_requests.push(SnapshotRequest { ticket, min_index, deadline });
     }
 
     pub(super) fn shorten(&mut self, up_to: Index) {
@@ -150,7 +151,7 @@ impl Compaction {
 
     /// Removes and returns all open requests.
     pub(super) fn take_tickets(&mut self) -> impl Iterator<Item = Asker> + use<> {
-        core::mem::take(&mut self.asked).into_iter().map(|asked| asked.ticket)
+        core::mem::take(&mut self.open_requests).into_iter().map(|request| request.ticket)
     }
 
     /// Returns `true` if the next part can be written, or more of the log removed.
@@ -159,35 +160,40 @@ impl Compaction {
     }
 
     /// Returns the time before which no snapshot is started.
-    pub(super) fn again_at(&self) -> Option<Instant> {
-        self.again_at
+    pub(super) fn paused_until(&self) -> Option<Instant> {
+        self.paused_until
     }
 
     pub(super) fn request_deadline(&self) -> Option<Instant> {
-        self.asked.iter().map(|asked| asked.deadline).min()
+        self.open_requests.iter().map(|request| request.deadline).min()
     }
 
     pub(super) fn is_due(&self, raft: &Raft, kv: &Machine) -> bool {
-        let is_idle = self.writing.is_none() && self.ended.is_none();
-        let has_room = self.again_at.is_none();
+        let is_idle = self.writing.is_none() && self.written.is_none();
+        let has_room = self.paused_until.is_none();
         mutate!(has_room, FullDiskIsTriedAtOnce => true);
-        let is_new = kv.applied() > self.durable.index;
-        let is_wanted = self.asked.iter().any(|asked| asked.wanted > self.durable.index);
-        let grown = raft.log().total_taken_bytes() - self.grown_then;
+        let has_new_entries = kv.applied() > self.durable.index;
+        let is_requested = self.open_requests.iter().any(|request| request.min_index > self.durable.index);
+        let grown = raft.log().total_taken_bytes() - self.applied_bytes_at_start;
         let store = raft.store();
-        let worth = self.every.max(self.size);
-        let is_crowded = store.needs_snapshot() || (store.wants_snapshot(worth, kv.applied()) && is_new);
+        let threshold = self.compact_every.max(self.snapshot_bytes);
+        let is_due_for_store =
+            store.needs_snapshot() || (store.wants_snapshot(threshold, kv.applied()) && has_new_entries);
         // A log that stays for a follower is not shortened by one snapshot after the other.
-        let is_of_use = is_new && (!self.is_held || grown > self.log_bytes as u64 / 4);
-        let is_long = raft.log().bytes() > self.long && is_of_use;
+        let would_shorten_log =
+            has_new_entries && (!self.is_held_for_follower || grown > self.max_log_bytes as u64 / 4);
+        let is_long = raft.log().bytes() > self.long_log_bytes && would_shorten_log;
         mutate!(is_long, LongLogIsLeft => false);
-        let is_free = self.replicated.is_some() && is_new && raft.storage() == StorageKind::Memory;
-        let is_costly =
-            kv.touched().saturating_sub(self.touched_then) / TOUCHED_PER_LOG_BYTE > worth && is_new;
-        mutate!(is_costly, ReplayUnbounded => false);
-        let has_grown =
-            grown > worth || (self.turn_at.is_some_and(|at| raft.log().total_taken_bytes() >= at) && is_new);
-        is_idle && has_room && (is_wanted || is_crowded || has_grown || is_costly || is_long || is_free)
+        let is_free = self.replicated.is_some() && has_new_entries && raft.storage() == StorageKind::Memory;
+        let is_replay_costly =
+            kv.touched().saturating_sub(self.touched_bytes_at_start) / TOUCHED_PER_LOG_BYTE > threshold
+                && has_new_entries;
+        mutate!(is_replay_costly, ReplayUnbounded => false);
+        let has_grown = grown > threshold
+            || (self.turn_at.is_some_and(|at| raft.log().total_taken_bytes() >= at) && has_new_entries);
+        is_idle
+            && has_room
+            && (is_requested || is_due_for_store || has_grown || is_replay_costly || is_long || is_free)
     }
 
     /// Starts to write a snapshot, in place of one that is in progress.
@@ -199,62 +205,62 @@ impl Compaction {
         requests: &mut PendingRequests,
     ) {
         let last = snapshot.last;
-        self.grown_then = raft.log().total_taken_bytes();
+        self.applied_bytes_at_start = raft.log().total_taken_bytes();
         // The turns keep their distance, however late a burst has made this one. Otherwise bursts would bring the voters in step.
-        let soon = self.grown_then + self.period() / 8;
+        let horizon = self.applied_bytes_at_start + self.period() / 8;
         let period = self.period().max(1);
         if let Some(at) = &mut self.turn_at
-            && *at <= soon
+            && *at <= horizon
         {
-            *at += ((soon - *at) / period + 1) * period;
+            *at += ((horizon - *at) / period + 1) * period;
         }
-        self.touched_then = kv.touched();
-        self.ended = None;
+        self.touched_bytes_at_start = kv.touched();
+        self.written = None;
         raft.store_mut().admit_level(snapshot.machine.level());
         raft.store_mut().begin_snapshot(last);
         match raft.storage() {
             StorageKind::Memory => {
                 raft.store_mut().end_snapshot();
-                self.ended = Some(last);
+                self.written = Some(last);
             }
             StorageKind::Disk => {
-                self.writing = Some(Writing { encoder: Encoder::new(snapshot), size: 0 });
+                self.writing = Some(Writing { encoder: Encoder::new(snapshot), bytes: 0 });
             }
         }
-        self.note_durable(raft, kv, requests);
+        self.record_durable(raft, kv, requests);
     }
 
     /// Returns `true` if the disk had no room for the snapshot in progress. After that there is a pause.
     pub(super) fn had_no_room(&mut self, now: Instant, raft: &Raft) -> bool {
-        let last = self.writing.as_ref().map(|writing| writing.encoder.last()).or(self.ended);
+        let last = self.writing.as_ref().map(|writing| writing.encoder.last()).or(self.written);
         // The same state may be written again to replace a corrupted file.
-        let kept = raft.store().durable_snapshot().index;
-        let is_kept =
-            |last: EntryId| last.index < kept || (last.index == kept && !raft.store().needs_snapshot());
-        let is_lost = last.is_some_and(|last| !is_kept(last)) && !raft.store().is_writing_snapshot();
+        let durable = raft.store().durable_snapshot().index;
+        let is_durable =
+            |last: EntryId| last.index < durable || (last.index == durable && !raft.store().needs_snapshot());
+        let is_lost = last.is_some_and(|last| !is_durable(last)) && !raft.store().is_writing_snapshot();
         if is_lost {
             self.writing = None;
-            self.ended = None;
-            self.again_at = Some(now + PAUSE);
+            self.written = None;
+            self.paused_until = Some(now + FULL_DISK_PAUSE);
         }
         is_lost
     }
 
     /// Returns `true` once when the pause ends.
     pub(super) fn take_end_of_pause(&mut self, now: Instant) -> bool {
-        self.again_at.take_if(|at| now >= *at).is_some()
+        self.paused_until.take_if(|at| now >= *at).is_some()
     }
 
     pub(super) fn write_slice(&mut self, raft: &mut Raft) {
         let Some(writing) = &mut self.writing else { return };
-        let room = raft.store().snapshot_room().min(SLICE);
+        let room = raft.store().snapshot_room().min(MAX_SLICE_BYTES);
         if room == 0 {
             return;
         }
         let last = writing.encoder.last();
         match writing.encoder.next(room) {
             Ok(slice) => {
-                writing.size += slice.len() as u64;
+                writing.bytes += slice.len() as u64;
                 raft.store_mut().push_snapshot(slice);
             }
             Err(Corrupted) => {
@@ -263,36 +269,37 @@ impl Compaction {
             }
         }
         if writing.encoder.is_done() {
-            self.size = writing.size;
+            self.snapshot_bytes = writing.bytes;
             self.writing = None;
-            self.ended = Some(last);
+            self.written = Some(last);
             raft.store_mut().end_snapshot();
         }
     }
 
     /// Notes a durable snapshot, and answers the requests for it.
     #[inline(always)]
-    pub(super) fn note_durable(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
+    pub(super) fn record_durable(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
         let durable = raft.store().durable_snapshot();
         if durable.index <= self.durable.index {
             // The same state may have been written again, in place of a corrupted file.
             let is_written = !raft.store().is_writing_snapshot();
-            self.ended.take_if(|ended| is_written && ended.index <= durable.index);
+            self.written.take_if(|written| is_written && written.index <= durable.index);
             return;
         }
         self.durable = durable;
-        self.ended.take_if(|ended| ended.index <= durable.index);
+        self.written.take_if(|written| written.index <= durable.index);
         raft.note_snapshot();
         let last = durable.index.min(kv.applied());
         let replicated = self.replicated.take().unwrap_or_default().min(last);
-        self.release_to = raft.log().tail_of(last, self.tail).min(raft.sent_to_spares()).max(replicated);
+        self.release_to =
+            raft.log().tail_of(last, self.tail_bytes).min(raft.sent_to_spares()).max(replicated);
         self.answer_durable(requests);
     }
 
     fn answer_durable(&mut self, requests: &mut PendingRequests) {
         let durable = self.durable.index;
-        for asked in self.asked.extract_if(.., |asked| asked.wanted <= durable) {
-            requests.answer(asked.ticket, Answer::Snapshot(Ok(durable.0)));
+        for request in self.open_requests.extract_if(.., |request| request.min_index <= durable) {
+            requests.answer(request.ticket, Answer::Snapshot(Ok(durable.0)));
         }
     }
 
@@ -302,15 +309,15 @@ impl Compaction {
     }
 
     /// Returns about the size of a log that is as expensive as a snapshot.
-    pub(super) fn worth(&self, kv: &Machine) -> usize {
-        usize::try_from(self.every).unwrap_or(usize::MAX).max(kv.bytes())
+    pub(super) fn snapshot_cost(&self, kv: &Machine) -> usize {
+        usize::try_from(self.compact_every).unwrap_or(usize::MAX).max(kv.bytes())
     }
 
     /// Compacts the log, step by step.
     pub(super) fn release_log(&mut self, up_to: Index, raft: &mut Raft) {
-        self.is_held = up_to < self.release_to;
+        self.is_held_for_follower = up_to < self.release_to;
         let base = raft.log().base().index;
-        let step = up_to.min(Index(base.0 + MAX_RELEASED));
+        let step = up_to.min(Index(base.0 + MAX_RELEASED_PER_TURN));
         if step > base {
             raft.release_log(step);
         }
@@ -318,18 +325,18 @@ impl Compaction {
     }
 
     pub(super) fn expire(&mut self, now: Instant, requests: &mut PendingRequests) {
-        if self.asked.is_empty() {
+        if self.open_requests.is_empty() {
             return;
         }
         // A requested snapshot may have been durable already.
         self.answer_durable(requests);
-        let why = match self.again_at {
+        let why = match self.paused_until {
             None => "the snapshot is still being written",
             Some(_) => "there is no room for the snapshot on this node's disk",
         };
-        for asked in self.asked.extract_if(.., |asked| asked.deadline <= now) {
+        for request in self.open_requests.extract_if(.., |request| request.deadline <= now) {
             let error = Error::Unknown(Doubt::Deadline { why: why.into() });
-            requests.answer(asked.ticket, Answer::Snapshot(Err(error)));
+            requests.answer(request.ticket, Answer::Snapshot(Err(error)));
         }
     }
 }

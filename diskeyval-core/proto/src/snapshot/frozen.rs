@@ -20,15 +20,15 @@ pub(crate) struct Frozen {
     /// An observer is getting the state.
     pub(crate) has_feeds: bool,
     /// Writes have filled the log since the present copies began.
-    pub(super) is_outrun: bool,
+    pub(super) has_lost_log: bool,
     /// Earlier states that are being freed.
-    pub(super) old: OldStates,
+    pub(super) old_states: OldStates,
 }
 
 impl Frozen {
     /// Returns the state for a new receiver; `None` before the first ordinary entry.
     pub(crate) fn share(&mut self, raft: &Raft, kv: &Machine) -> Option<Snapshot> {
-        self.check_log(raft);
+        self.drop_if_log_is_gone(raft);
         let needs_new_state = self.state.is_none();
         mutate!(needs_new_state, EachCopyFreezes => true, NewcomerRestartsCopies => true);
         if needs_new_state {
@@ -53,32 +53,32 @@ impl Frozen {
 
     /// Drops the state once it is of no use to a new receiver, or no receiver is left.
     #[inline]
-    pub(super) fn check(&mut self, raft: &Raft, has_transfers: bool) {
+    pub(super) fn drop_if_unusable(&mut self, raft: &Raft, has_transfers: bool) {
         if has_transfers || self.has_feeds {
-            self.check_log(raft);
-        } else if self.state.is_some() || self.is_outrun {
+            self.drop_if_log_is_gone(raft);
+        } else if self.state.is_some() || self.has_lost_log {
             self.drop_state();
-            self.is_outrun = false;
+            self.has_lost_log = false;
         }
     }
 
     /// Ends all copies, since a snapshot has replaced this state of the node.
     pub(super) fn reset(&mut self, replaced: Machine) {
         self.drop_state();
-        self.old.push(replaced);
-        *self = Frozen { old: core::mem::take(&mut self.old), ..Frozen::default() };
+        self.old_states.push(replaced);
+        *self = Frozen { old_states: core::mem::take(&mut self.old_states), ..Frozen::default() };
     }
 
-    fn check_log(&mut self, raft: &Raft) {
+    fn drop_if_log_is_gone(&mut self, raft: &Raft) {
         if self.needs_log_after().is_some_and(|last| last < raft.log().base().index) {
             self.drop_state();
-            self.is_outrun = true;
+            self.has_lost_log = true;
         }
     }
 
     fn drop_state(&mut self) {
         if let Some(state) = self.state.take() {
-            self.old.push(state.machine);
+            self.old_states.push(state.machine);
         }
     }
 }

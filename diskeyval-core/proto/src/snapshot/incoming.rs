@@ -27,13 +27,13 @@ impl Incoming {
         self.decoder.as_ref().map(|_| self.offset)
     }
 
-    fn is_of(&self, from: &NodeId, chunk: &SnapshotChunk) -> bool {
+    fn matches(&self, from: &NodeId, chunk: &SnapshotChunk) -> bool {
         self.from == *from && self.term == chunk.term && self.last == chunk.last
     }
 }
 
 /// Handles a chunk. Returns the snapshot once it is complete and verified.
-pub(super) fn take(
+pub(super) fn receive_chunk(
     incoming: &mut Option<Incoming>,
     from: &NodeId,
     chunk: &SnapshotChunk,
@@ -43,7 +43,7 @@ pub(super) fn take(
         return Ok(None);
     }
     if let Some(other) = incoming
-        && !other.is_of(from, chunk)
+        && !other.matches(from, chunk)
         && other.offset > 0
         && is(Mutant::ChunksMixed)
     {
@@ -51,32 +51,32 @@ pub(super) fn take(
         other.term = chunk.term;
         other.last = chunk.last;
     }
-    let is_known_snapshot = incoming.as_ref().is_some_and(|incoming| incoming.is_of(from, chunk));
+    let is_known_snapshot = incoming.as_ref().is_some_and(|incoming| incoming.matches(from, chunk));
     if !is_known_snapshot && chunk.offset == 0 {
         *incoming = Some(Incoming::new(from, chunk));
     }
-    let mut whole = None;
-    let (last, offset) = match incoming.as_mut().filter(|incoming| incoming.is_of(from, chunk)) {
-        Some(present) => {
-            if present.offset == chunk.offset
-                && let Some(decoder) = &mut present.decoder
+    let mut complete = None;
+    let (last, offset) = match incoming.as_mut().filter(|incoming| incoming.matches(from, chunk)) {
+        Some(partial) => {
+            if partial.offset == chunk.offset
+                && let Some(decoder) = &mut partial.decoder
             {
                 if decoder.push(&chunk.bytes).is_err() {
                     *incoming = None;
                     return Err(CloseReason::Malformed);
                 }
-                present.offset += chunk.bytes.len() as u64;
+                partial.offset += chunk.bytes.len() as u64;
                 if chunk.done {
-                    whole = present.decoder.take();
+                    complete = partial.decoder.take();
                 }
             }
-            (present.last, present.offset)
+            (partial.last, partial.offset)
         }
         // This chunk does not continue any partial snapshot.
         None => (EntryId::default(), 0),
     };
     raft.acknowledge_chunk(from, chunk.transfer_id, last, offset);
-    let Some(decoder) = whole else { return Ok(None) };
+    let Some(decoder) = complete else { return Ok(None) };
     let fits = |snapshot: &Snapshot| {
         let fits = snapshot.last == chunk.last && snapshot.genesis.cluster == chunk.log;
         mutate!(fits, ChunksMixed => true);

@@ -23,22 +23,22 @@ use crate::types::{
 };
 
 /// The window has at least this many chunks.
-const LEAST_CHUNKS: usize = 4;
+const MIN_WINDOW_CHUNKS: usize = 4;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Transfers {
     /// The size of a chunk in bytes.
-    chunk: usize,
+    chunk_bytes: usize,
     /// The largest number of unanswered chunks for one follower.
     window: usize,
     /// If a follower answers other messages but no chunk for this long, it is asked how much it has.
-    retry: Duration,
+    retry_timeout: Duration,
     /// How long a frozen state is kept for a follower without a link.
-    patience: Duration,
+    idle_timeout: Duration,
     outgoing: SmallMap<NodeId, Outgoing>,
     pub(super) allowance: Allowance,
     /// The follower that has got the last chunk.
-    served: Option<NodeId>,
+    last_served: Option<NodeId>,
     /// The last transfer id of this process run.
     last_transfer_id: u64,
 }
@@ -51,31 +51,31 @@ struct Outgoing {
     encoder: Encoder,
     transfer_id: u64,
     /// A continued transfer starts with a question and waits for the answer.
-    is_asking: bool,
+    is_asking_offset: bool,
     /// The number of bytes that the follower has confirmed, as far as they are encoded, and in all.
-    acked: u64,
-    held: u64,
+    acked_bytes: u64,
+    reported_bytes: u64,
     /// The following chunks. They are encoded, and may have been sent.
     unacked: VecDeque<Bytes>,
     /// How many of them were sent in this transfer.
-    sent: usize,
+    sent_chunks: usize,
     /// The last answer, or the time at which the first chunk after it was sent.
     last_answer: Instant,
 }
 
 impl Transfers {
     pub(super) fn new(settings: &Settings) -> Transfers {
-        let chunk = MAX_BATCH.min(settings.limits.append_window / LEAST_CHUNKS).max(1);
-        let window = settings.limits.append_window / chunk;
+        let chunk_bytes = MAX_BATCH.min(settings.limits.append_window / MIN_WINDOW_CHUNKS).max(1);
+        let window = settings.limits.append_window / chunk_bytes;
         mutate!(window, WindowIsOneChunk => 1);
         Transfers {
-            chunk,
+            chunk_bytes,
             window,
-            retry: settings.election_timeout,
-            patience: settings.rpc_timeout * 4,
+            retry_timeout: settings.election_timeout,
+            idle_timeout: settings.rpc_timeout * 4,
             outgoing: SmallMap::new(),
             allowance: Allowance::new(settings),
-            served: None,
+            last_served: None,
             last_transfer_id: 0,
         }
     }
@@ -92,7 +92,7 @@ impl Transfers {
 
     /// Returns the bytes that a follower has confirmed.
     pub(super) fn acknowledged_by(&self, peer: &NodeId) -> Option<u64> {
-        self.outgoing.get(peer).map(|outgoing| outgoing.acked)
+        self.outgoing.get(peer).map(|outgoing| outgoing.acked_bytes)
     }
 
     /// Sends chunks to the followers that need a snapshot, as far as their window allows.
@@ -104,13 +104,13 @@ impl Transfers {
     }
 
     fn send_chunks(&mut self, now: Instant, frozen: &mut Frozen, raft: &mut Raft, kv: &Machine) {
-        self.forget(now, raft);
+        self.drop_abandoned(now, raft);
         let mut lagging: Vec<_> =
             raft.lagging().map(|(id, incarnation, last)| (id.clone(), incarnation, last)).collect();
         let next = lagging
             .iter()
-            .position(|(id, ..)| Some(id) == self.served.as_ref())
-            .map_or(0, |served| served + 1);
+            .position(|(id, ..)| Some(id) == self.last_served.as_ref())
+            .map_or(0, |index| index + 1);
         lagging.rotate_left(next);
         for (peer, incarnation, last) in &lagging {
             if *last == EntryId::default() || self.is_overdue(peer, now, raft) {
@@ -127,10 +127,10 @@ impl Transfers {
                 self.allowance.renew();
             }
             while outgoing.can_advance(self.window) && self.allowance.has_room() {
-                if !outgoing.is_awaited() {
+                if !outgoing.awaits_answer() {
                     outgoing.last_answer = now;
                 }
-                match outgoing.advance(self.chunk, &mut self.allowance) {
+                match outgoing.advance(self.chunk_bytes, &mut self.allowance) {
                     Ok(Some(chunk)) => raft.send_chunk(&peer, chunk),
                     Ok(None) => {}
                     Err(Corrupted) => {
@@ -138,7 +138,7 @@ impl Transfers {
                         return;
                     }
                 }
-                self.served = Some(peer.clone());
+                self.last_served = Some(peer.clone());
             }
         }
     }
@@ -160,26 +160,25 @@ impl Transfers {
     /// may not have accepted this leader yet. Asking again is cheap.
     fn is_overdue(&self, peer: &NodeId, now: Instant, raft: &Raft) -> bool {
         let Some(outgoing) = self.outgoing.get(peer) else { return false };
-        let last_answer = raft.progress(peer).and_then(|progress| progress.last_contact);
+        let last_contact = raft.progress(peer).and_then(|progress| progress.last_contact);
         // The follower may also have the whole snapshot, but be unable to store it.
-        let patience = if outgoing.is_awaited() { self.retry } else { self.patience };
-        now.since(outgoing.last_answer) >= patience
-            && last_answer.is_some_and(|last_answer| last_answer > outgoing.last_answer)
+        let timeout = if outgoing.awaits_answer() { self.retry_timeout } else { self.idle_timeout };
+        now.since(outgoing.last_answer) >= timeout && last_contact.is_some_and(|at| at > outgoing.last_answer)
     }
 
     /// Drops the transfers that cannot continue.
-    fn forget(&mut self, now: Instant, raft: &Raft) {
+    fn drop_abandoned(&mut self, now: Instant, raft: &Raft) {
         let term = raft.term();
         self.outgoing.retain(|peer, outgoing| {
-            let needed = match raft.progress(peer).map(|progress| &progress.replication) {
+            let is_needed = match raft.progress(peer).map(|progress| &progress.replication) {
                 Some(Replication::Snapshot { .. }) if raft.is_lagging(peer) => true,
                 // The follower has no link, or does not know yet that it lags.
                 Some(Replication::Snapshot { .. } | Replication::Probe { .. }) | None => {
-                    now.since(outgoing.last_answer) < self.patience
+                    now.since(outgoing.last_answer) < self.idle_timeout
                 }
                 Some(Replication::Stream { .. }) => false,
             };
-            needed && raft.is_leader() && outgoing.term == term
+            is_needed && raft.is_leader() && outgoing.term == term
         });
     }
 
@@ -196,17 +195,17 @@ impl Transfers {
         self.last_transfer_id += 1;
         let transfer_id = self.last_transfer_id;
         let base = raft.log().base().index;
-        let kept = self
+        let resumable = self
             .outgoing
             .get_mut(peer)
             .filter(|outgoing| outgoing.incarnation == incarnation && outgoing.encoder.last().index >= base);
-        if let Some(outgoing) = kept {
+        if let Some(outgoing) = resumable {
             outgoing.transfer_id = transfer_id;
-            outgoing.is_asking = true;
-            outgoing.sent = 0;
+            outgoing.is_asking_offset = true;
+            outgoing.sent_chunks = 0;
             outgoing.last_answer = now;
             raft.snapshot_begins(peer, outgoing.encoder.last());
-            raft.send_chunk(peer, outgoing.chunk(outgoing.acked, false, Bytes::new()));
+            raft.send_chunk(peer, outgoing.chunk(outgoing.acked_bytes, false, Bytes::new()));
             return;
         }
         self.outgoing.remove(peer);
@@ -217,18 +216,18 @@ impl Transfers {
             term: raft.term(),
             encoder: Encoder::new(snapshot),
             transfer_id,
-            is_asking: false,
-            acked: 0,
-            held: 0,
+            is_asking_offset: false,
+            acked_bytes: 0,
+            reported_bytes: 0,
             unacked: VecDeque::new(),
-            sent: 0,
+            sent_chunks: 0,
             last_answer: now,
         };
         self.outgoing.insert(peer.clone(), outgoing);
     }
 
     /// Handles the report of a follower.
-    pub(super) fn received(
+    pub(super) fn on_acknowledgement(
         &mut self,
         from: &NodeId,
         transfer_id: u64,
@@ -241,10 +240,10 @@ impl Transfers {
         if last == outgoing.encoder.last() && outgoing.acknowledge_up_to(offset) {
             // Chunks of earlier transfers may still be on their way. Sending them again would fill a narrow link.
             if outgoing.transfer_id == transfer_id {
-                outgoing.is_asking = false;
+                outgoing.is_asking_offset = false;
             }
-            if outgoing.is_asking && is(Mutant::ChunksAreRepeated) {
-                outgoing.is_asking = false;
+            if outgoing.is_asking_offset && is(Mutant::ChunksAreRepeated) {
+                outgoing.is_asking_offset = false;
             }
             outgoing.last_answer = now;
         } else if outgoing.transfer_id == transfer_id {
@@ -259,28 +258,29 @@ impl Outgoing {
     /// Returns `true` if a chunk may be sent now.
     fn can_advance(&self, window: usize) -> bool {
         let can_encode = !self.encoder.is_done() && self.unacked.len() < window;
-        !self.is_asking && (self.sent < self.unacked.len() || can_encode)
+        !self.is_asking_offset && (self.sent_chunks < self.unacked.len() || can_encode)
     }
 
     /// Returns the next chunk, unless the follower has it already.
     fn advance(
         &mut self,
-        chunk: usize,
+        chunk_bytes: usize,
         allowance: &mut Allowance,
     ) -> Result<Option<SnapshotChunk>, Corrupted> {
-        match self.unacked.get(self.sent) {
-            Some(again) => allowance.spend(again.len()),
-            None if self.acked < self.held => {
-                self.acked += allowance.encode(&mut self.encoder, chunk)?.len() as u64;
+        match self.unacked.get(self.sent_chunks) {
+            Some(encoded) => allowance.spend(encoded.len()),
+            None if self.acked_bytes < self.reported_bytes => {
+                self.acked_bytes += allowance.encode(&mut self.encoder, chunk_bytes)?.len() as u64;
                 return Ok(None);
             }
-            None => self.unacked.push_back(allowance.encode(&mut self.encoder, chunk)?),
+            None => self.unacked.push_back(allowance.encode(&mut self.encoder, chunk_bytes)?),
         }
-        let before: u64 = self.unacked.iter().take(self.sent).map(|chunk| chunk.len() as u64).sum();
-        let bytes = self.unacked.get(self.sent).cloned().unwrap_or_default();
-        self.sent += 1;
-        let done = self.encoder.is_done() && self.sent == self.unacked.len();
-        Ok(Some(self.chunk(self.acked + before, done, bytes)))
+        let bytes_in_flight: u64 =
+            self.unacked.iter().take(self.sent_chunks).map(|chunk| chunk.len() as u64).sum();
+        let bytes = self.unacked.get(self.sent_chunks).cloned().unwrap_or_default();
+        self.sent_chunks += 1;
+        let done = self.encoder.is_done() && self.sent_chunks == self.unacked.len();
+        Ok(Some(self.chunk(self.acked_bytes + bytes_in_flight, done, bytes)))
     }
 
     fn chunk(&self, offset: u64, done: bool, bytes: Bytes) -> SnapshotChunk {
@@ -299,7 +299,7 @@ impl Outgoing {
 
     /// Notes that the follower has `offset` bytes. Returns `false` if no chunk continues from there.
     fn acknowledge_up_to(&mut self, offset: u64) -> bool {
-        let mut end = self.acked;
+        let mut end = self.acked_bytes;
         let mut arrived = 0;
         for chunk in &self.unacked {
             if end >= offset {
@@ -312,14 +312,14 @@ impl Outgoing {
             return false;
         }
         self.unacked.drain(..arrived);
-        self.acked = end;
-        self.held = offset;
-        self.sent = self.sent.saturating_sub(arrived);
+        self.acked_bytes = end;
+        self.reported_bytes = offset;
+        self.sent_chunks = self.sent_chunks.saturating_sub(arrived);
         true
     }
 
     /// Returns `true` if a chunk or a question is not answered yet.
-    fn is_awaited(&self) -> bool {
-        self.is_asking || self.sent > 0
+    fn awaits_answer(&self) -> bool {
+        self.is_asking_offset || self.sent_chunks > 0
     }
 }

@@ -16,7 +16,7 @@ use crate::types::{ClusterId, Config, ConnId, EntryId, Incarnation, Index, Term}
 const CLUSTER: ClusterId = ClusterId(7);
 
 /// A peer becomes leader and sends its whole state at once.
-fn hand_over(node: &mut Node, initial_members: Option<u64>, conn: u64, peer: &str, term: u64, last: u64) {
+fn send_snapshot(node: &mut Node, initial_members: Option<u64>, conn: u64, peer: &str, term: u64, last: u64) {
     let conn = ConnId(conn);
     let mut state = State::founded_by(CLUSTER, &[(id("n2"), Incarnation(2)), (id("n3"), Incarnation(3))]);
     while state.applied() < last {
@@ -38,8 +38,8 @@ fn hand_over(node: &mut Node, initial_members: Option<u64>, conn: u64, peer: &st
     let last = EntryId::new(last, 1);
     let piece = forge::piece(term, CLUSTER, last, 0, true, bytes);
     node.inputs.push(Input::Opened { conn, who: Identity::Node(id(peer)), origin: Origin::Accepted });
-    let words: [Bytes; 4] = [hello, forge::confirm(), forge::heartbeat(term, 0), piece];
-    node.inputs.extend(words.map(|bytes| Input::Received { conn, bytes }));
+    let messages: [Bytes; 4] = [hello, forge::confirm(), forge::heartbeat(term, 0), piece];
+    node.inputs.extend(messages.map(|bytes| Input::Received { conn, bytes }));
 }
 
 /// A new leader may not know yet how much is committed. Its snapshot must not replace a newer one that is
@@ -52,11 +52,11 @@ fn an_older_snapshot_does_not_replace_a_newer_one_in_progress() {
         let settings = config.expect("good names").validate().expect("a good configuration");
         let initial_members = forge::initial_members(&settings);
         let mut node = Node::start(settings, Folder::default(), 1);
-        hand_over(&mut node, initial_members, 1, "n2", 2, 100);
+        send_snapshot(&mut node, initial_members, 1, "n2", 2, 100);
         for _ in 0..turns {
             node.turn();
         }
-        hand_over(&mut node, initial_members, 2, "n3", 3, 95);
+        send_snapshot(&mut node, initial_members, 2, "n3", 3, 95);
         node.settle();
         assert_eq!((node.engine.vitals().applied, node.halted.clone()), (Index(100), None), "{turns} turns");
         let node = node.restart();

@@ -57,12 +57,12 @@ impl Membership {
     pub(crate) fn is_valid(&self) -> bool {
         let is_sorted = |seats: &[Seat]| seats.windows(2).all(|pair| pair[0].id < pair[1].id);
         let is_learner = |seat: &Seat| self.learners.iter().any(|learner| learner.id == seat.id);
-        let fits = |left: &Seat| self.seat(&left.id).is_none_or(|seat| seat.bound == left.bound);
+        let has_same_incarnation = |old: &Seat| self.seat(&old.id).is_none_or(|new| new.bound == old.bound);
         [&self.seats, &self.outgoing, &self.learners].into_iter().all(|seats| is_sorted(seats))
             && (1..=MAX_MEMBERS).contains(&self.seats.len())
             && self.outgoing.len() <= MAX_MEMBERS
             && self.learners.len() <= MAX_LEARNERS
-            && self.outgoing.iter().all(fits)
+            && self.outgoing.iter().all(has_same_incarnation)
             && !self.seats.iter().chain(&self.outgoing).any(is_learner)
     }
 
@@ -92,8 +92,8 @@ impl Membership {
 
     /// Returns the seats of all members, each once: new voters, old voters, learners.
     pub(crate) fn members(&self) -> impl Iterator<Item = &Seat> {
-        let leaves = |seat: &&Seat| self.seat(&seat.id).is_none();
-        self.seats.iter().chain(self.outgoing.iter().filter(leaves)).chain(&self.learners)
+        let is_leaving = |seat: &&Seat| self.seat(&seat.id).is_none();
+        self.seats.iter().chain(self.outgoing.iter().filter(is_leaving)).chain(&self.learners)
     }
 
     /// Returns `true` if this incarnation is admitted, as a voter or learner.
@@ -104,8 +104,8 @@ impl Membership {
     /// Returns `true` if this incarnation, which was admitted before, was replaced: its seat belongs to
     /// another one, or was emptied for one. The seat of a learner is also empty before its first admission.
     pub(crate) fn has_replaced(&self, id: &NodeId, incarnation: Incarnation) -> bool {
-        let awaits = |seat: &Seat| seat.bound.is_none() && self.learner(id).is_some();
-        self.member(id).is_some_and(|seat| seat.bound != Some(incarnation) && !awaits(seat))
+        let is_new_learner = |seat: &Seat| seat.bound.is_none() && self.learner(id).is_some();
+        self.member(id).is_some_and(|seat| seat.bound != Some(incarnation) && !is_new_learner(seat))
     }
 
     /// Returns a copy in which the seats of one member are changed.
@@ -230,11 +230,11 @@ impl<'c> Configuration<'c> {
         let mut halves = self.halves();
         let first = halves.next().into_iter().flat_map(Half::names);
         let second = halves.next().into_iter().flat_map(Half::names);
-        let is_new = move |id: &&NodeId| match self {
+        let is_not_in_first = move |id: &&NodeId| match self {
             Configuration::Seats(_, members) => members.seat(id).is_none(),
             Configuration::ByName(_) => true,
         };
-        first.chain(second.filter(is_new))
+        first.chain(second.filter(is_not_in_first))
     }
 }
 

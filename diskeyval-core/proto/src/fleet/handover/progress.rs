@@ -25,7 +25,7 @@ pub(crate) struct Sighting {
 struct CatchUp {
     seen: Sighting,
     ready_at: Instant,
-    goal: Index,
+    round_goal: Index,
     rounds: u8,
     /// The setbacks before it began. Copies that break off side by side are one setback.
     setbacks: usize,
@@ -48,34 +48,37 @@ impl CatchUps {
         seen: SmallMap<NodeId, Sighting>,
         last: Index,
         now: Instant,
-        moment: Duration,
+        min_lag: Duration,
     ) -> bool {
-        let broken =
-            self.members.remove_if(|id, known| seen.get(id).is_none_or(|it| it.stored < known.seen.stored));
-        for known in broken.iter().filter(|known| !known.seen.is_ready && now.since(known.ready_at) >= moment)
+        let interrupted = self.members.remove_if(|id, catch_up| {
+            seen.get(id).is_none_or(|sighting| sighting.stored < catch_up.seen.stored)
+        });
+        for catch_up in interrupted
+            .iter()
+            .filter(|catch_up| !catch_up.seen.is_ready && now.since(catch_up.ready_at) >= min_lag)
         {
-            self.setbacks = self.setbacks.max(known.setbacks + 1);
-            self.furthest = self.furthest.max(known.seen.stored);
+            self.setbacks = self.setbacks.max(catch_up.setbacks + 1);
+            self.furthest = self.furthest.max(catch_up.seen.stored);
         }
         let mut has_progress = false;
         for (id, seen) in seen {
-            let known = self.members.entry(id).or_insert(CatchUp {
+            let catch_up = self.members.entry(id).or_insert(CatchUp {
                 seen,
                 ready_at: now,
-                goal: last,
+                round_goal: last,
                 rounds: 0,
                 setbacks: self.setbacks,
             });
-            let has_moved = known.seen != seen;
-            known.seen = seen;
+            let has_moved = catch_up.seen != seen;
+            catch_up.seen = seen;
             if seen.is_ready {
-                known.ready_at = now;
-            } else if has_moved && now.since(known.ready_at) >= moment {
-                if seen.stored.0 >= known.goal {
-                    known.goal = last;
-                    known.rounds = known.rounds.saturating_add(1);
+                catch_up.ready_at = now;
+            } else if has_moved && now.since(catch_up.ready_at) >= min_lag {
+                if seen.stored.0 >= catch_up.round_goal {
+                    catch_up.round_goal = last;
+                    catch_up.rounds = catch_up.rounds.saturating_add(1);
                 }
-                has_progress |= known.rounds < MAX_ROUNDS
+                has_progress |= catch_up.rounds < MAX_ROUNDS
                     && (self.setbacks <= MAX_SETBACKS || seen.stored > self.furthest);
             }
         }

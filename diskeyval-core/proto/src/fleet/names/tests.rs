@@ -40,7 +40,7 @@ fn a_stored_address_is_dialled_only_if_it_is_listed_or_no_listed_one_answers() {
 }
 
 #[test]
-fn a_process_beside_a_listed_rival_is_a_copy_until_it_is_listed() {
+fn a_process_beside_a_listed_rival_is_a_clone_until_it_is_listed() {
     let mut replicas = listing(2);
     assert_eq!(check(&mut replicas, 2, 0), Authenticity::Unknown);
     answer_with(&mut replicas, 0, &[(1, "a", probe(1, MEMBER))]);
@@ -55,7 +55,7 @@ fn a_process_beside_a_listed_rival_is_a_copy_until_it_is_listed() {
 }
 
 #[test]
-fn a_replica_that_has_moved_is_no_copy_of_its_former_process() {
+fn a_replica_that_has_moved_is_no_clone_of_its_previous_process() {
     let mut replicas = listing(1);
     answer_with(&mut replicas, 0, &[(1, "a", probe(1, MEMBER))]);
     assert_eq!(check(&mut replicas, 2, 1), Authenticity::Unknown);
@@ -64,7 +64,7 @@ fn a_replica_that_has_moved_is_no_copy_of_its_former_process() {
 }
 
 #[test]
-fn a_process_that_answers_before_its_address_is_listed_again_is_no_copy_of_itself() {
+fn a_process_that_answers_before_its_address_is_listed_again_is_no_clone_of_itself() {
     let mut replicas = listing(1);
     answer_with(&mut replicas, 0, &[(1, "a", probe(1, MEMBER))]);
     replicas.list(vec![], None, at(1));

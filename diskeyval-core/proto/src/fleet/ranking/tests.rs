@@ -18,7 +18,7 @@ fn profile(marks: &str) -> Profile {
 /// `.` is ending, `,` has just begun to end, `:` has waited for half of its time, and `!` is leaving. Newcomers follow a `|`.
 pub(in crate::fleet) fn roles(text: &str) -> Roles {
     let (members, newcomers) = text.split_once('|').unwrap_or((text, ""));
-    let observed = |(place, word): (usize, &str)| {
+    let observed = |(index, word): (usize, &str)| {
         let (id, marks) = word.split_at(1);
         let healths = [
             ('<', Health::Lagging),
@@ -32,9 +32,12 @@ pub(in crate::fleet) fn roles(text: &str) -> Roles {
         Observed {
             id: NodeId::new(id).expect("a letter"),
             is_voter: id.chars().all(char::is_uppercase),
-            is_leader: place == 0,
-            health: healths.iter().find(|(mark, _)| marks.contains(*mark)).map_or(Health::Ready, |it| it.1),
-            departure: departures.iter().find(|(mark, _)| marks.contains(*mark)).map(|it| it.1),
+            is_leader: index == 0,
+            health: healths
+                .iter()
+                .find(|(mark, _)| marks.contains(*mark))
+                .map_or(Health::Ready, |&(_, value)| value),
+            departure: departures.iter().find(|(mark, _)| marks.contains(*mark)).map(|&(_, value)| value),
             keeps_vote: marks.contains(','),
             is_overdue: marks.contains(':'),
             keeps_place: marks.contains('='),

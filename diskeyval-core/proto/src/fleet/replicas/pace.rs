@@ -39,7 +39,7 @@ pub(in crate::fleet) struct Schedule {
     /// These addresses are probed in each interval, at any pace.
     focus: Vec<Address>,
     /// When an address was last probed because it was its turn.
-    turn_at: Option<Instant>,
+    last_turn_at: Option<Instant>,
     /// Nothing is due before this time.
     next_at: Instant,
     /// The number of probes so far.
@@ -62,26 +62,26 @@ impl Replicas {
     /// Returns by which factor probes are repeated later than at first. It doubles every two intervals, until all addresses together
     /// get four probes in an interval.
     fn slowdown(&self, now: Instant) -> u32 {
-        let most = u32::try_from(self.targets.len() / FIRST_PROBES).unwrap_or(1).max(1);
-        if matches!(self.schedule.pace, Pace::All | Pace::Calm) || most == 1 {
+        let max_factor = u32::try_from(self.targets.len() / FIRST_PROBES).unwrap_or(1).max(1);
+        if matches!(self.schedule.pace, Pace::All | Pace::Calm) || max_factor == 1 {
             return 1;
         }
         if is(Mutant::SearchNeverSlows) {
             return 1;
         }
         let doublings = now.since(self.schedule.since).as_millis() / (self.interval * 2).as_millis().max(1);
-        most.min(1 << doublings.min(8))
+        max_factor.min(1 << doublings.min(8))
     }
 
     /// A member has probed this node, which is a reason to look again if this node knows none, or knows that one as something else.
     pub(crate) fn was_probed_by_member(&mut self, id: &NodeId, cluster: ClusterId, now: Instant) {
-        if self.answered().any(|(_, one)| one.said.cluster() == Some(cluster)) {
+        if self.answered().any(|(_, replica)| replica.said.cluster() == Some(cluster)) {
             return;
         }
-        let is_it = |target: &&mut Target| {
-            target.pending.is_none() && target.answer.as_ref().is_ok_and(|one| one.id == *id)
+        let is_sender = |target: &&mut Target| {
+            target.pending.is_none() && target.answer.as_ref().is_ok_and(|replica| replica.id == *id)
         };
-        for target in self.targets.values_mut().filter(is_it) {
+        for target in self.targets.values_mut().filter(is_sender) {
             target.probed_at = None;
         }
         self.schedule.since = now;
@@ -91,16 +91,16 @@ impl Replicas {
     /// Sets the pace. Returns `true` if that is news.
     pub(crate) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>, now: Instant) -> bool {
         mutate!(pace, EverybodyProbesAll => Pace::All);
-        let is_news = pace != self.schedule.pace || focus != self.schedule.focus;
+        let has_changed = pace != self.schedule.pace || focus != self.schedule.focus;
         if pace != self.schedule.pace {
             self.schedule.since = now;
         }
-        if is_news {
+        if has_changed {
             self.schedule.pace = pace;
             self.schedule.focus = focus;
             self.schedule.wake();
         }
-        is_news
+        has_changed
     }
 
     pub(crate) fn next_probe(&self) -> Option<Instant> {
@@ -117,58 +117,67 @@ impl Replicas {
         if now < self.schedule.next_at {
             return Vec::new();
         }
-        let namesakes = self.review(now, is_known);
+        let duplicates = self.refresh_targets(now, is_known);
         self.expire(now);
-        let Schedule { pace, focus, turn_at, .. } = &self.schedule;
+        let Schedule { pace, focus, last_turn_at, .. } = &self.schedule;
         let is_urgent = |address: &Address, target: &Target| {
             *pace == Pace::All
                 || (matches!(pace, Pace::Leading | Pace::Isolated) && target.answer.is_err())
                 || focus.contains(address)
-                || namesakes.contains(address)
+                || duplicates.contains(address)
         };
-        let is_looking = *pace != Pace::Calm && self.answered().all(|(_, one)| one.said.cluster().is_none());
-        let mut first_probes = if is_looking { FIRST_PROBES } else { 0 };
-        let ramp = self.interval / 2;
-        let is_recent = |target: &&Target| {
-            target.ended_at.is_none() && target.probed_at.is_some_and(|at| now < at + ramp)
+        let is_looking =
+            *pace != Pace::Calm && self.answered().all(|(_, replica)| replica.said.cluster().is_none());
+        let mut first_probes_left = if is_looking { FIRST_PROBES } else { 0 };
+        let first_probe_timeout = self.interval / 2;
+        let is_first_probe_open = |target: &&Target| {
+            target.ended_at.is_none() && target.probed_at.is_some_and(|at| now < at + first_probe_timeout)
         };
-        first_probes = first_probes.saturating_sub(self.targets.values().filter(is_recent).count());
-        let again = self.interval * self.slowdown(now);
-        let calm = self.interval * 2;
-        let gap = if matches!(pace, Pace::Searching | Pace::Isolated) { calm.min(again / 4) } else { calm };
-        let mut turn_at = turn_at.map_or(now, |at| at + gap);
+        first_probes_left =
+            first_probes_left.saturating_sub(self.targets.values().filter(is_first_probe_open).count());
+        let repeat_after = self.interval * self.slowdown(now);
+        let calm_gap = self.interval * 2;
+        let gap = if matches!(pace, Pace::Searching | Pace::Isolated) {
+            calm_gap.min(repeat_after / 4)
+        } else {
+            calm_gap
+        };
+        let mut next_turn_at = last_turn_at.map_or(now, |at| at + gap);
 
         let is_wanted = |target: &Target| target.probed_at < target.wanted_since;
-        let mut free: Vec<(&Address, &Target)> = self
+        let mut idle: Vec<(&Address, &Target)> = self
             .targets
             .iter()
             .filter(|(_, target)| (!target.is_known || is_wanted(target)) && target.pending.is_none())
             .collect();
-        free.small_sort_by_cached_key(|(address, target)| (target.probed_at, order(address, boot)));
+        idle.small_sort_by_cached_key(|(address, target)| (target.probed_at, order(address, boot)));
 
         let mut due = Vec::new();
-        let mut has_turned = false;
+        let mut has_used_turn = false;
         // Links end, and probes time out, without a word to this schedule.
         let mut next_at = now + self.interval;
-        for (address, target) in free {
+        for (address, target) in idle {
             // A leader needs fresh answers of those that it could admit.
             let is_candidate = *pace == Pace::Leading && target.answer.is_ok();
-            let pause = if is_candidate || namesakes.contains(address) { self.interval } else { again };
+            let pause =
+                if is_candidate || duplicates.contains(address) { self.interval } else { repeat_after };
             let earliest = target.probed_at.map_or(now, |at| at + pause);
             let at = match target.probed_at {
                 _ if is_wanted(target) => now,
-                None if is_looking && first_probes == 0 => now + (ramp / 2).max(Duration::from_millis(1)),
+                None if is_looking && first_probes_left == 0 => {
+                    now + (first_probe_timeout / 2).max(Duration::from_millis(1))
+                }
                 None if is_looking => {
-                    first_probes -= 1;
+                    first_probes_left -= 1;
                     now
                 }
                 _ if is_urgent(address, target) => earliest,
-                _ if earliest.max(turn_at) <= now => {
-                    turn_at = now + gap;
-                    has_turned = true;
+                _ if earliest.max(next_turn_at) <= now => {
+                    next_turn_at = now + gap;
+                    has_used_turn = true;
                     now
                 }
-                _ => earliest.max(turn_at),
+                _ => earliest.max(next_turn_at),
             };
             if at <= now {
                 due.push(address.clone());
@@ -177,8 +186,8 @@ impl Replicas {
             }
         }
         self.schedule.next_at = next_at;
-        if has_turned {
-            self.schedule.turn_at = Some(now);
+        if has_used_turn {
+            self.schedule.last_turn_at = Some(now);
         }
         self.schedule.begun += due.len() as u64;
         let mut probes = Vec::new();
@@ -194,31 +203,31 @@ impl Replicas {
     }
 
     /// Ends the probes that have timed out, and notes which addresses need none. Returns those at which one id has several processes.
-    fn review(&mut self, now: Instant, is_known: impl Fn(&Replica) -> bool) -> Vec<Address> {
-        let has_namesake = |one: &Replica| {
-            self.answered().any(|(_, other)| other.id == one.id && other.said.boot != one.said.boot)
+    fn refresh_targets(&mut self, now: Instant, is_known: impl Fn(&Replica) -> bool) -> Vec<Address> {
+        let has_duplicate_id = |replica: &Replica| {
+            self.answered().any(|(_, other)| other.id == replica.id && other.said.boot != replica.said.boot)
         };
-        let namesakes: Vec<Address> = self
+        let duplicates: Vec<Address> = self
             .answered()
-            .filter(|(_, one)| has_namesake(one))
+            .filter(|(_, replica)| has_duplicate_id(replica))
             .map(|(address, _)| address.clone())
             .collect();
-        self.has_namesakes = !namesakes.is_empty();
+        self.has_duplicate_ids = !duplicates.is_empty();
         // Both the dial and the answer have their own time limit.
-        let limit = self.rpc_timeout * 2 + self.interval;
+        let timeout = self.rpc_timeout * 2 + self.interval;
         for (address, target) in &mut self.targets {
-            let is_late = target.probed_at.is_some_and(|at| now.since(at) >= limit);
+            let is_late = target.probed_at.is_some_and(|at| now.since(at) >= timeout);
             if is_late && target.pending.is_some() {
                 target.pending = None;
                 target.answer = Err("it does not answer".into());
                 target.ended_at = Some(now);
                 target.checked_at = target.probed_at;
             }
-            target.is_known = target.answer.as_ref().is_ok_and(&is_known) && !namesakes.contains(address);
+            target.is_known = target.answer.as_ref().is_ok_and(&is_known) && !duplicates.contains(address);
             if target.is_known {
                 target.seen_at = now;
             }
         }
-        namesakes
+        duplicates
     }
 }

@@ -93,8 +93,9 @@ fn peers_do_not_keep_a_dead_address_alive_for_each_other() {
 
 #[test]
 fn the_name_means_the_cluster_of_its_addresses() {
-    let is_meant =
-        |replicas: &Replicas, id| replicas.is_meant("c", |one| one.said.cluster() == Some(ClusterId(id)));
+    let is_meant = |replicas: &Replicas, id| {
+        replicas.is_meant("c", |replica| replica.said.cluster() == Some(ClusterId(id)))
+    };
     let (mut running, mut stopped) = (listing(2), listing(2));
     assert!(!is_meant(&running, 2), "no address was probed yet");
     run(&mut running, 0..1, 1);
