@@ -17,7 +17,9 @@ use crate::types::{Instant, SILENT_GRACE_FACTOR};
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Bootstrap {
+    /// When the grace period began.
     since: Instant,
+    /// How long to wait for a member that refuses connections.
     grace: Duration,
 }
 
@@ -45,6 +47,7 @@ impl Bootstrap {
         self.since = now;
     }
 
+    /// Returns what the bootstrap waits for, given the state of the other initial members.
     pub(crate) fn check<'m>(
         &self,
         now: Instant,
@@ -87,6 +90,7 @@ impl Bootstrap {
         ))
     }
 
+    /// Returns how long to wait for a peer in this state.
     fn grace_for(&self, state: PeerState) -> Duration {
         match state {
             PeerState::NoCluster => Duration::ZERO,

@@ -31,13 +31,16 @@ use outgoing::Transfers;
 pub(crate) struct Snapshots {
     now: Instant,
     compaction: Compaction,
+    /// The state that the snapshot transfers to followers and observers share.
     pub(crate) frozen: Frozen,
+    /// The snapshots that this leader is sending.
     transfers: Transfers,
     catch_ups: CatchUps,
+    /// The snapshot that a leader is sending to this node.
     incoming: Option<Incoming>,
     /// A verified snapshot that is not durable yet.
     installing: Option<Snapshot>,
-    /// No leader waits for that snapshot: it comes from the member of an observer.
+    /// `installing` was sent to this observer by a member, so no leader waits for an acknowledgement.
     is_for_observer: bool,
 }
 
@@ -74,17 +77,17 @@ impl Snapshots {
         self.compaction.recall(raft, kv);
     }
 
-    /// Notes the members after an entry or a snapshot.
+    /// Staggers the snapshots of the voters again, after an entry or a snapshot may have changed the members.
     pub(crate) fn members_applied(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
         self.compaction.stagger(own, raft, kv);
     }
 
-    /// Returns the total size of the applied entries at which this voter takes its next snapshot in turn with the others.
+    /// Returns the total bytes of applied entries at which this voter's next staggered snapshot is due.
     pub(crate) fn turn_at(&self) -> Option<u64> {
         self.compaction.turn_at
     }
 
-    /// Describes why copies do not end, if that is the case.
+    /// Describes why snapshot transfers do not end, if that is the case.
     pub(crate) fn trouble(&self) -> Option<String> {
         if !self.frozen.has_lost_log {
             return None;
@@ -103,6 +106,7 @@ impl Snapshots {
         self.transfers.acknowledged_by(peer)
     }
 
+    /// Begins a turn of the engine: sets the time, and renews the allowance for sending.
     pub(crate) fn wake(&mut self, now: Instant) {
         self.now = now;
         self.transfers.allowance.renew();
@@ -131,7 +135,7 @@ impl Snapshots {
         has_state
     }
 
-    /// Lets a memory-only node release the entries up to this one, since every member holds them.
+    /// Lets a memory-only node release the entries up to `up_to`, since every member holds them.
     pub(crate) fn shorten_log(&mut self, up_to: Index) {
         self.compaction.shorten(up_to);
     }
@@ -175,7 +179,7 @@ impl Snapshots {
         match message {
             SnapshotMessage::Received { from, transfer_id, last, offset } => {
                 self.transfers.on_acknowledgement(&from, transfer_id, last, offset, self.now, raft);
-                // A receiver that begins again, and is the only one, gets the present state.
+                // If the only receiver has to begin again, it gets the current state.
                 self.frozen.drop_if_unusable(raft, !self.transfers.is_empty());
                 Ok(false)
             }
@@ -185,7 +189,7 @@ impl Snapshots {
                 };
                 self.is_for_observer = false;
                 // A new leader may know less of the log as committed than the one that has sent the
-                // snapshot in progress. That one is committed all the same.
+                // snapshot in progress. The snapshot in progress is committed all the same.
                 if self.is_installing_same_or_newer(&snapshot) {
                     return Ok(false);
                 }
@@ -230,7 +234,7 @@ impl Snapshots {
         self.finish_install(raft, kv)
     }
 
-    /// Returns `true` if a full disk had no room for the snapshot in progress.
+    /// Abandons the snapshot in progress if the disk had no room for it. Returns `true` in that case.
     pub(crate) fn had_no_room(&mut self, raft: &Raft) -> bool {
         self.compaction.had_no_room(self.now, raft)
     }
@@ -301,7 +305,7 @@ impl Snapshots {
         if is_for_observer {
             raft.drop_acknowledgement();
         }
-        // The copies of this node are of a state that no log continues.
+        // This node's outgoing snapshot transfers are of a state that no log continues.
         self.frozen.reset(kv.replace_by(machine));
         true
     }

@@ -11,6 +11,7 @@ use crate::types::{ClusterId, Incarnation, MemberStatus, NodeId, Part, Standing,
 /// Text for a member that is not connected and has no known connection error.
 pub(super) const NOT_YET: &str = "not reached yet";
 
+/// The statuses of one cluster. The status that a node reports is called its *view*.
 pub(super) struct Scene<'s> {
     /// One status for each node, sorted by id.
     pub(super) views: Vec<&'s Status>,
@@ -21,22 +22,27 @@ pub(super) struct Scene<'s> {
     pub(super) founded: bool,
 }
 
+/// A voting member.
 pub(super) struct Member<'s> {
     pub(super) id: &'s NodeId,
+    /// Its role: a voter, or an incoming or outgoing voter during a change.
     pub(super) part: Part,
+    /// The incarnation that is admitted under its id, if any.
     pub(super) seat: Option<Incarnation>,
+    /// Its own status, if that was given.
     pub(super) view: Option<&'s Status>,
     /// Admitted and running, according to its own status or, without one, to a node that is connected to it.
     pub(super) up: bool,
 }
 
-/// A number of members, compared with a majority. While the voters change, both the old and the new ones need a majority of
-/// their own, and this is about those that lack more.
+/// A count of voters, compared with their majority. While the voters change, both the old and the new ones need a
+/// majority of their own, and each set has a share.
 pub(super) struct Share {
+    /// The number of voters in the set that are up and meet the condition.
     pub(super) counted: usize,
-    /// How many these voters are.
+    /// The number of all voters in the set.
     pub(super) members: usize,
-    /// The size of a majority of them.
+    /// The size of a majority of the set.
     pub(super) needed: usize,
     /// The role that is not counted: `Coming` in the share of the old voters, `Going` in that of the new voters.
     excluded_role: Part,
@@ -147,14 +153,15 @@ impl<'s> Scene<'s> {
         self.members.iter().filter(|member| member.up)
     }
 
-    /// Counts the members that are up and fit.
+    /// Counts the voters that are up and meet the condition. During a change, returns the set that is further from its
+    /// majority.
     pub(super) fn share(&self, condition: impl Fn(&Member<'s>) -> bool) -> Share {
         let [old, new] = self.shares(condition);
         let shortfall = |share: &Share| share.needed.saturating_sub(share.counted);
         if shortfall(&old) > shortfall(&new) { old } else { new }
     }
 
-    /// Counts the members that are up and fit, among the old voters and among the new ones.
+    /// Counts the voters that are up and meet the condition, among the old voters and among the new ones.
     pub(super) fn shares(&self, condition: impl Fn(&Member<'s>) -> bool) -> [Share; 2] {
         [Part::Coming, Part::Going].map(|excluded_role| {
             let voters = || self.members.iter().filter(move |member| member.part != excluded_role);
@@ -169,6 +176,7 @@ impl<'s> Scene<'s> {
         self.share(|member| self.reaches(view, member))
     }
 
+    /// Returns `true` if a member is up, and is this node or is connected to it in both directions.
     pub(super) fn reaches(&self, view: &Status, member: &Member<'_>) -> bool {
         let is_itself = *member.id == view.node_id;
         let is_linked_both_ways =
@@ -273,6 +281,7 @@ fn one_per_node<'s>(
     kept
 }
 
+/// Returns `true` if the admitted process of a voter runs; see [`Member::up`].
 fn is_up(voter: &Member<'_>, views: &[&Status], founded: bool) -> bool {
     if voter.view.is_none() && is_only_observed(views) {
         return true;

@@ -11,7 +11,7 @@ use crate::types::MemberChange;
 
 const MAX_REPLICAS: usize = 6;
 
-/// Returns all lists of so many kinds. The order of replicas matters only for ties.
+/// Returns all lists of `count` of these kinds, in one order each. The order of replicas matters only for ties.
 fn lists<'k>(kinds: &[&'k str], count: usize) -> Vec<Vec<&'k str>> {
     if count == 0 {
         return [Vec::new()].into();
@@ -56,7 +56,7 @@ fn stays(replica: &Observed) -> bool {
     replica.health == Health::Ready && replica.departure.is_none()
 }
 
-/// Takes the steps of the leader until none is left. Each keeps a majority, and the copies until a voter is overdue.
+/// Takes the steps of the leader until none is left. Each keeps a majority, and the number of voters until a voter is overdue.
 fn settle(fleet: &mut Roles, name: &str) {
     for _ in 0..3 * MAX_REPLICAS {
         let Some(Choice { change, demoted, decision }) = fleet.next_change() else { return };

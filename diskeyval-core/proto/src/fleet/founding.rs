@@ -1,7 +1,8 @@
-//! Rule 4: any replica that knows of data forbids founding.
+//! Rule 4: any replica that knows of data forbids founding, the creation of a new cluster.
 //!
-//! Such a replica is not blank. It probes the listed addresses for as long as it runs, and reports its own (`names.rs`). A blank
-//! replica that meets data stops being blank: for good if it has a directory, and otherwise until that data is gone.
+//! A replica is *blank* if it knows of no cluster. One that knows of data probes the addresses that the DNS name lists for
+//! as long as it runs, and reports its own (`names.rs`). A blank replica that meets data stops being blank: for good if it
+//! has a directory, and otherwise until that data is gone.
 //!
 //! A blank node founds when all this has held throughout the grace period:
 //!
@@ -10,7 +11,8 @@
 //! 3. These are at least as many ids as the cluster shall have voters.
 //! 4. Its id is the lowest of them, and of all that have probed it.
 //!
-//! Of two nodes that would found, one has probed the other. Either that one was no longer blank, or the higher id has yielded.
+//! Of two nodes that would found, one has probed the other. Either the probed node was no longer blank, or the higher
+//! id has yielded.
 
 #[cfg(test)]
 mod tests;
@@ -25,10 +27,11 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::types::{Address, Instant, NodeId, Seat};
 
-/// An empty memory-only replica forgets a cluster of which no address has shown a trace for so long. Names are cached for as long.
+/// The time without a trace of a cluster at any address after which an empty memory-only replica forgets that cluster.
+/// DNS answers are cached for the same time.
 const FORGET_AFTER: Duration = Duration::from_secs(30);
 
-/// The decision to do so. The data of that cluster is lost, so the log warns.
+/// The decision to forget a cluster that has vanished. The data of that cluster is lost, so the log warns.
 pub const FORGETS_CLUSTER: &str =
     "forgets the cluster that it has met, since no replica belongs to it any more";
 
@@ -53,9 +56,12 @@ impl Replicas {
 /// What a node needs to decide about founding.
 pub(crate) struct Founding<'f> {
     pub(crate) id: &'f NodeId,
+    /// What this node says about itself in probes.
     pub(crate) own: Probe,
     pub(crate) replicas: &'f Replicas,
+    /// The wanted number of voters.
     pub(crate) voters: usize,
+    /// How long the replicas must have stayed the same.
     pub(crate) grace: Duration,
     /// The name is one literal address, so no other replica can appear.
     pub(crate) is_one_address: bool,

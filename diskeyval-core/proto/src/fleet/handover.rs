@@ -1,12 +1,16 @@
 //! Rule 1: a voter stays until it is replaced.
 //!
+//! A member *ends* when its process is asked to stop. Its *successor* is the replica that takes its vote. The data of a
+//! *temporary* voter disappears with it, and that of a *lasting* voter stays in its directory.
+//!
 //! - A member that ends takes part until it is removed. It gives up after `handoverMs` in which no successor has made progress.
 //! - For a temporary voter, no time counts as without progress while a successor could still get its data. Reports of progress
 //!   need a leader, and wait on narrow links.
 //! - A voter with a lasting directory keeps its vote for [`STOP_TOGETHER`]. Then it may stop as a voter, if nobody can succeed it
 //!   and the lasting voters that stay are a majority.
-//! - A voter is overdue after half of `handoverMs` without progress, or that long before the platform kills it. Then the leader removes
-//!   the temporary voters that end, if another voter remains. Before, the cluster survives the loss of that other voter instead.
+//! - A voter is overdue after half of `handoverMs` without progress, or the same time before the platform kills it. Then
+//!   the leader removes the temporary voters that end, if another voter remains. Until then, the cluster survives the loss
+//!   of that other voter instead.
 
 mod progress;
 #[cfg(test)]
@@ -37,6 +41,7 @@ pub(crate) enum Departure {
 #[derive(Clone, Copy, Debug, Hash)]
 pub(crate) struct Notice {
     pub(crate) departure: Departure,
+    /// When the node first announced that it ends.
     pub(crate) since: Instant,
     /// It has waited for too long, or will soon be killed.
     pub(crate) is_overdue: bool,
@@ -47,7 +52,7 @@ pub(crate) struct Notice {
 pub(crate) struct Situation {
     /// Its leases are still ending, which needs a membership.
     pub(crate) is_busy: bool,
-    /// No majority can depend on it: it has no place, or it is the only node that there can be.
+    /// No majority can depend on it: it is no member, or it is the only node that there can be.
     pub(crate) is_free: bool,
     /// Waiting would gain nothing ([`Voters::can_spare`]).
     pub(crate) can_be_spared: bool,
@@ -58,9 +63,11 @@ pub(crate) struct Situation {
 /// What a member knows of the voters, without asking the leader.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Voters {
+    /// The configured number of voters.
     pub(crate) wanted: usize,
+    /// The current number of voters.
     pub(crate) present: usize,
-    /// Those that are linked, are not ending, and have lasting directories.
+    /// The number of voters that are linked, are not ending, and have lasting directories.
     pub(crate) lasting_and_staying: usize,
     /// A replica runs that neither votes nor ends.
     pub(crate) may_have_successor: bool,
@@ -88,13 +95,14 @@ impl Voters {
     }
 }
 
+/// What a node that ends does next. The texts describe the decision for the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Send the notice to the members.
     Notify,
-    /// Go on, with this decision.
+    /// Keep running.
     Stay(&'static str),
-    /// Stop, with this decision.
+    /// Stop the node.
     Stop(&'static str),
 }
 
@@ -102,18 +110,22 @@ pub(crate) enum Step {
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Handover {
     pub(crate) departure: Departure,
+    /// The notice that was last sent to the members.
     pub(crate) notice: Option<Notice>,
+    /// `handoverMs`: how long the node waits without progress.
     timeout: Duration,
-    /// From then on, the kill is near.
+    /// When the node becomes overdue despite any progress, because the platform will soon kill it.
     overdue_at: Instant,
+    /// When a successor last made progress, or the handover began.
     progress_at: Instant,
-    /// `None` while its data is awaited.
+    /// Since when no successor has been waiting for this node's data. `None` while one is ([`Situation::is_awaited`]).
     unawaited_since: Option<Instant>,
+    /// [`Step::Stay`] was returned, which happens only once.
     has_reported_stay: bool,
 }
 
 impl Handover {
-    /// `grace` is the time from the beginning until the platform kills the process.
+    /// Begins a handover. `grace` is the time from `began` until the platform kills the process.
     pub(crate) fn new(departure: Departure, began: Instant, timeout: Duration, grace: Duration) -> Handover {
         mutate!(grace, GraceIgnored => timeout, GraceNeverEnds => grace * 100);
         Handover {
@@ -127,6 +139,7 @@ impl Handover {
         }
     }
 
+    /// Records that a successor has made progress, which restarts the timeout.
     pub(crate) fn note_progress(&mut self, now: Instant) {
         if is(Mutant::FixedDeadline) {
             return;
@@ -180,7 +193,7 @@ impl Handover {
 }
 
 impl Roles {
-    /// Returns the next voters: these, and those that end and have to stay.
+    /// Returns the next voters: `next`, and the ending voters that have to stay.
     pub(super) fn with_ending_voters<'r>(&'r self, mut next: Vec<&'r Observed>) -> Vec<&'r Observed> {
         let mut ending: Vec<&Observed> =
             self.present_voters().filter(|voter| voter.departure.is_some() && voter.is_going()).collect();
@@ -212,7 +225,7 @@ impl Roles {
                 return remaining;
             }
         }
-        // The last voter has to stay, and so do those without which the others are no majority.
+        // The last voter has to stay, and so do the voters without which the others are no majority.
         let max_voters = self.voters.max(self.present_voters().count());
         for voter in ending {
             if !has_majority(&next) && !is_among(&next, voter) && next.len() < max_voters {

@@ -1,9 +1,12 @@
-//! Rule 3: a replica's own name says whom it calls. So a replica that the name hides can join, and a clone harms only itself.
+//! Rule 3: a replica's own DNS name decides which addresses it dials. So a replica that the name hides can join, and a
+//! clone, a process that runs on a copy of another's directory, harms only itself.
 //!
 //! 1. A replica that may not found a cluster reports its own address in its probes. That never counts as listed.
 //! 2. It dials an address from its directory only if the name leads there, or if no listed address answers.
 //! 3. Of two processes with one directory, the one at a listed address wins. Another one links only after new probes have found no
-//!    such rival. Once it was seen beside its rival, it is a copy until the name lists it.
+//!    such rival. Once it was seen beside its rival, it is a clone until the name lists it.
+//!
+//! An address is *listed* if the name resolves to it. `boot` is a random number that identifies one process run.
 
 #[cfg(test)]
 mod tests;
@@ -22,15 +25,19 @@ pub(crate) struct Names {
     pub(crate) own_address: Option<Address>,
     /// The addresses in the directory at the start that the name has not led to since.
     pub(super) stored: Vec<Address>,
+    /// When `stored` was read from the directory.
     opened_at: Instant,
     /// The processes that were checked, the latest last.
     claims: VecDeque<Claim>,
 }
 
+/// The check of an unlisted process that claims to be a node.
 #[derive(Clone, Debug, Hash)]
 struct Claim {
     boot: u128,
+    /// When the check began. Only probes that begin from then on count.
     since: Instant,
+    /// The address of the original, once the process is known to be a clone.
     original: Option<Address>,
 }
 
@@ -44,17 +51,18 @@ pub(crate) struct Process<'p> {
     pub(crate) address: Option<&'p Address>,
 }
 
+/// Whether a process is the node that it claims to be.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Authenticity {
     Original,
     /// Probes are on their way.
     Unknown,
-    /// The original has run at this address at the same time.
+    /// It is a clone: the original has run at this address at the same time.
     Copy(Address),
 }
 
 impl Replicas {
-    /// Returns the address that a process has to report for itself: none if the name has one, or if the process is a copy.
+    /// Returns the address that a process has to report for itself: none if the name has one, or if the process is a clone.
     pub(crate) fn unlisted_own_address(&self, boot: u128) -> Option<&Address> {
         if self.is_process_listed(boot) || self.original_of(boot).is_some() {
             return None;
@@ -68,7 +76,8 @@ impl Replicas {
         self.targets.values().any(|target| target.is_listed() && target.boot == Some(boot))
     }
 
-    /// Returns the replicas that have answered, without unlisted addresses of those that answer at a listed one.
+    /// Returns the replicas that have answered. For a replica that answers at a listed address, its unlisted addresses
+    /// are left out.
     pub(crate) fn preferred(&self) -> impl Iterator<Item = (&Address, &Replica)> + Clone {
         let is_listed = |id: &NodeId| {
             self.targets.values().any(|target| target.is_listed() && target.has_answered_as(id))
@@ -80,7 +89,7 @@ impl Replicas {
         })
     }
 
-    /// Takes the addresses that the directory has.
+    /// Records the addresses that the directory has.
     pub(crate) fn set_stored(&mut self, mut addresses: Vec<Address>, now: Instant) {
         addresses.retain(|address| !self.targets.contains_key(address));
         addresses.small_sort();
@@ -89,6 +98,8 @@ impl Replicas {
         self.names.opened_at = now;
     }
 
+    /// Returns `false` for an address that only the directory has, until the name was tried and no listed address
+    /// answers.
     pub(crate) fn may_dial(&self, address: &Address, now: Instant) -> bool {
         let listed = || self.targets.values().filter(|target| target.is_listed());
         // A resolver that is down can take long to say so.
@@ -103,12 +114,12 @@ impl Replicas {
         may_dial
     }
 
-    /// Returns the address of the original, if a process is known to be a copy.
+    /// Returns the address of the original, if a process is known to be a clone.
     pub(crate) fn original_of(&self, boot: u128) -> Option<&Address> {
         self.names.claims.iter().find(|claim| claim.boot == boot)?.original.as_ref()
     }
 
-    /// Notes that a process is a copy, unless the name lists it.
+    /// Records that a process is a clone, unless the name lists it.
     pub(crate) fn note_copy(&mut self, boot: u128, original: Address) {
         if let Some(claim) = self.names.claims.iter_mut().find(|claim| claim.boot == boot) {
             claim.original = Some(original);

@@ -6,9 +6,12 @@
 //! 1. Voters that are silent, unfit or ending are replaced, and missing ones are added, in one step. An unfit one stays a learner.
 //! 2. Learners that are silent or ending are removed.
 //! 3. A learner takes the vote of a voter that ranks lower: at once if only its directory lasts, and otherwise in a calm cluster.
-//! 4. A replica becomes a learner. If it should vote and finds no place, the worst learner becomes an observer.
+//! 4. A replica becomes a learner. If it should vote and finds no free slot, the worst learner becomes an observer.
 //!
 //! Each swap gains in fitness, lasting or spread, so the votes come to rest. A running voter loses its vote only by a swap.
+//!
+//! A replica is *lasting* if its directory outlives it, and otherwise *temporary*. It is *ending* once it is asked to stop
+//! (`handover.rs`). For *proven* and *calm*, see [`Roles`].
 
 #[cfg(test)]
 pub(super) mod tests;
@@ -51,26 +54,30 @@ pub(crate) struct Profile {
     pub(crate) uptime: Duration,
 }
 
+/// A member, as the leader sees it.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
     pub(crate) id: NodeId,
     pub(crate) is_voter: bool,
     pub(crate) is_leader: bool,
     pub(crate) health: Health,
+    /// How it ends, if it has announced that.
     pub(crate) departure: Option<Departure>,
     /// It has only just begun to end, and the other replicas may be about to end, too.
     pub(crate) keeps_vote: bool,
     /// It has waited for half of its handover.
     pub(crate) is_overdue: bool,
-    /// It runs an earlier release, which loses its leases with its place.
+    /// It runs an earlier release, which would lose its leases with its membership. So it is not removed to make room.
     pub(crate) keeps_place: bool,
     /// It has never joined, and no probe finds it. A replica may end between its last probe and its admission.
     pub(crate) is_absent: bool,
+    /// Its priority as a leader; higher is preferred.
     pub(crate) priority: u8,
     pub(crate) profile: Profile,
 }
 
 impl Observed {
+    /// Returns `true` if it should lose its vote: it is ending, unfit or silent.
     pub(super) fn is_going(&self) -> bool {
         (self.departure.is_some() && !self.keeps_vote) || self.health >= Health::Unfit
     }
@@ -127,7 +134,7 @@ pub(crate) struct Roles {
     pub(crate) newcomers: Vec<Newcomer>,
     /// Whether learners may be promoted. Without discovery, that is left to people.
     pub(crate) promotes: bool,
-    /// A replica that has run for so long is proven: its release does not crash at once.
+    /// The uptime from which a replica is proven: its release does not crash at once.
     pub(crate) proven_after: Duration,
     /// The members have not changed for `replaceAfter`.
     pub(crate) is_calm: bool,
@@ -135,13 +142,15 @@ pub(crate) struct Roles {
     pub(crate) is_newly_led: bool,
 }
 
-/// How a replica fits beside others. The lowest is the best.
+/// How well a replica fits beside other members. The fields are compared in order, and the lowest is the best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_temporary: bool,
+    /// It is not proven yet.
     is_new: bool,
-    /// How many of the others are in its zone, and on its machine.
+    /// How many of the other members are in its zone.
     in_zone: isize,
+    /// How many of the other members are on its machine.
     on_machine: isize,
 }
 
@@ -150,6 +159,7 @@ struct Rank {
 struct Candidate<'r> {
     id: &'r NodeId,
     profile: &'r Profile,
+    /// The learner; `None` for a newcomer.
     member: Option<&'r Observed>,
 }
 
@@ -188,6 +198,7 @@ impl Roles {
         self.members.iter().filter(|member| !member.is_voter)
     }
 
+    /// Returns the learners that may be promoted, are not ending, and have `worst_health` or a better one.
     fn successors(&self, worst_health: Health) -> impl Iterator<Item = &Observed> {
         let stays = |learner: &Observed| learner.departure.is_none();
         self.learners()
@@ -225,6 +236,7 @@ impl Roles {
         })
     }
 
+    /// Returns the change that replaces the voters that go, and adds missing ones (change 1).
     fn change_voters(&self) -> Option<Choice> {
         if self.is_newly_led && self.successors(Health::Near).any(|learner| learner.health == Health::Near) {
             return None;
@@ -263,6 +275,7 @@ impl Roles {
         has_majority(&next).then(|| Choice::of_voters(&next, demoted, decision))
     }
 
+    /// Returns the removal of a learner that is ending or silent (change 2).
     fn remove_learner(&self) -> Option<Choice> {
         let goes = |learner: &&Observed| {
             let goes = learner.departure.is_some() || learner.health == Health::Silent;
@@ -274,7 +287,8 @@ impl Roles {
         Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
     }
 
-    /// Returns what the cluster gains if a replica takes the vote of a voter. The lowest is the most; `None` is no gain.
+    /// Returns what the cluster gains if `successor` takes the vote of `previous`. The lowest value is the greatest
+    /// gain; `None` is no gain.
     fn gain(&self, previous: &Observed, successor: &Profile) -> Option<impl Ord + use<>> {
         let others = self.present_voters().filter(|voter| voter.id != previous.id && !voter.is_going());
         let before = Rank { is_new: false, ..self.rank(&previous.profile, others.clone()) };
@@ -327,6 +341,7 @@ impl Roles {
             || (self.is_calm && self.present_voters().all(is_steady))
     }
 
+    /// Returns the change that moves a vote to a learner that ranks higher (change 3).
     fn swap(&self) -> Option<Choice> {
         let (previous, successor) = self.best_swap(self.successors(Health::Ready).map(Candidate::learner))?;
         if previous.is_going() || !self.is_due(previous, successor) {
@@ -347,7 +362,7 @@ impl Roles {
         has_majority(&next).then(|| Choice::of_voters(&next, alloc::vec![previous.id.clone()], decision))
     }
 
-    /// Returns the replica without a place that should vote rather than any learner, and whether that swap is due.
+    /// Returns the newcomer that should vote rather than any learner, and whether that swap is due.
     pub(crate) fn wanted_newcomer(&self) -> Option<(&Newcomer, bool)> {
         let newcomers = self.newcomers.iter().filter(|newcomer| newcomer.is_fit).map(Candidate::newcomer);
         let learners = self.successors(Health::Away).map(Candidate::learner);
@@ -361,7 +376,7 @@ impl Roles {
         self.learners().count() < MAX_LEARNERS
     }
 
-    /// Returns the replica that gets the next place.
+    /// Returns the newcomer that gets the next free slot of a learner.
     fn best_newcomer(&self) -> Option<&Newcomer> {
         let wanted = self.wanted_newcomer().map(|(newcomer, _)| &newcomer.id);
         self.newcomers.iter().filter(|newcomer| newcomer.is_fresh).min_by_key(|newcomer| {
@@ -370,6 +385,7 @@ impl Roles {
         })
     }
 
+    /// Returns the change that makes the best newcomer a learner (change 4).
     fn admit(&self) -> Option<Choice> {
         let Newcomer { id, address, .. } = self.best_newcomer()?;
         let member = Member { node: id.clone(), address: Some(address.clone()) };
@@ -379,6 +395,7 @@ impl Roles {
         ))
     }
 
+    /// Returns the removal of the worst learner, if a newcomer needs its slot (change 4).
     fn make_room(&self) -> Option<Choice> {
         let is_absent = |learner: &Observed| {
             let is_absent = learner.is_absent;
@@ -405,7 +422,7 @@ impl Roles {
         Some(Choice::new(MemberChange::Remove { node: worst.id.clone() }, decision))
     }
 
-    /// Returns what the leader cannot mend.
+    /// Describes the problems that the leader cannot repair.
     pub(crate) fn obstacles(&self) -> Vec<String> {
         if !self.promotes || self.successors(Health::Near).next().is_some() || !self.newcomers.is_empty() {
             return Vec::new();
@@ -419,6 +436,7 @@ impl Roles {
     }
 }
 
+/// Returns `true` if a majority of these voters is ready.
 pub(super) fn has_majority(voters: &[&Observed]) -> bool {
     voters.iter().filter(|voter| voter.health == Health::Ready).count() > voters.len() / 2
 }

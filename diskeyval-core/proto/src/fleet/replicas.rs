@@ -1,6 +1,7 @@
-//! What a node knows about the addresses of replicas: who has answered the last probe at each, and since when.
+//! What a node knows about the addresses of replicas: which process has answered the last probe at each, and since when.
+//! A *probe* is a short connection on which both ends describe themselves.
 //!
-//! A name may give only a part of its addresses in each answer. So an address counts while the name lists it, while the same process
+//! A DNS name may give only a part of its addresses in each answer. So an address counts while the name lists it, while the same process
 //! answers there, while a peer reports it, and for the grace period after that.
 
 mod pace;
@@ -21,10 +22,11 @@ use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, Sto
 pub(crate) use pace::Pace;
 pub(crate) use pace::order;
 
-/// Further addresses are ignored, unless they are those of members, and forbid founding.
+/// The largest number of addresses that a node tracks. Further addresses forbid founding, and are ignored unless they
+/// belong to members.
 pub(crate) const MAX_ADDRESSES: usize = 256;
 
-/// The most bytes of addresses in one probe. The frames of a handshake are small.
+/// The largest total size of the addresses in one probe. The frames of a handshake are small.
 const MAX_REPORTED_BYTES: usize = 3500;
 
 /// What both ends of a probe say about themselves. The certificate has the id.
@@ -32,6 +34,7 @@ const MAX_REPORTED_BYTES: usize = 3500;
 pub(crate) struct Probe {
     pub(crate) cluster_name: String,
     pub(crate) incarnation: Incarnation,
+    /// A random number that identifies the process run.
     pub(crate) boot: u128,
     pub(crate) storage: StorageKind,
     pub(crate) state: ReplicaState,
@@ -94,6 +97,7 @@ pub(crate) struct ProbeDetails {
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Replica {
     pub(crate) id: NodeId,
+    /// What it said about itself in that answer.
     pub(crate) said: Probe,
     pub(crate) introduction: Introduction,
     /// Since then, this process has answered every probe, and in the same way.
@@ -113,6 +117,7 @@ impl Replica {
     }
 }
 
+/// An address that is probed.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Target {
     /// The answer to the last probe, or why there was none.
@@ -120,11 +125,12 @@ pub(crate) struct Target {
     source: Source,
     /// When there was the last sign that the address belongs to the replicas.
     seen_at: Instant,
-    /// The process that has answered while the name listed the address, or first. Another one may belong to anything.
+    /// The process that has answered while the name listed the address, or that has answered first. A different process
+    /// at an unlisted address may belong to anything.
     pub(super) boot: Option<u128>,
-    /// When the last probe that has ended began.
+    /// When the last completed probe began.
     pub(super) checked_at: Option<Instant>,
-    /// A probe has to begin at this time or later, at any pace.
+    /// A probe has to begin at this time or later, at any pace. Set by `check_process`.
     pub(super) wanted_since: Option<Instant>,
     /// The probe in progress.
     pending: Option<DialId>,
@@ -132,16 +138,16 @@ pub(crate) struct Target {
     probed_at: Option<Instant>,
     /// When the last probe has ended.
     ended_at: Option<Instant>,
-    /// A link or this node stands for the process there.
+    /// The process there is this node or a linked member, and so needs no probes. Set by `refresh_targets`.
     is_known: bool,
 }
 
 /// Why an address counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Source {
-    /// The last answer of the name had it.
+    /// The last answer of the name had the address.
     Listed,
-    /// An earlier one had it.
+    /// An earlier answer of the name had the address.
     WasListed,
     /// Only peers have reported it.
     Reported,
@@ -164,7 +170,7 @@ impl Target {
         }
     }
 
-    /// Notes that the name lists the address, and with it the process that has answered there last.
+    /// Records that the name lists the address, and with it the process that has answered there last.
     fn mark_listed(&mut self) {
         self.source = Source::Listed;
         let Ok(replica) = &self.answer else { return };
@@ -189,19 +195,21 @@ impl Target {
     }
 }
 
+/// The addresses that this node probes, and what it has found there.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Replicas {
     pub(crate) targets: SmallMap<Address, Target>,
     /// Why the list of addresses may be incomplete.
     pub(crate) trouble: Option<String>,
+    /// The resolver has answered at least once, perhaps with a failure.
     pub(super) is_resolved: bool,
     /// When the addresses have last changed, or a node has probed this one that may found a cluster or has begun to.
     pub(crate) disturbed_at: Instant,
-    /// When such a node has last probed this one.
+    /// When a blank node with a lower id, which would found the cluster instead, has last probed this one.
     pub(crate) yielded_at: Option<Instant>,
     /// A cluster that a probe has shown, and the node that had it.
     pub(crate) met: Option<(NodeId, ClusterId)>,
-    /// Since then, every address has answered, and no probe has shown a cluster.
+    /// Since when every address has answered, and no probe has shown a cluster.
     pub(crate) without_cluster_since: Option<Instant>,
     /// This node has no genesis, and is neither reset nor set to join.
     pub(crate) may_found: bool,
@@ -212,10 +220,14 @@ pub(crate) struct Replicas {
     pub(crate) members: Vec<Address>,
     /// Some id has answered as several processes.
     has_duplicate_ids: bool,
+    /// The zone of this node.
     zone: Option<String>,
+    /// When the resolver first answered. The uptime counts from then.
     started_at: Option<Instant>,
     pub(super) schedule: pace::Schedule,
+    /// The time between two probes of an address, at the fastest pace.
     interval: Duration,
+    /// How long an address counts after the last sign of it.
     grace: Duration,
     pub(super) rpc_timeout: Duration,
 }
@@ -249,7 +261,8 @@ impl Replicas {
         }
     }
 
-    /// Takes the addresses that the names have. With `trouble`, some names have failed. If all have, the former addresses stay.
+    /// Records the addresses that the names resolve to. With `trouble`, some names have failed. If all have, the
+    /// previous addresses stay.
     pub(crate) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
         self.started_at.get_or_insert(now);
         self.is_resolved = true;
@@ -285,7 +298,8 @@ impl Replicas {
         self.schedule.wake();
     }
 
-    /// Makes room for another address. No address displaces that of a member, and only that of a member displaces a listed one.
+    /// Makes room for another address, and returns `false` if that is impossible. No address displaces a member's, and
+    /// only a member's displaces a listed one.
     fn make_room(&mut self, new: &Address, now: Instant) -> bool {
         self.disturbed_at = now;
         if self.targets.len() < MAX_ADDRESSES {
@@ -324,7 +338,7 @@ impl Replicas {
         self.targets.iter().filter(is_unchecked).map(|(address, _)| address)
     }
 
-    /// Takes the addresses that a peer knows.
+    /// Records the addresses that a peer reports, each with the milliseconds since there was a sign of it.
     pub(crate) fn learn(&mut self, addresses: Vec<(Address, u64)>, now: Instant) {
         for (address, age) in addresses {
             let age = Duration::from_millis(age);
@@ -408,7 +422,7 @@ impl Replicas {
         self.interval
     }
 
-    /// Returns `true` unless the name means another cluster: some listed address answers as another one, and none as this one. A copy
+    /// Returns `true` unless the name means another cluster: some listed address answers as another one, and none as this one. A clone
     /// that was restored elsewhere has the same secret, and must not take the replicas of production.
     pub(crate) fn is_meant(&self, cluster_name: &str, belongs: impl Fn(&Replica) -> bool) -> bool {
         let listed = self.targets.values().filter(|target| target.is_listed());

@@ -1,5 +1,6 @@
-//! How much of a state one turn may send, to all its receivers together. The rest waits for the next turn, which follows at once, so
-//! heartbeats and answers pass in between, and the windows of far receivers still fill.
+//! Limits the bytes of snapshots that one turn of the engine sends, to all receivers together. The rest waits for the
+//! next turn, which follows at once. So heartbeats and answers pass in between, and the windows of distant receivers
+//! still fill.
 
 use bytes::Bytes;
 
@@ -8,10 +9,11 @@ use crate::types::{Instant, Settings, state_bytes};
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Allowance {
-    /// In bytes. A key counts as much more as in the size of the state.
+    /// The limit of one turn. Each key counts `state_bytes::OVERHEAD` more bytes, as in the size of the state.
     bytes_per_turn: usize,
+    /// What the current turn may still send.
     bytes_left: usize,
-    /// Work has waited in this turn.
+    /// A chunk had to wait in this turn. Set by `has_room`.
     has_deferred_work: bool,
 }
 
@@ -21,13 +23,15 @@ impl Allowance {
         Allowance { bytes_per_turn, bytes_left: bytes_per_turn, has_deferred_work: false }
     }
 
+    /// Restores the full allowance, at the beginning of a turn.
     #[inline]
     pub(crate) fn renew(&mut self) {
         self.bytes_left = self.bytes_per_turn;
         self.has_deferred_work = false;
     }
 
-    /// Returns `true` if this turn may send another chunk. Ask only if one could be sent.
+    /// Returns `true` if this turn may send another chunk, and otherwise makes the next turn due at once. Call it only
+    /// if a chunk is ready to be sent.
     pub(crate) fn has_room(&mut self) -> bool {
         if self.bytes_left == 0 {
             self.has_deferred_work = true;
@@ -39,7 +43,7 @@ impl Allowance {
         self.bytes_left = self.bytes_left.saturating_sub(bytes);
     }
 
-    /// Returns the next bytes of a state, and spends their work.
+    /// Encodes the next bytes of a state, and charges them and their keys to the allowance.
     pub(crate) fn encode(&mut self, encoder: &mut Encoder, max_bytes: usize) -> Result<Bytes, Corrupted> {
         let pairs_before = encoder.pairs_made();
         let bytes = encoder.next(max_bytes)?;
@@ -47,7 +51,7 @@ impl Allowance {
         Ok(bytes)
     }
 
-    /// Returns when the next turn is due.
+    /// Returns `now` if a chunk waits for the next turn.
     #[inline]
     pub(crate) fn deadline(&self, now: Instant) -> Option<Instant> {
         self.has_deferred_work.then_some(now)

@@ -1,8 +1,8 @@
 //! The log that a leader keeps for followers that catch up, although a snapshot covers it.
 //!
-//! Without that log, a far follower would get one snapshot after the other for as long as writes go on.
+//! Without that log, a distant follower would get one snapshot after the other for as long as writes go on.
 //!
-//! 1. The log after a state that is being copied stays, at any node.
+//! 1. The log after a snapshot that is being sent stays, at any node.
 //! 2. The log that a follower has not acknowledged stays while the follower answers, unless its lag keeps growing.
 //! 3. Neither fills the log: near `logBytes`, the follower that lags most loses its entries.
 
@@ -16,10 +16,10 @@ use crate::types::{Index, Instant, Limits, NodeId, Settings};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct CatchUps {
-    /// The followers for which entries stay, with the size of the log at which each is given up. `None`: the follower is
-    /// receiving a snapshot.
+    /// The followers for which entries stay, each with the bytes of log above which its entries are released. `None`:
+    /// the follower is receiving a snapshot. Rebuilt by `limit_for_followers`.
     followers: SmallMap<NodeId, Option<usize>>,
-    /// The size of the log at which any follower is given up. It leaves room for writes.
+    /// The size of the log above which the entries of any follower are released. It leaves room for writes.
     max_log_bytes: usize,
     /// The bytes that can be in flight to a follower.
     window_bytes: usize,
@@ -27,7 +27,7 @@ pub(super) struct CatchUps {
     contact_timeout: Duration,
 }
 
-/// Returns the size of a log that still has room for writes, and at least a half.
+/// Returns the largest size of the log, in bytes, that still leaves room for writes. It is at least half of `logBytes`.
 pub(super) fn nearly_full(limits: &Limits) -> usize {
     (limits.log_bytes / 8 * 7).saturating_sub(limits.largest_write()).max(limits.log_bytes / 2)
 }
@@ -43,7 +43,8 @@ impl CatchUps {
         }
     }
 
-    /// Returns up to which entry the log can be released, `wanted` at most, if further receivers may get a state that ends with `last`.
+    /// Returns up to which entry the log can be released, `wanted` at most, if further receivers may get a frozen state
+    /// that ends with `last`.
     #[inline]
     pub(super) fn limit_for_state(&self, wanted: Index, last: Option<Index>, raft: &Raft) -> Index {
         let Some(last) = last else { return wanted };
@@ -53,8 +54,8 @@ impl CatchUps {
         if keeps_log { last.min(wanted) } else { wanted }
     }
 
-    /// Returns up to which entry the log can be released, `wanted` at most. `worth` is the size of a log that is as expensive as a
-    /// snapshot.
+    /// Returns up to which entry the log can be released, `wanted` at most, and records the followers for which entries
+    /// stay. `snapshot_cost` is the bytes of log that are as expensive to send as a snapshot.
     pub(super) fn limit_for_followers(
         &mut self,
         wanted: Index,
@@ -96,7 +97,7 @@ impl CatchUps {
                     Some((lag + lag / 4 + 2 * self.window_bytes).saturating_add(snapshot_cost / 2))
                 }
             };
-            // Only for the follower that lags most is the size of the log its lag.
+            // The size of the log equals the lag only for the follower that lags most, so only that follower is given up.
             if last_held > base || log.bytes() <= max_bytes.unwrap_or(usize::MAX).min(self.max_log_bytes) {
                 self.followers.insert(peer.clone(), max_bytes);
                 limit = limit.min(last_held);

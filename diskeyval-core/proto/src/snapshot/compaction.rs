@@ -1,7 +1,7 @@
 //! Snapshots of this node's own state: when one is due, how it is written, and how the log is compacted
 //! afterwards.
 //!
-//! In memory-only mode nothing is written, and the log can be compacted at once. On a disk, a frozen copy
+//! In memory-only mode nothing is written, and the log can be compacted at once. On a disk, a frozen clone
 //! of the state is written in parts, at most one per turn, so that commits continue.
 
 use alloc::vec::Vec;
@@ -22,7 +22,7 @@ const MAX_SLICE_BYTES: usize = 256 << 10;
 /// than a commit.
 const MAX_RELEASED_PER_TURN: u64 = 4096;
 
-/// In a replay, so many touched bytes take about as long as one byte of log.
+/// The number of bytes of keys and values that a replay touches in about the time that one byte of log takes.
 const TOUCHED_PER_LOG_BYTE: u64 = 16;
 
 /// The pause after a snapshot for which the disk had no room.
@@ -30,8 +30,8 @@ const FULL_DISK_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Compaction {
-    /// A snapshot is due when the log has grown by more than this since the last one, or by the size of
-    /// that snapshot.
+    /// A snapshot is due when the log has grown by more than these bytes since the last one, and by more than
+    /// `snapshot_bytes`.
     compact_every: u64,
     /// The configured limit of the log.
     max_log_bytes: usize,
@@ -39,18 +39,22 @@ pub(super) struct Compaction {
     tail_bytes: u64,
     /// A longer log makes a snapshot necessary, however large the state is. Otherwise the log would become full.
     long_log_bytes: usize,
-    /// The voters, and the total size of the applied entries at which this one takes its turn among them.
+    /// The voters in the applied state. `stagger` compares them to notice a change.
     voters: Vec<NodeId>,
+    /// The total bytes of applied entries at which this voter's next staggered snapshot is due. `None` unless this node
+    /// has a disk and is one of several voters.
     pub(super) turn_at: Option<u64>,
+    /// The size of the last snapshot that was written to the disk.
     snapshot_bytes: u64,
-    /// The total size of the applied entries when the last snapshot was started.
+    /// The total bytes of applied entries when the last snapshot was started.
     applied_bytes_at_start: u64,
-    /// The same for the bytes that applying has touched.
+    /// The total bytes that applying had touched when the last snapshot was started.
     touched_bytes_at_start: u64,
+    /// The snapshot that is being written to the disk.
     writing: Option<Writing>,
-    /// The snapshot that is completely written, but not durable yet.
+    /// The last entry of the snapshot that is completely written, but not durable yet.
     written: Option<EntryId>,
-    /// The last durable snapshot.
+    /// The last entry of the latest durable snapshot.
     durable: EntryId,
     /// The log can be compacted up to this index.
     release_to: Index,
@@ -60,6 +64,7 @@ pub(super) struct Compaction {
     is_releasing: bool,
     /// Entries that could be compacted stay for a follower.
     is_held_for_follower: bool,
+    /// The requests for a snapshot that are not answered yet.
     open_requests: Vec<SnapshotRequest>,
     /// There was no room for the last snapshot. No new one is started before this time.
     paused_until: Option<Instant>,
@@ -68,6 +73,7 @@ pub(super) struct Compaction {
 #[derive(Clone, Debug, Hash)]
 struct Writing {
     encoder: Encoder,
+    /// The bytes that were passed to the store so far.
     bytes: u64,
 }
 
@@ -75,7 +81,7 @@ struct Writing {
 #[derive(Clone, Debug, Hash)]
 struct SnapshotRequest {
     ticket: Asker,
-    /// The first index that the snapshot must include.
+    /// The snapshot must include the entries up to this index.
     min_index: Index,
     deadline: Instant,
 }
@@ -118,7 +124,7 @@ impl Compaction {
         self.voters = voters(kv);
     }
 
-    /// Returns about how much the log grows from one snapshot to the next.
+    /// Returns about how many bytes the log grows from one snapshot to the next.
     fn period(&self) -> u64 {
         self.compact_every.max(self.snapshot_bytes).min(self.max_log_bytes as u64 / 2)
     }
@@ -145,6 +151,7 @@ impl Compaction {
         self.open_requests.push(SnapshotRequest { ticket, min_index, deadline });
     }
 
+    /// Records that every member holds the log up to `up_to`.
     pub(super) fn shorten(&mut self, up_to: Index) {
         self.replicated = Some(up_to);
     }
@@ -168,6 +175,7 @@ impl Compaction {
         self.open_requests.iter().map(|request| request.deadline).min()
     }
 
+    /// Returns `true` if a snapshot should be started now.
     pub(super) fn is_due(&self, raft: &Raft, kv: &Machine) -> bool {
         let is_idle = self.writing.is_none() && self.written.is_none();
         let has_room = self.paused_until.is_none();
@@ -184,6 +192,7 @@ impl Compaction {
             has_new_entries && (!self.is_held_for_follower || grown > self.max_log_bytes as u64 / 4);
         let is_long = raft.log().bytes() > self.long_log_bytes && would_shorten_log;
         mutate!(is_long, LongLogIsLeft => false);
+        // A memory-only snapshot writes nothing, and lets the log release what every member holds.
         let is_free = self.replicated.is_some() && has_new_entries && raft.storage() == StorageKind::Memory;
         let is_replay_costly =
             kv.touched().saturating_sub(self.touched_bytes_at_start) / TOUCHED_PER_LOG_BYTE > threshold
@@ -206,7 +215,8 @@ impl Compaction {
     ) {
         let last = snapshot.last;
         self.applied_bytes_at_start = raft.log().total_taken_bytes();
-        // The turns keep their distance, however late a burst has made this one. Otherwise bursts would bring the voters in step.
+        // `turn_at` advances by whole periods, however late a burst of writes has made this snapshot. Otherwise bursts
+        // would bring the voters in step.
         let horizon = self.applied_bytes_at_start + self.period() / 8;
         let period = self.period().max(1);
         if let Some(at) = &mut self.turn_at
@@ -230,7 +240,8 @@ impl Compaction {
         self.record_durable(raft, kv, requests);
     }
 
-    /// Returns `true` if the disk had no room for the snapshot in progress. After that there is a pause.
+    /// Abandons the snapshot in progress and begins a pause, if the disk had no room for it. Returns `true` in that
+    /// case.
     pub(super) fn had_no_room(&mut self, now: Instant, raft: &Raft) -> bool {
         let last = self.writing.as_ref().map(|writing| writing.encoder.last()).or(self.written);
         // The same state may be written again to replace a corrupted file.
@@ -251,6 +262,7 @@ impl Compaction {
         self.paused_until.take_if(|at| now >= *at).is_some()
     }
 
+    /// Passes the next part of the snapshot in progress to the store, as far as the store has room.
     pub(super) fn write_slice(&mut self, raft: &mut Raft) {
         let Some(writing) = &mut self.writing else { return };
         let room = raft.store().snapshot_room().min(MAX_SLICE_BYTES);
@@ -276,7 +288,7 @@ impl Compaction {
         }
     }
 
-    /// Notes a durable snapshot, and answers the requests for it.
+    /// Records that a snapshot has become durable, if one has, and answers the requests for it.
     #[inline(always)]
     pub(super) fn record_durable(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
         let durable = raft.store().durable_snapshot();
@@ -308,12 +320,12 @@ impl Compaction {
         self.release_to
     }
 
-    /// Returns about the size of a log that is as expensive as a snapshot.
+    /// Returns about how many bytes of log are as expensive as a snapshot.
     pub(super) fn snapshot_cost(&self, kv: &Machine) -> usize {
         usize::try_from(self.compact_every).unwrap_or(usize::MAX).max(kv.bytes())
     }
 
-    /// Compacts the log, step by step.
+    /// Compacts the log towards `up_to`, by at most [`MAX_RELEASED_PER_TURN`] entries.
     pub(super) fn release_log(&mut self, up_to: Index, raft: &mut Raft) {
         self.is_held_for_follower = up_to < self.release_to;
         let base = raft.log().base().index;
@@ -324,6 +336,7 @@ impl Compaction {
         self.is_releasing = up_to > step && raft.log().base().index == step;
     }
 
+    /// Answers the requests that are fulfilled, or whose deadline has passed.
     pub(super) fn expire(&mut self, now: Instant, requests: &mut PendingRequests) {
         if self.open_requests.is_empty() {
             return;

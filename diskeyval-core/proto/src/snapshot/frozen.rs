@@ -1,9 +1,10 @@
-//! The one frozen state that all copies of a node share, to followers and observers alike. A frozen state keeps the values alive that
-//! were replaced since, so one for each receiver would multiply the memory.
+//! The one frozen state that all snapshot transfers of a node share, to followers and observers alike. A frozen state
+//! is a clone of the state machine. It keeps the values alive that were replaced since, so one for each receiver would
+//! multiply the memory.
 //!
-//! 1. While a copy runs, the log after its state stays (`catch_up.rs`), and each new receiver gets that state, too.
-//! 2. Once that log is gone, running copies may finish. But the next receiver gets a new state, and all others begin again with it. So
-//!    nobody waits for a stuck receiver.
+//! 1. While a transfer runs, the log after its state stays (`catch_up.rs`), and each new receiver gets that state, too.
+//! 2. Once that log is gone, running transfers may finish. But the next receiver gets a new state, and all others begin
+//!    again with it. So nobody waits for a stuck receiver.
 
 use super::freeze;
 use crate::kv::{Machine, OldStates, Snapshot};
@@ -13,13 +14,14 @@ use crate::types::{EntryId, Index};
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Frozen {
-    /// `None` without copies, and once the log after it is gone.
+    /// The state for new receivers. `None` without transfers, and once the log after it is gone.
     state: Option<Snapshot>,
-    /// The last entry of the latest state.
+    /// The last entry of the state that was frozen last. It stays when that state is dropped.
     last: EntryId,
-    /// An observer is getting the state.
+    /// An observer is receiving a snapshot. Set by `engine/observer/feeds.rs`.
     pub(crate) has_feeds: bool,
-    /// Writes have filled the log since the present copies began.
+    /// Writes have filled the log, so that the entries after a frozen state were released. Cleared when no transfer is
+    /// left.
     pub(super) has_lost_log: bool,
     /// Earlier states that are being freed.
     pub(super) old_states: OldStates,
@@ -38,7 +40,7 @@ impl Frozen {
         self.state.clone()
     }
 
-    /// Returns `true` if a copy of the state up to this entry has to begin again.
+    /// Returns `true` if the transfer of the state that ends with `last` has to begin again.
     pub(crate) fn is_outdated(&self, last: EntryId) -> bool {
         let is_outdated = last != self.last;
         mutate!(is_outdated, EachCopyFreezes => false);
@@ -62,7 +64,7 @@ impl Frozen {
         }
     }
 
-    /// Ends all copies, since a snapshot has replaced this state of the node.
+    /// Ends all transfers, since a snapshot has replaced the state of the node. `replaced` is the previous state.
     pub(super) fn reset(&mut self, replaced: Machine) {
         self.drop_state();
         self.old_states.push(replaced);

@@ -10,7 +10,9 @@ use crate::types::{CloseReason, EntryId, NodeId, Term};
 pub(super) struct Incoming {
     from: NodeId,
     term: Term,
+    /// The last entry that the snapshot includes.
     pub(super) last: EntryId,
+    /// The bytes received so far, and so the offset of the next chunk.
     offset: u64,
     /// `None` once all bytes were received.
     decoder: Option<Decoder>,
@@ -22,11 +24,12 @@ impl Incoming {
         Incoming { from: from.clone(), term: chunk.term, last: chunk.last, offset: 0, decoder }
     }
 
-    /// Returns `None` once all bytes were received.
+    /// Returns the bytes received so far; `None` once the snapshot is complete.
     pub(super) fn received_bytes(&self) -> Option<u64> {
         self.decoder.as_ref().map(|_| self.offset)
     }
 
+    /// Returns `true` if a chunk belongs to this snapshot, sender and term.
     fn matches(&self, from: &NodeId, chunk: &SnapshotChunk) -> bool {
         self.from == *from && self.term == chunk.term && self.last == chunk.last
     }

@@ -1,11 +1,13 @@
 //! Snapshot transfers to followers that need compacted entries.
 //!
-//! The frozen state is sent in chunks, as many as fit into the window. The followers take turns at the allowance of a turn.
-//! Each transfer has an id (`transfer_id`), and its chunks
-//! are contiguous on one link. The follower answers each chunk with the number of bytes that it has. If
-//! that is less than expected, it only counts as answer to the present transfer. After a new link, the
-//! leader starts a new transfer with an empty chunk, to ask how much the follower has, and continues from
-//! there. If the follower has more than was sent, from an earlier transfer of the same state, the leader skips those bytes.
+//! The frozen state (`frozen.rs`) is sent in chunks, as many as fit into the window. The followers share the bytes that
+//! one turn may send (`allowance.rs`) in round-robin order.
+//!
+//! Each transfer has an id (`transfer_id`), and its chunks are contiguous on one link. The follower answers each chunk
+//! with the number of bytes that it has. If that is less than expected, it only counts as answer to the current
+//! transfer. After a new link, the leader starts a new transfer with an empty chunk, to ask how much the follower has,
+//! and continues from there. If the follower has more than was sent, from an earlier transfer of the same state, the
+//! leader skips those bytes.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -31,13 +33,15 @@ pub(super) struct Transfers {
     chunk_bytes: usize,
     /// The largest number of unanswered chunks for one follower.
     window: usize,
-    /// If a follower answers other messages but no chunk for this long, it is asked how much it has.
+    /// The time without an answer to a chunk after which a follower that answers other messages is asked how much it
+    /// has.
     retry_timeout: Duration,
-    /// How long a frozen state is kept for a follower without a link.
+    /// The time without an answer after which the transfer to a follower without a link is dropped, and a follower that
+    /// has confirmed all chunks is asked again.
     idle_timeout: Duration,
     outgoing: SmallMap<NodeId, Outgoing>,
     pub(super) allowance: Allowance,
-    /// The follower that has got the last chunk.
+    /// The follower that was served last. The next turn begins with the follower after it.
     last_served: Option<NodeId>,
     /// The last transfer id of this process run.
     last_transfer_id: u64,
@@ -50,16 +54,18 @@ struct Outgoing {
     term: Term,
     encoder: Encoder,
     transfer_id: u64,
-    /// A continued transfer starts with a question and waits for the answer.
+    /// A resumed transfer has asked with an empty chunk how much the follower has, and waits for the answer.
     is_asking_offset: bool,
-    /// The number of bytes that the follower has confirmed, as far as they are encoded, and in all.
+    /// The bytes that the follower has confirmed, as far as the encoder has produced them.
     acked_bytes: u64,
+    /// The bytes that the follower has last reported. They exceed `acked_bytes` if it has more from an earlier
+    /// transfer.
     reported_bytes: u64,
-    /// The following chunks. They are encoded, and may have been sent.
+    /// The chunks after `acked_bytes`. They are encoded, and may have been sent.
     unacked: VecDeque<Bytes>,
-    /// How many of them were sent in this transfer.
+    /// How many chunks of `unacked` were sent in this transfer.
     sent_chunks: usize,
-    /// The last answer, or the time at which the first chunk after it was sent.
+    /// When the follower last answered, or when the first chunk after that answer was sent.
     last_answer: Instant,
 }
 
@@ -182,7 +188,7 @@ impl Transfers {
         });
     }
 
-    /// Starts a transfer, or continues the remaining one.
+    /// Starts a transfer, or resumes the previous one under a new id.
     fn begin(
         &mut self,
         peer: &NodeId,
@@ -226,7 +232,7 @@ impl Transfers {
         self.outgoing.insert(peer.clone(), outgoing);
     }
 
-    /// Handles the report of a follower.
+    /// Handles the report of a follower that it has `offset` bytes of the snapshot that ends with `last`.
     pub(super) fn on_acknowledgement(
         &mut self,
         from: &NodeId,
@@ -297,7 +303,7 @@ impl Outgoing {
         }
     }
 
-    /// Notes that the follower has `offset` bytes. Returns `false` if no chunk continues from there.
+    /// Records that the follower has `offset` bytes. Returns `false` if no chunk continues from there.
     fn acknowledge_up_to(&mut self, offset: u64) -> bool {
         let mut end = self.acked_bytes;
         let mut arrived = 0;

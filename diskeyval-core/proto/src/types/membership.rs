@@ -54,6 +54,8 @@ impl Membership {
         Membership { seats, outgoing: Vec::new(), learners: Vec::new() }
     }
 
+    /// Returns `true` if the lists are sorted and within their limits, no voter is also a learner, and a voter in both
+    /// sets has the same incarnation in each.
     pub(crate) fn is_valid(&self) -> bool {
         let is_sorted = |seats: &[Seat]| seats.windows(2).all(|pair| pair[0].id < pair[1].id);
         let is_learner = |seat: &Seat| self.learners.iter().any(|learner| learner.id == seat.id);
@@ -108,7 +110,7 @@ impl Membership {
         self.member(id).is_some_and(|seat| seat.bound != Some(incarnation) && !is_new_learner(seat))
     }
 
-    /// Returns a copy in which the seats of one member are changed.
+    /// Returns a clone in which the seats of one member are changed.
     pub(crate) fn with(&self, id: &NodeId, change: impl Fn(&mut Seat)) -> Membership {
         let mut members = self.clone();
         let Membership { seats, outgoing, learners } = &mut members;
@@ -131,12 +133,14 @@ pub(crate) enum Configuration<'c> {
 /// A set of voters that needs a majority of its own.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Half<'c> {
+    /// The initial members, before the bootstrap. Any incarnation counts.
     Names(&'c [NodeId]),
+    /// The old or the new voters of a bootstrapped cluster.
     Seats(&'c [Seat]),
 }
 
 impl<'c> Half<'c> {
-    /// Returns the number of voters, with empty seats.
+    /// Returns the number of voters, including empty seats.
     pub(crate) fn len(self) -> usize {
         match self {
             Half::Names(names) => names.len(),
@@ -192,7 +196,7 @@ impl<'c> Configuration<'c> {
         matches!(self, Configuration::Seats(_, members) if !members.learners.is_empty())
     }
 
-    /// Returns the number of voters, with empty seats.
+    /// Returns the number of voters, including empty seats.
     pub(crate) fn len(self) -> usize {
         self.names().count()
     }

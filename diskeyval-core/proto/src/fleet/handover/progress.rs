@@ -1,19 +1,23 @@
 //! What counts as progress of a successor. A slow one keeps the ending voters running, and a stuck one does not.
 //!
 //! A member catches up in rounds: each ends when it has what the leader had at the beginning. Everything that it receives or stores in
-//! its first rounds is progress. Once copies have broken off several times, a member has to get further than any before.
+//! its first rounds is progress. A *setback* is a catch-up that breaks off. After several, a member has to get further
+//! than any before.
 
 use core::time::Duration;
 
 use crate::small::SmallMap;
 use crate::types::{Index, Instant, NodeId};
 
+/// The number of rounds after which a member that still lags no longer counts as making progress.
 const MAX_ROUNDS: u8 = 10;
+/// The number of setbacks above which only getting further than before counts as progress.
 const MAX_SETBACKS: usize = 2;
 
 /// What a leader sees of a linked member that stays.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Sighting {
+    /// It has caught up, and could vote.
     pub(crate) is_ready: bool,
     /// Its last entry, and its bytes of a snapshot.
     pub(crate) stored: (Index, u64),
@@ -23,11 +27,15 @@ pub(crate) struct Sighting {
 
 #[derive(Clone, Debug, Default, Hash)]
 struct CatchUp {
+    /// What the leader saw at the last call of `advance`.
     seen: Sighting,
+    /// When the member was last ready, or first seen.
     ready_at: Instant,
+    /// The last entry of the leader when the current round began.
     round_goal: Index,
+    /// The number of completed rounds.
     rounds: u8,
-    /// The setbacks before it began. Copies that break off side by side are one setback.
+    /// The number of setbacks before this catch-up began. Catch-ups that break off side by side are one setback.
     setbacks: usize,
 }
 
@@ -35,14 +43,16 @@ struct CatchUp {
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct CatchUps {
     members: SmallMap<NodeId, CatchUp>,
+    /// The number of setbacks so far.
     setbacks: usize,
-    /// How far a copy had come that broke off.
+    /// The most that a member had stored when its catch-up broke off, as in [`Sighting::stored`].
     furthest: (Index, u64),
 }
 
 impl CatchUps {
-    /// Returns `true` if a member has made progress since the last call. `last` is the last entry of the leader. A lag that is shorter
-    /// than `moment` does not count, since every member has those.
+    /// Records what the leader sees now, and returns `true` if a member has made progress since the last call. `last`
+    /// is the last entry of the leader. A lag that is shorter than `min_lag` does not count, since every member has
+    /// short lags.
     pub(crate) fn advance(
         &mut self,
         seen: SmallMap<NodeId, Sighting>,

@@ -12,7 +12,8 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::{Address, ClusterId, DialId, Instant, NodeId};
 
-/// A node that starts looks for a cluster at so many addresses at once. One that stays silent counts for half an interval.
+/// The number of addresses at which a starting node looks for a cluster at once. A silent address counts for half an
+/// interval.
 const FIRST_PROBES: usize = 4;
 
 /// How much a node needs to know about the replicas to which it has no link.
@@ -34,11 +35,11 @@ pub(crate) enum Pace {
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::fleet) struct Schedule {
     pace: Pace,
-    /// Since when this has been the pace.
+    /// When the pace was set, or the search began again. The slowdown counts from then.
     since: Instant,
     /// These addresses are probed in each interval, at any pace.
     focus: Vec<Address>,
-    /// When an address was last probed because it was its turn.
+    /// When an address was last probed in round-robin order, without being urgent.
     last_turn_at: Option<Instant>,
     /// Nothing is due before this time.
     next_at: Instant,
@@ -47,12 +48,13 @@ pub(in crate::fleet) struct Schedule {
 }
 
 impl Schedule {
+    /// Makes the next call of `begin_probes` look at all addresses.
     pub(in crate::fleet) fn wake(&mut self) {
         self.next_at = Instant::ZERO;
     }
 }
 
-/// Returns the place of an address for a process. The replicas of a fleet take the addresses in different orders.
+/// Returns the sort key of an address for a process. The replicas of a fleet take the addresses in different orders.
 pub(crate) fn order(address: &Address, boot: u128) -> u64 {
     let seed = u64::try_from(boot >> 64).unwrap_or(0);
     xxh3_64_with_seed(address.host().as_bytes(), seed ^ u64::from(address.port()))
@@ -73,7 +75,8 @@ impl Replicas {
         max_factor.min(1 << doublings.min(8))
     }
 
-    /// A member has probed this node, which is a reason to look again if this node knows none, or knows that one as something else.
+    /// Restarts the search after a member has probed this node, unless an address has already answered as part of that
+    /// cluster. Addresses at which that member has answered otherwise are probed again.
     pub(crate) fn was_probed_by_member(&mut self, id: &NodeId, cluster: ClusterId, now: Instant) {
         if self.answered().any(|(_, replica)| replica.said.cluster() == Some(cluster)) {
             return;
@@ -88,7 +91,7 @@ impl Replicas {
         self.schedule.wake();
     }
 
-    /// Sets the pace. Returns `true` if that is news.
+    /// Sets the pace. Returns `true` if the pace or the focus has changed.
     pub(crate) fn set_pace(&mut self, pace: Pace, focus: Vec<Address>, now: Instant) -> bool {
         mutate!(pace, EverybodyProbesAll => Pace::All);
         let has_changed = pace != self.schedule.pace || focus != self.schedule.focus;
@@ -107,7 +110,8 @@ impl Replicas {
         (!self.targets.is_empty()).then_some(self.schedule.next_at)
     }
 
-    /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that a link or this node stands for.
+    /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that needs no probe: this
+    /// node, or a linked member.
     pub(crate) fn begin_probes(
         &mut self,
         now: Instant,
@@ -154,10 +158,10 @@ impl Replicas {
 
         let mut due = Vec::new();
         let mut has_used_turn = false;
-        // Links end, and probes time out, without a word to this schedule.
+        // Links end, and probes time out, without waking this schedule.
         let mut next_at = now + self.interval;
         for (address, target) in idle {
-            // A leader needs fresh answers of those that it could admit.
+            // A leader needs fresh answers of the replicas that it could admit.
             let is_candidate = *pace == Pace::Leading && target.answer.is_ok();
             let pause =
                 if is_candidate || duplicates.contains(address) { self.interval } else { repeat_after };
@@ -202,7 +206,8 @@ impl Replicas {
         probes
     }
 
-    /// Ends the probes that have timed out, and notes which addresses need none. Returns those at which one id has several processes.
+    /// Ends the probes that have timed out, and records which addresses need none. Returns the addresses whose id
+    /// answers as several processes.
     fn refresh_targets(&mut self, now: Instant, is_known: impl Fn(&Replica) -> bool) -> Vec<Address> {
         let has_duplicate_id = |replica: &Replica| {
             self.answered().any(|(_, other)| other.id == replica.id && other.said.boot != replica.said.boot)

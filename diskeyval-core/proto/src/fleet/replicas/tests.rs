@@ -39,7 +39,7 @@ fn answer(address: &Address) -> Result<(NodeId, Probe, Introduction), String> {
     Ok((NodeId::new(&address.host().replace('.', "-")).expect("a name"), said, Introduction::default()))
 }
 
-/// Probes for so many seconds, and returns the number of probes. The addresses up to `running` answer, as members of the cluster 1.
+/// Probes during `seconds`, and returns the number of probes. The addresses up to `running` answer, as members of the cluster 1.
 fn run(replicas: &mut Replicas, seconds: core::ops::Range<u32>, running: usize) -> u64 {
     let mut dials = 0;
     for step in seconds.start * 20..seconds.end * 20 {
