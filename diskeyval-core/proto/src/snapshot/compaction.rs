@@ -294,8 +294,8 @@ impl Compaction {
         let durable = raft.store().durable_snapshot();
         if durable.index <= self.durable.index {
             // The same state may have been written again, in place of a corrupted file.
-            let is_written = !raft.store().is_writing_snapshot();
-            self.written.take_if(|written| is_written && written.index <= durable.index);
+            let is_store_done = !raft.store().is_writing_snapshot();
+            self.written.take_if(|written| is_store_done && written.index <= durable.index);
             return;
         }
         self.durable = durable;
