@@ -3,7 +3,7 @@
 //! Its first revision is far above any that the former cluster can have used, so no revision is used twice.
 
 use super::Snapshot;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{ClusterId, EntryId, Genesis, Incarnation, Index, Membership, NodeId, Seat, Succession};
 
 impl Snapshot {
@@ -17,8 +17,8 @@ impl Snapshot {
         succession: Succession,
     ) -> Option<Snapshot> {
         let first = succession.first_revision(self.last.index.0)?;
-        let first = if is(Mutant::RecoveredKeepsRevisions) { self.last.index.0 + 1 } else { first };
-        let cluster = if is(Mutant::RecoveredKeepsCluster) { self.genesis.cluster } else { cluster };
+        mutate!(first, RecoveredKeepsRevisions => self.last.index.0 + 1);
+        mutate!(cluster, RecoveredKeepsCluster => self.genesis.cluster);
         let last = EntryId { index: Index(first), ..self.last };
         let address = self.machine.members().and_then(|members| members.member(node)?.address.clone());
         let seat = Seat { id: node.clone(), bound: Some(incarnation), address };

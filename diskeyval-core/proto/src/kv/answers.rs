@@ -79,11 +79,12 @@ impl Answers {
         if ahead >= window {
             return Verdict::TooFar;
         }
-        match usize::try_from(ahead).ok().and_then(|ahead| self.results.get(ahead)) {
-            Some(Some(_)) if is(Mutant::NoDedupe) => Verdict::New,
-            Some(Some(result)) => Verdict::Applied(result.clone()),
-            Some(None) | None => Verdict::New,
+        let slot = usize::try_from(ahead).ok().and_then(|ahead| self.results.get(ahead));
+        let Some(Some(result)) = slot else { return Verdict::New };
+        if is(Mutant::NoDedupe) {
+            return Verdict::New;
         }
+        Verdict::Applied(result.clone())
     }
 
     /// Records the result of a new write.

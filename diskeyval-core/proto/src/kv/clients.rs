@@ -32,7 +32,10 @@ impl Clients {
         {
             return Verdict::Applied(last.clone());
         }
-        if verdict == Verdict::Stale && is(Mutant::OldNumberIsNew) { Verdict::New } else { verdict }
+        if verdict == Verdict::Stale && is(Mutant::OldNumberIsNew) {
+            return Verdict::New;
+        }
+        verdict
     }
 
     /// Records the result of a new write, unless that has ended the session.

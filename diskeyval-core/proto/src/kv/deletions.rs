@@ -32,7 +32,7 @@ pub(crate) struct Deletions {
 }
 
 /// The replicated deletions, as a snapshot has them.
-#[derive(Serialize, Deserialize)]
+#[derive(PartialEq, Serialize, Deserialize)]
 pub(super) struct StoredDeletions {
     after: u64,
     #[serde(deserialize_with = "bounded::<REMEMBERED, _, _>")]

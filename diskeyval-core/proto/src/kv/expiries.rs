@@ -291,8 +291,10 @@ impl Expiries {
     pub(super) fn renew(&mut self, lease: LeaseId) -> bool {
         let time = self.time;
         self.change_lease(lease, |lease| {
-            let ends_at = time.saturating_add(lease.ttl).saturating_add(1);
-            lease.ends_at = if is(Mutant::RenewalIgnored) { lease.ends_at } else { ends_at };
+            if is(Mutant::RenewalIgnored) {
+                return;
+            }
+            lease.ends_at = time.saturating_add(lease.ttl).saturating_add(1);
         })
     }
 

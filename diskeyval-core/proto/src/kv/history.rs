@@ -100,9 +100,10 @@ impl History {
             }
             self.bytes -= oldest.size();
             count += 1;
-            if !is(Mutant::HistoryForgetsSilently) {
-                self.complete_after = oldest.revision();
+            if is(Mutant::HistoryForgetsSilently) {
+                continue;
             }
+            self.complete_after = oldest.revision();
         }
         last_small.into_iter().for_each(|packed| self.chunks.free_before(packed));
         self.updates.drain(..count);
@@ -124,10 +125,11 @@ impl History {
             return;
         }
         self.applied = applied;
-        if !is(Mutant::HistoryOutlivesInstall) {
-            (self.updates, self.chunks, self.bytes) = Default::default();
-            self.complete_after = applied.0;
+        if is(Mutant::HistoryOutlivesInstall) {
+            return;
         }
+        (self.updates, self.chunks, self.bytes) = Default::default();
+        self.complete_after = applied.0;
     }
 
     /// Returns the revision after which every update is here.

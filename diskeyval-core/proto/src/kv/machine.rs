@@ -127,10 +127,7 @@ impl Machine {
                 self.deletions.begin_replicating(at.0);
             }
         }
-        let is_late = || matches!(payload, Payload::Write(_)) && is(Mutant::DeadlineFromFormerTime);
-        if let Some(time) = payload.time().filter(|time| *time > self.expiries.time() && !is_late()) {
-            self.expiries_mut().advance(time);
-        }
+        self.advance_time(&payload);
         match payload {
             Payload::Noop => Applied::Nothing,
             Payload::Genesis(genesis) => {
@@ -168,6 +165,19 @@ impl Machine {
         }
     }
 
+    /// Advances the time of the state to the timestamp of an entry, if it has a later one.
+    #[inline(always)]
+    fn advance_time(&mut self, payload: &Payload) {
+        if let Some(time) = payload.time()
+            && time > self.expiries.time()
+        {
+            if matches!(payload, Payload::Write(_)) && is(Mutant::DeadlineFromFormerTime) {
+                return;
+            }
+            self.expiries_mut().advance(time);
+        }
+    }
+
     /// Loads the memory that the next writes need ([`Map::touch`]). Returns for how many entries that is done.
     pub(crate) fn touch<'p>(&self, payloads: impl Iterator<Item = &'p Payload>) -> usize {
         self.map.touch(payloads.take(TOUCHED).filter_map(only_key));
@@ -188,29 +198,25 @@ impl Machine {
                 return self.write_batch(at.0, (session, seq), verdict, operations, buffer);
             }
         };
-        let update = match &verdict {
-            // The usual case returns here, which saves copies of the update.
-            Verdict::New => {
-                let (outcome, update) = self.execute(at.0, command, buffer);
-                self.sessions.record(session, seq, WriteResult::Command(outcome));
-                return Applied::Write {
-                    session,
-                    seq,
-                    decision: Decision::First(WriteResult::Command(outcome)),
-                    update,
-                };
-            }
-            Verdict::Applied(WriteResult::Command(outcome)) if is(Mutant::RepeatedWriteEmits) => {
-                repeated_update(command, outcome.revision())
-            }
-            _ => None,
-        };
-        Applied::Write {
-            session,
-            seq,
-            decision: decision(verdict, || unreachable!("the write is not new")),
-            update,
+        // The usual case returns here, which saves copies of the update.
+        if matches!(verdict, Verdict::New) {
+            let (outcome, update) = self.execute(at.0, command, buffer);
+            self.sessions.record(session, seq, WriteResult::Command(outcome));
+            return Applied::Write {
+                session,
+                seq,
+                decision: Decision::First(WriteResult::Command(outcome)),
+                update,
+            };
         }
+        let decision = decision(verdict, || unreachable!("the write is not new"));
+        if let Decision::Repeated(WriteResult::Command(outcome)) = decision
+            && is(Mutant::RepeatedWriteEmits)
+        {
+            let update = repeated_update(command, outcome.revision());
+            return Applied::Write { session, seq, decision, update };
+        }
+        Applied::Write { session, seq, decision, update: None }
     }
 
     #[inline(always)]
@@ -236,9 +242,14 @@ impl Machine {
             }
             Command::Delete { key } => {
                 let update = self.delete(key, revision);
-                let found =
-                    update.as_ref().map(|update| self.deletions.push(revision, &update.key)).is_some();
-                (Outcome::Deleted { revision, found }, update.filter(|_| !is(Mutant::DeleteEmitsNothing)))
+                let found = update.is_some();
+                if let Some(update) = &update {
+                    self.deletions.push(revision, &update.key);
+                }
+                if found && is(Mutant::DeleteEmitsNothing) {
+                    return (Outcome::Deleted { revision, found }, None);
+                }
+                (Outcome::Deleted { revision, found }, update)
             }
             Command::CompareAndSet { key, expect, value } => {
                 let current = self.map.find(&key);

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::View;
 use super::pairs::Copies;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{ClientKey, Error, KeyRange, Refusal, Versioned};
 
 /// The most pairs of one page.
@@ -80,7 +80,9 @@ impl Connection {
 impl NextPage {
     /// Returns the number to ask for, or `None` if the node at the other end does not have this page.
     pub(crate) fn number_on(self, connection: Connection) -> Option<u64> {
-        (self.connection == connection || is(Mutant::PageOfAnotherConnection)).then_some(self.number)
+        let is_same_connection = self.connection == connection;
+        mutate!(is_same_connection, PageOfAnotherConnection => true);
+        is_same_connection.then_some(self.number)
     }
 }
 

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::answers::{Answers, MOST_ANSWERS, Verdict};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{NodeId, Owner, SessionId, WriteResult};
 
 /// The largest difference between a write number and the low-water mark of its session.
@@ -37,7 +37,9 @@ impl Sessions {
     pub(crate) fn open(&mut self, at: SessionId, owner: Owner) -> SessionId {
         let former = self.open.iter().find(|(_, session)| session.owner.node == owner.node);
         if let Some((&id, session)) = former {
-            if session.owner == owner && !is(Mutant::OpeningNotIdempotent) {
+            let is_same_process = session.owner == owner;
+            mutate!(is_same_process, OpeningNotIdempotent => false);
+            if is_same_process {
                 return id;
             }
             self.open.remove(&id);

@@ -37,7 +37,7 @@ use crate::kv::expiries::{Expiries, KeyExpiry, Lease, Loading, MOST_LEASES};
 use crate::kv::machine::{Machine, pair_hash};
 use crate::kv::map::{Ascending, Emptied, Slot, is_small};
 use crate::kv::sessions::{Session, Sessions};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::entry::write_head;
 use crate::types::{
     EntryId, Genesis, Index, LeaseId, Level, Membership, SessionId, Versioned, compact, make_room,
@@ -401,8 +401,10 @@ impl Decoder {
         let Some(checksum) = bytes.first_chunk().map(|bytes| u128::from_le_bytes(*bytes)) else {
             return Ok(None);
         };
+        let checksum_matches = checksum == self.checksum.digest128();
         // The mutant that mixes chunks of two snapshots must not be caught by the checksum.
-        if checksum != self.checksum.digest128() && !is(Mutant::ChunksMixed) {
+        mutate!(checksum_matches, ChunksMixed => true);
+        if !checksum_matches {
             return Err(NotASnapshot::Changed);
         }
         if let Reading::Pairs(partial) = core::mem::replace(&mut self.reading, Reading::Head) {
@@ -495,8 +497,10 @@ impl Partial {
         }
         let clients = Clients::from_table(of_clients.sessions)?;
         let sessions = (Sessions::from_table(sessions, last.index.0)?, clients);
-        let time = if is(Mutant::TimeNotInSnapshot) { 0 } else { timing.time };
+        let time = timing.time;
+        mutate!(time, TimeNotInSnapshot => 0);
         let expiries = Loading::new(time, timing.leases, of_clients.owners);
+        mutate!(deletions, DeletionsNotInSnapshot => None);
         let (map, map_hash, left) = (Ascending::default(), 0, pairs);
         Some(Partial {
             level,
@@ -506,10 +510,7 @@ impl Partial {
             members,
             sessions,
             expiries,
-            deletions: Deletions::restored(
-                last.index.0,
-                deletions.filter(|_| !is(Mutant::DeletionsNotInSnapshot)),
-            ),
+            deletions: Deletions::restored(last.index.0, deletions),
             hash,
             left,
             map,
@@ -554,7 +555,9 @@ impl Partial {
             ((last.index, self.level), (self.map.finish(), self.map_hash, self.pair_bytes, self.large_pairs));
         let expiries = (Arc::new(expiries.finish()), deletions);
         let mut machine = Machine::restored(at, map, expiries, sessions, genesis.cluster, members);
-        if machine.hash() != hash && !is(Mutant::ChunksMixed) && !is(Mutant::TimeNotInSnapshot) {
+        let hash_matches = machine.hash() == hash;
+        mutate!(hash_matches, ChunksMixed => true, TimeNotInSnapshot => true);
+        if !hash_matches {
             return Err(NotASnapshot::Malformed);
         }
         if is(Mutant::SessionsNotInSnapshot) {

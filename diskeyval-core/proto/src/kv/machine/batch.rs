@@ -10,7 +10,7 @@ use super::{Applied, Decision, Machine, apart, decision};
 use crate::kv::answers::Verdict;
 use crate::kv::expiries::KeyExpiry;
 use crate::kv::pairs::PreviousValue;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction, LeaseId, Op,
     OpResult, Operations, PreviousEnd, SessionId, TOUCHED, Update, Versioned, WriteResult, compact, counter,
@@ -128,9 +128,10 @@ impl Machine {
         execute: impl FnOnce(&mut Machine) -> WriteResult,
     ) -> WriteResult {
         let Some(ClientWrite { client, number: Some(number) }) = client else { return execute(self) };
-        let is_open =
-            self.expiries.owner(number.session) == Some(client.0) || is(Mutant::UnknownSessionIsServed);
-        match if is_open { self.clients.check_repeat(*number) } else { Verdict::NoSession } {
+        let is_open = self.expiries.owner(number.session) == Some(client.0);
+        mutate!(is_open, UnknownSessionIsServed => true);
+        let verdict = if is_open { self.clients.check_repeat(*number) } else { Verdict::NoSession };
+        match verdict {
             Verdict::New => {
                 let result = execute(self);
                 self.clients.record(*number, result.clone());
@@ -207,7 +208,9 @@ impl Machine {
             }
         }
         let applied = results.iter().all(OpResult::is_applied);
-        if !applied && !operations.independent && !is(Mutant::BatchHalfDone) {
+        let must_undo = !applied && !operations.independent;
+        mutate!(must_undo, BatchHalfDone => false);
+        if must_undo {
             self.undo(&changes);
             if let Some(leases) = leases {
                 self.expiries = leases;
@@ -233,15 +236,17 @@ impl Machine {
         let is_plain = condition.is_none() && matches!(action, Action::Set(..) | Action::Delete);
         let current = if is_plain { None } else { self.map.find(key) };
         let mismatch = || OpResult::Mismatch { actual: current.map(|current| current.revision) };
-        match condition {
-            Some(condition) if !condition.fits(current) => return mismatch(),
-            Some(Condition::AbsentSince(since))
-                if !self.deletions.excludes_on_all_nodes(key, *since)
-                    && !is(Mutant::AbsentSinceIgnoresDeletions) =>
-            {
+        if let Some(condition) = condition
+            && !condition.fits(current)
+        {
+            return mismatch();
+        }
+        if let Some(Condition::AbsentSince(since)) = condition {
+            let has_stayed_absent = self.deletions.excludes_on_all_nodes(key, *since);
+            mutate!(has_stayed_absent, AbsentSinceIgnoresDeletions => true);
+            if !has_stayed_absent {
                 return mismatch();
             }
-            _ => {}
         }
         let (value, expiry, result, cause) = match action {
             Action::Check => return OpResult::Matched,
@@ -350,7 +355,9 @@ impl Machine {
     /// Gives the changed keys the values that they had before, and lets them expire as before.
     fn undo(&mut self, changes: &Changes) {
         for (Update { key, previous, .. }, end) in changes.updates.iter().zip(&changes.ends).rev() {
-            if self.expiries.get(key) != *end && !is(Mutant::RollbackKeepsExpiry) {
+            let has_other_expiry = self.expiries.get(key) != *end;
+            mutate!(has_other_expiry, RollbackKeepsExpiry => false);
+            if has_other_expiry {
                 self.expiries_mut().set(key, *end);
             }
             match previous {
