@@ -88,7 +88,8 @@ impl Iterator for BackupStream {
         if matches!(step, Step::Failed) || encoder.is_done() {
             return None;
         }
-        if let Step::Header(Some(date)) = mem::replace(step, Step::Snapshot) {
+        let current = mem::replace(step, Step::Snapshot);
+        if let Step::Header(Some(date)) = current {
             return Some(Ok(date.encode()));
         }
         let at = encoder.last().index;
@@ -127,7 +128,9 @@ impl Backup {
     #[must_use]
     pub fn as_of(mut self, since_1970: Duration) -> Backup {
         // A state of level 1 has no time, and nothing in it expires.
-        if let Some(date) = self.date.filter(|_| self.snapshot.machine.level() >= Level::Two) {
+        if let Some(date) = self.date
+            && self.snapshot.machine.level() >= Level::Two
+        {
             self.snapshot = expired(self.snapshot, date.time_at(millis(since_1970)));
         }
         self
@@ -281,7 +284,8 @@ impl BackupReader {
     /// # Errors
     /// Bytes are missing at the end.
     pub fn finish(self) -> Result<Backup, BadBackup> {
-        let (missing, date) = (self.0.missing_rest(), self.0.date());
+        let missing = self.0.missing_rest();
+        let date = self.0.date();
         Ok(Backup { snapshot: self.0.decoder.finish().map_err(|_| missing)?, date })
     }
 }

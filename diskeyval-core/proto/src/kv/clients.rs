@@ -41,7 +41,9 @@ impl Clients {
     /// Records the result of a new write, unless that has ended the session.
     pub(super) fn record(&mut self, number: ClientNumber, result: WriteResult) {
         let ClientNumber { session, seq, .. } = number;
-        if let Some(answers) = self.sessions.get_mut(&session).filter(|answers| answers.floor() <= seq) {
+        if let Some(answers) = self.sessions.get_mut(&session)
+            && answers.floor() <= seq
+        {
             answers.record((session.0, seq), result);
         }
     }
@@ -75,7 +77,9 @@ impl Clients {
     pub(super) fn from_table(table: Vec<(LeaseId, Answers)>) -> Option<Clients> {
         let len = table.len();
         let mut sessions: BTreeMap<LeaseId, Answers> = table.into_iter().collect();
-        sessions.values_mut().for_each(Answers::count_bytes);
+        for answers in sessions.values_mut() {
+            answers.count_bytes();
+        }
         let is_possible =
             sessions.len() == len && sessions.values().all(|answers| answers.is_possible(CLIENT_WINDOW));
         is_possible.then_some(Clients { sessions })
@@ -94,6 +98,8 @@ impl Clients {
 
     /// Prepares the next hashes ([`Answers::sum_up`]).
     pub(super) fn sum_up(&mut self) {
-        self.sessions.iter_mut().for_each(|(session, answers)| answers.sum_up(session.0));
+        for (session, answers) in &mut self.sessions {
+            answers.sum_up(session.0);
+        }
     }
 }

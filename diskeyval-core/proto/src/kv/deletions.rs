@@ -67,7 +67,8 @@ impl Deletions {
     }
 
     pub(super) fn push(&mut self, revision: u64, key: &[u8]) {
-        let (chunks, deletion) = (Arc::make_mut(&mut self.chunks), (revision, xxh3_64(key)));
+        let chunks = Arc::make_mut(&mut self.chunks);
+        let deletion = (revision, xxh3_64(key));
         match chunks.last_mut().filter(|last| last.len() < CHUNK) {
             Some(last) => Arc::make_mut(last).push(deletion),
             None => {
@@ -86,17 +87,31 @@ impl Deletions {
 
     /// Returns `true` if this node knows that no entry after a revision has deleted the key.
     pub(super) fn excludes(&self, key: &[u8], since: u64) -> bool {
-        let (hash, mut count) = (xxh3_64(key), 0);
-        let mut later = self.latest().take_while(|(revision, _)| *revision > since).inspect(|_| count += 1);
-        since >= self.seen_after && later.all(|(_, deleted)| deleted != hash) && count < REMEMBERED
+        if since < self.seen_after {
+            return false;
+        }
+        let hash = xxh3_64(key);
+        let mut count = 0;
+        for (_, deleted) in self.latest().take_while(|(revision, _)| *revision > since) {
+            if deleted == hash {
+                return false;
+            }
+            count += 1;
+        }
+        // Otherwise a deletion after `since` may have been forgotten.
+        count < REMEMBERED
     }
 
     /// Returns for each key how many of its deletions after a revision this node remembers.
     pub(super) fn count_since(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
         let mut counts = BTreeMap::new();
-        keys.iter().for_each(|key| _ = counts.insert(xxh3_64(key), 0));
+        for key in keys {
+            counts.insert(xxh3_64(key), 0);
+        }
         for (_, hash) in self.latest().take_while(|(revision, _)| *revision > since) {
-            counts.get_mut(&hash).into_iter().for_each(|count| *count += 1);
+            if let Some(count) = counts.get_mut(&hash) {
+                *count += 1;
+            }
         }
         keys.iter().map(|key| counts.get(&xxh3_64(key)).copied().unwrap_or_default()).collect()
     }

@@ -56,12 +56,12 @@ impl KeyExpiry {
             KeyExpiry::At(time) => (time, &[]),
             KeyExpiry::With(lease) => (lease.0, &[0]),
         };
-        let loose = (!is_small(key.len(), kind.len())).then(|| compact(&[key]));
-        store(
-            loose
-                .as_ref()
-                .map_or(Slot::Packed { number, bytes: kind }, |key| Slot::Loose { key, value: &self }),
-        )
+        let loose_key = if is_small(key.len(), kind.len()) { None } else { Some(compact(&[key])) };
+        let slot = match &loose_key {
+            None => Slot::Packed { number, bytes: kind },
+            Some(key) => Slot::Loose { key, value: &self },
+        };
+        store(slot)
     }
 }
 
@@ -166,11 +166,12 @@ impl Expiries {
 
     /// Returns the earliest time of a key that has one of its own.
     fn first_key(&self) -> Option<u64> {
-        (self.keys.len() > self.held.len()).then(|| self.keys.earliest())
+        let has_key_without_lease = self.keys.len() > self.held.len();
+        has_key_without_lease.then(|| self.keys.earliest())
     }
 
     fn first_lease(&self) -> Option<u64> {
-        (!self.leases.is_empty()).then(|| self.leases.earliest())
+        if self.leases.is_empty() { None } else { Some(self.leases.earliest()) }
     }
 
     fn lease(&self, lease: LeaseId) -> Option<Lease> {
@@ -186,8 +187,7 @@ impl Expiries {
 
     /// Returns the time at which something ends that lives this long from now on.
     fn end_of(&self, ttl: u64) -> u64 {
-        // Stamps are rounded down, so the present time may be almost a millisecond later.
-        self.time.saturating_add(ttl).saturating_add(1)
+        deadline(self.time, ttl)
     }
 
     /// Returns when a key expires.
@@ -228,8 +228,12 @@ impl Expiries {
             Some(end) => end.stored(key, |slot| self.keys.insert(key, slot)),
         };
         if former != end {
-            former.into_iter().for_each(|former| self.subtract(key, former));
-            end.into_iter().for_each(|end| self.add(key, end));
+            if let Some(former) = former {
+                self.subtract(key, former);
+            }
+            if let Some(end) = end {
+                self.add(key, end);
+            }
         }
         former
     }
@@ -240,9 +244,12 @@ impl Expiries {
         self.bytes += state_bytes::of_expiry(key.len());
         if let KeyExpiry::With(lease) = end {
             let key = &held_key(lease, key);
-            let packed = Slot::Packed { number: 0, bytes: &[] };
-            self.held
-                .insert(key, if is_small(key.len(), 0) { packed } else { Slot::Loose { key, value: &() } });
+            let slot = if is_small(key.len(), 0) {
+                Slot::Packed { number: 0, bytes: &[] }
+            } else {
+                Slot::Loose { key, value: &() }
+            };
+            self.held.insert(key, slot);
             self.change_lease(lease, |lease| lease.keys += 1);
         }
     }
@@ -294,7 +301,7 @@ impl Expiries {
             if is(Mutant::RenewalIgnored) {
                 return;
             }
-            lease.ends_at = time.saturating_add(lease.ttl).saturating_add(1);
+            lease.ends_at = deadline(time, lease.ttl);
         })
     }
 
@@ -304,7 +311,9 @@ impl Expiries {
         let id = lease_key(lease);
         let mut keys: Vec<Bytes> =
             self.held.with_prefix(&id).map(|pair| pair.key().to_bytes().split_off(id.len())).collect();
-        keys.iter().for_each(|key| _ = self.set(key, None));
+        for key in &keys {
+            self.set(key, None);
+        }
         if let Some(former) = self.leases.remove(&id) {
             self.hash = self.hash.wrapping_sub(lease_hash(lease, &former));
         }
@@ -318,9 +327,11 @@ impl Expiries {
     ///
     /// All nodes have to agree on the order: by time, keys before leases, and then by key or id.
     pub(super) fn take_due(&mut self) -> (Vec<Bytes>, Vec<LeaseId>) {
-        let (mut keys, mut leases) = (Vec::new(), Vec::new());
+        let mut keys = Vec::new();
+        let mut leases = Vec::new();
         while keys.len() < MOST_AT_ONCE
-            && let Some(first) = self.first().filter(|first| *first <= self.time)
+            && let Some(first) = self.first()
+            && first <= self.time
         {
             if self.first_key() == Some(first) {
                 let Some(key) = self.keys.first_due().map(|pair| pair.key().to_bytes()) else { break };
@@ -372,18 +383,21 @@ impl Expiries {
 
     /// Returns the maps, to free them leaf by leaf.
     pub(super) fn emptied(self) -> EmptiedExpiries {
-        EmptiedExpiries(Emptied::new(self.keys), Emptied::new(self.held))
+        EmptiedExpiries { keys: Emptied::new(self.keys), held: Emptied::new(self.held) }
     }
 }
 
 /// What is left of the keys of [`Expiries`].
 #[derive(Clone)]
-pub(super) struct EmptiedExpiries(TimedEmptied<KeyExpiry>, Emptied<()>);
+pub(super) struct EmptiedExpiries {
+    keys: TimedEmptied<KeyExpiry>,
+    held: Emptied<()>,
+}
 
 impl EmptiedExpiries {
     /// Lets go of a leaf. Returns `None` if it is the last one.
     pub(super) fn next_leaf(&mut self) -> Option<()> {
-        self.0.next_leaf().or_else(|| self.1.next_leaf())
+        self.keys.next_leaf().or_else(|| self.held.next_leaf())
     }
 }
 
@@ -426,6 +440,13 @@ impl Loading {
     }
 }
 
+/// Returns the time at which a time to live of `ttl` ends if it begins at `time`.
+#[inline]
+fn deadline(time: u64, ttl: u64) -> u64 {
+    // Timestamps are rounded down, so the real time may be almost a millisecond later.
+    time.saturating_add(ttl).saturating_add(1)
+}
+
 fn key_hash(key: &[u8], end: KeyExpiry) -> u128 {
     let (kind, number) = match end {
         KeyExpiry::At(time) => (0, time),
@@ -437,10 +458,9 @@ fn key_hash(key: &[u8], end: KeyExpiry) -> u128 {
 fn lease_hash(id: LeaseId, lease: &Lease) -> u128 {
     let mut bytes = [0; 32];
     let words = [id.0, lease.ttl, lease.ends_at, lease.keys.into()];
-    bytes
-        .chunks_exact_mut(8)
-        .zip(words)
-        .for_each(|(chunk, word)| chunk.copy_from_slice(&u64::to_le_bytes(word)));
+    for (chunk, word) in bytes.chunks_exact_mut(8).zip(words) {
+        chunk.copy_from_slice(&word.to_le_bytes());
+    }
     // Without an owner, this is the hash that there was before leases had one.
     let owner = if lease.owner == 0 { 0 } else { xxh3_128_with_seed(&lease.owner.to_le_bytes(), id.0) };
     xxh3_128(&bytes).wrapping_add(owner)

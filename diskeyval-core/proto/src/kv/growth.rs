@@ -54,9 +54,8 @@ pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expirie
     let mut keys = BTreeMap::new();
     for op in operations.iter() {
         // The operation that frees could be left out.
-        if operations.independent
-            && (op.condition.is_some() || op.action.is_check() || op.named_lease().is_some())
-        {
+        let may_fail = || op.condition.is_some() || op.action.is_check() || op.named_lease().is_some();
+        if operations.independent && may_fail() {
             return false;
         }
         let key = keys.entry(op.key.clone()).or_insert_with(|| present(&op.key));

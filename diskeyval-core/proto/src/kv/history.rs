@@ -90,7 +90,8 @@ impl History {
     fn trim(&mut self) {
         let kept = self.max_bytes - self.max_bytes / 64;
         let last = self.updates.back().map(Kept::revision);
-        let (mut count, mut last_small) = (0, None);
+        let mut count = 0;
+        let mut last_small = None;
         for oldest in &self.updates {
             if self.bytes <= kept || Some(oldest.revision()) == last {
                 break;
@@ -105,7 +106,9 @@ impl History {
             }
             self.complete_after = oldest.revision();
         }
-        last_small.into_iter().for_each(|packed| self.chunks.free_before(packed));
+        if let Some(packed) = last_small {
+            self.chunks.free_before(packed);
+        }
         self.updates.drain(..count);
     }
 
@@ -114,8 +117,15 @@ impl History {
     pub(crate) fn drop_oversized(&mut self, allowed: usize) {
         if self.bytes > self.max_bytes.max(allowed) {
             self.complete_after = self.updates.back().map_or(self.complete_after, Kept::revision);
-            (self.updates, self.chunks, self.bytes) = Default::default();
+            self.clear();
         }
+    }
+
+    /// Removes all updates, and frees their memory.
+    fn clear(&mut self) {
+        self.updates = VecDeque::new();
+        self.chunks = Chunks::default();
+        self.bytes = 0;
     }
 
     /// The state has been applied up to here. If it got there by other means than one entry after the other, such as a snapshot,
@@ -128,7 +138,7 @@ impl History {
         if is(Mutant::HistoryOutlivesInstall) {
             return;
         }
-        (self.updates, self.chunks, self.bytes) = Default::default();
+        self.clear();
         self.complete_after = applied.0;
     }
 

@@ -39,8 +39,12 @@ impl Handovers {
     fn note_departure(&mut self, queue: &[u8], token: u64, kv: &Machine) {
         self.0.remove(&token);
         let front = kv.map().with_prefix(queue).take(FRONT);
-        let next = front.map(|pair| pair.found().revision).min().filter(|next| *next > token);
-        self.0.extend(next.map(|next| (next, kv.applied().0)));
+        let next_token = front.map(|pair| pair.found().revision).min();
+        if let Some(next_token) = next_token
+            && next_token > token
+        {
+            self.0.insert(next_token, kv.applied().0);
+        }
         if self.0.len() > MAX_HANDOVERS {
             self.0.pop_first();
         }
@@ -58,9 +62,11 @@ pub(crate) fn count_locks(kv: &Machine, activity: &mut Activity) {
     while let Some((first, mut token)) = places.next() {
         let mut waiters = 0;
         while let Some((_, other)) = places.next_if(|(next, _)| queue_of(next) == queue_of(&first)) {
-            (token, waiters) = (token.min(other), waiters + 1);
+            token = token.min(other);
+            waiters += 1;
         }
-        (activity.locks, activity.lock_waiters) = (activity.locks + 1, activity.lock_waiters + waiters);
+        activity.locks += 1;
+        activity.lock_waiters += waiters;
         let since = activity.held_since(token);
         for longest in &mut activity.longest_held[..=waiters.min(1)] {
             *longest = Some(longest.map_or(since, |other| other.min(since)));

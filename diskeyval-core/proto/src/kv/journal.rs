@@ -105,7 +105,9 @@ impl Journal {
     pub(crate) fn follow(&mut self, applied: Index) {
         if self.applied != applied {
             let lost = applied.max(self.applied).0;
-            (self.applied, self.page.messages_lost, self.page.others_lost) = (applied, lost, lost);
+            self.applied = applied;
+            self.page.messages_lost = lost;
+            self.page.others_lost = lost;
         }
     }
 
@@ -125,8 +127,12 @@ impl Journal {
             {
                 self.record_batch(operations, &[OpResult::Set], &[]);
             }
-            (Applied::Write { update, .. }, _) => update.iter().for_each(|update| self.record_update(update)),
-            (Applied::Expired { updates }, _) => updates.iter().for_each(|update| self.record_update(update)),
+            (Applied::Write { update: Some(update), .. }, _) => self.record_update(update),
+            (Applied::Expired { updates }, _) => {
+                for update in updates {
+                    self.record_update(update);
+                }
+            }
             _ => {}
         }
         if self.bytes > self.max_bytes {
@@ -157,8 +163,11 @@ impl Journal {
             self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
         }
         // No operation names the keys of a lease. Nodes write no other deletion beside its end.
-        let revoked = updates.iter().filter(|update| has_revoked && update.value.is_none());
-        revoked.for_each(|update| self.record_update(update));
+        if has_revoked {
+            for update in updates.iter().filter(|update| update.value.is_none()) {
+                self.record_update(update);
+            }
+        }
     }
 
     fn record_update(&mut self, update: &Update) {
@@ -191,14 +200,17 @@ impl Journal {
         self.page.others_lost = self.applied.0;
         self.bytes = self.page.steps.iter().map(Step::size).sum();
         if self.bytes > self.max_bytes / 2 {
-            (self.page.steps, self.page.messages_lost, self.bytes) = (Vec::new(), self.applied.0, 0);
+            self.page.steps = Vec::new();
+            self.page.messages_lost = self.applied.0;
+            self.bytes = 0;
         }
     }
 
     /// Removes and returns the steps so far, unless there is nothing to report.
     pub(crate) fn take(&mut self) -> Option<JournalPage> {
         self.bytes = 0;
-        Some(core::mem::take(&mut self.page)).filter(|page| !page.is_empty())
+        let page = core::mem::take(&mut self.page);
+        if page.is_empty() { None } else { Some(page) }
     }
 }
 

@@ -149,7 +149,9 @@ impl Machine {
             Payload::Write(write) => self.write(at, write, buffer),
             Payload::Tick(_) => {
                 let (due, leases) = self.expiries_mut().take_due();
-                leases.into_iter().for_each(|lease| self.clients.end(lease));
+                for lease in leases {
+                    self.clients.end(lease);
+                }
                 let mut updates = Vec::with_capacity(due.len());
                 for keys in due.chunks(TOUCHED) {
                     self.map.touch(keys.iter().map(|key| &key[..]));
@@ -159,7 +161,9 @@ impl Machine {
                         }),
                     );
                 }
-                updates.iter().for_each(|update| self.deletions.push(at.0, &update.key));
+                for update in &updates {
+                    self.deletions.push(at.0, &update.key);
+                }
                 Applied::Expired { updates }
             }
         }
@@ -186,7 +190,9 @@ impl Machine {
 
     /// Loads the memory that one write needs.
     pub(crate) fn touch_one(&self, payload: &Payload) {
-        only_key(payload).into_iter().for_each(|key| self.map.touch_one(key));
+        if let Some(key) = only_key(payload) {
+            self.map.touch_one(key);
+        }
     }
 
     fn write(&mut self, at: Index, write: Write, buffer: &mut PreviousValue) -> Applied {
@@ -502,7 +508,8 @@ impl Machine {
         cluster: ClusterId,
         members: Membership,
     ) -> Machine {
-        let (cluster, members) = (Some(cluster), Some(members.into()));
+        let cluster = Some(cluster);
+        let members = Some(members.into());
         Machine {
             applied,
             level,
@@ -542,7 +549,9 @@ impl Machine {
     pub(crate) fn view_at(&self, time: u64) -> View {
         let position = Position::new(self.cluster, self.applied.0);
         let usage = Usage { bytes: self.bytes(), quota: 0, is_incomplete: false, replaced: self.replaced() };
-        let (map, expiries, deletions) = (self.map.clone(), self.expiries.clone(), self.deletions.clone());
+        let map = self.map.clone();
+        let expiries = self.expiries.clone();
+        let deletions = self.deletions.clone();
         View { map, position, expiries, deletions, time, usage, lent: Default::default() }
     }
 
@@ -559,11 +568,12 @@ impl Machine {
     #[inline(always)]
     pub(crate) fn checkpoint(&mut self) -> Option<Checkpoint> {
         let due = self.applied.0 > 0 && self.applied.0.is_multiple_of(CHECKPOINT_EVERY);
-        due.then(|| {
-            self.sessions.sum_up();
-            self.clients.sum_up();
-            Checkpoint { at: self.applied, hash: self.hash() }
-        })
+        if !due {
+            return None;
+        }
+        self.sessions.sum_up();
+        self.clients.sum_up();
+        Some(Checkpoint { at: self.applied, hash: self.hash() })
     }
 }
 

@@ -77,8 +77,10 @@ impl Value for () {
 impl<V: Value> Slot<'_, V> {
     #[inline(always)]
     fn time(self) -> Option<u64> {
+        if !V::HAS_TIME {
+            return None;
+        }
         match self {
-            _ if !V::HAS_TIME => None,
             Slot::Packed { number, bytes } => V::unpack(number, bytes).time(),
             Slot::Loose { value, .. } => value.time(),
         }
@@ -164,7 +166,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
             }
         };
         // Most writes replace a value without a time, which changes nothing above the leaf.
-        if (former.is_none() || V::HAS_TIME)
+        let changes_ancestors = former.is_none() || V::HAS_TIME;
+        if changes_ancestors
             && let Some(Split { separator, right }) =
                 self.root.note_insertion(path, at, former.as_ref(), slot.time())
         {

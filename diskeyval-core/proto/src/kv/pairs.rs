@@ -57,9 +57,10 @@ impl Map {
 
 #[inline(always)]
 fn slot<'a>(key: &'a Bytes, value: &'a Versioned) -> Slot<'a, Versioned> {
-    match is_small(key.len(), value.value.len()) {
-        true => Slot::Packed { number: value.revision, bytes: &value.value },
-        false => Slot::Loose { key, value },
+    if is_small(key.len(), value.value.len()) {
+        Slot::Packed { number: value.revision, bytes: &value.value }
+    } else {
+        Slot::Loose { key, value }
     }
 }
 
@@ -77,7 +78,9 @@ impl PreviousValue {
 
     /// Gives an update its previous value, and empties the buffer.
     pub(super) fn move_into(&mut self, update: &mut Update) {
-        if let Some(previous) = update.previous.as_mut().filter(|_| !self.0.is_empty()) {
+        if let Some(previous) = &mut update.previous
+            && !self.0.is_empty()
+        {
             previous.value = Bytes::copy_from_slice(&self.0);
         }
         self.clear();
@@ -139,7 +142,9 @@ impl Copies {
             self.pairs.push((key.to_bytes(), if wants_value { found.to_versioned() } else { empty() }));
         } else {
             let [prefix, suffix] = key.parts();
-            [prefix, suffix, value].into_iter().for_each(|part| self.block.extend_from_slice(part));
+            self.block.extend_from_slice(prefix);
+            self.block.extend_from_slice(suffix);
+            self.block.extend_from_slice(value);
             self.in_block.push((key.len(), value.len(), found.revision));
             if self.block.len() >= Self::BLOCK_BYTES {
                 self.end_block();

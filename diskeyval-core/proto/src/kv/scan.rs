@@ -205,17 +205,22 @@ impl View {
             page.count = view.count(&scan.range) as u64;
             return page;
         }
-        let (mut range, mut copies) = (view.pairs(&scan.range), Copies::default());
+        let mut range = view.pairs(&scan.range);
+        let mut copies = Copies::default();
         let mut next = || if scan.reversed { range.next_back() } else { range.next() };
-        let (mut room, mut bytes) = (scan.limit.clamp(1, MAX_PAIRS), 0);
+        let mut room = scan.limit.clamp(1, MAX_PAIRS);
+        let mut bytes = 0;
         while room > 0
             && bytes < MAX_BYTES
             && let Some((key, found)) = next()
         {
-            (room, bytes) = (room - 1, bytes + copies.push(key, found, !scan.keys_only));
+            room -= 1;
+            bytes += copies.push(key, found, !scan.keys_only);
         }
         page.pairs = copies.finish();
-        if let Some((last, _)) = page.pairs.last().filter(|_| next().is_some()) {
+        if let Some((last, _)) = page.pairs.last()
+            && next().is_some()
+        {
             let range = scan.range.rest(last, scan.reversed);
             page.next = Some(Scan { range, state: State::Former(view.clone()), ..scan.clone() });
         }

@@ -96,7 +96,9 @@ impl Sessions {
 
     /// Restores the sessions from a snapshot at an index. Returns `None` if no node can have written them.
     pub(super) fn from_table(mut open: BTreeMap<SessionId, Session>, at: u64) -> Option<Sessions> {
-        open.values_mut().for_each(|session| session.answers.count_bytes());
+        for session in open.values_mut() {
+            session.answers.count_bytes();
+        }
         let mut owners = BTreeSet::new();
         for (&id, session) in &open {
             if id > at || !session.answers.is_possible(WINDOW) || !owners.insert(&session.owner.node) {
@@ -123,7 +125,9 @@ impl Sessions {
 
     /// Prepares the next hashes ([`Answers::sum_up`]).
     pub(super) fn sum_up(&mut self) {
-        self.open.iter_mut().for_each(|(id, session)| session.answers.sum_up(*id));
+        for (id, session) in &mut self.open {
+            session.answers.sum_up(*id);
+        }
     }
 }
 

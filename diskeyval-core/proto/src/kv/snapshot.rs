@@ -139,7 +139,8 @@ impl Encoder {
         let mut checksum = Xxh3::new();
         checksum.update(&made);
         let Snapshot { last, machine, .. } = snapshot;
-        let (level, kept_hash) = (machine.level(), machine.map_hash());
+        let level = machine.level();
+        let kept_hash = machine.map_hash();
         let (pairs, expiries) = machine.into_keys();
         let pairs = Emptied::new(pairs);
         Encoder {
@@ -194,7 +195,8 @@ impl Encoder {
                 self.is_made = true;
                 return;
             };
-            let (key, found) = (pair.key(), pair.found());
+            let key = pair.key();
+            let found = pair.found();
             self.pairs_made += 1;
             self.made.reserve(PAIR + key.len() + found.value.len() + END);
             for len in [key.len(), found.value.len()] {
@@ -202,7 +204,9 @@ impl Encoder {
             }
             self.made.put_u64_le(found.revision);
             let start = self.made.len();
-            key.parts().into_iter().for_each(|part| self.made.put_slice(part));
+            let [prefix, suffix] = key.parts();
+            self.made.put_slice(prefix);
+            self.made.put_slice(suffix);
             let key = self.made.get(start..).unwrap_or_default();
             self.map_hash = self.map_hash.wrapping_add(pair_hash(key, found.value, found.revision));
             let end = if self.expiries.is_empty() { None } else { self.expiries.get(key) };
@@ -216,7 +220,10 @@ impl Encoder {
 
 fn write_end(made: &mut BytesMut, end: Option<KeyExpiry>) {
     let (kind, number) = match end {
-        None => return made.put_u8(NEVER),
+        None => {
+            made.put_u8(NEVER);
+            return;
+        }
         Some(KeyExpiry::At(time)) => (AT, time),
         Some(KeyExpiry::With(lease)) => (WITH, lease.0),
     };
@@ -239,9 +246,12 @@ fn write_prefix(made: &mut BytesMut, snapshot: &Snapshot) {
     let mut bytes = BytesMut::new();
     write_head(&mut bytes, &head);
     if machine.level() >= Level::Two {
-        let (time, leases) = (machine.expiries().time(), machine.expiries().leases());
+        let time = machine.expiries().time();
+        let leases = machine.expiries().leases();
         write_head(&mut bytes, &Timing { time, leases });
-        machine.deletions().stored().iter().for_each(|deletions| write_head(&mut bytes, deletions));
+        if let Some(deletions) = machine.deletions().stored() {
+            write_head(&mut bytes, &deletions);
+        }
         let owners = machine.expiries().owners();
         if !owners.is_empty() {
             write_head(&mut bytes, &OfClients { owners, sessions: machine.clients().table() });
@@ -407,7 +417,8 @@ impl Decoder {
         if !checksum_matches {
             return Err(NotASnapshot::Changed);
         }
-        if let Reading::Pairs(partial) = core::mem::replace(&mut self.reading, Reading::Head) {
+        let reading = core::mem::replace(&mut self.reading, Reading::Head);
+        if let Reading::Pairs(partial) = reading {
             self.reading = Reading::Done(Box::new(partial.finish()?));
         }
         Ok(Some(size_of::<u128>()))
@@ -457,8 +468,10 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
         (Level::One, _) | (_, []) => (OfClients::default(), after),
         _ => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
     };
-    let partial = Partial::new(level, head, timing, deletions, of_clients).filter(|_| after.is_empty());
-    let partial = partial.ok_or(NotASnapshot::Malformed)?;
+    let partial = Partial::new(level, head, timing, deletions, of_clients).ok_or(NotASnapshot::Malformed)?;
+    if !after.is_empty() {
+        return Err(NotASnapshot::Malformed);
+    }
     Ok(Some((PREFIX + len, partial)))
 }
 
@@ -501,7 +514,6 @@ impl Partial {
         mutate!(time, TimeNotInSnapshot => 0);
         let expiries = Loading::new(time, timing.leases, of_clients.owners);
         mutate!(deletions, DeletionsNotInSnapshot => None);
-        let (map, map_hash, left) = (Ascending::default(), 0, pairs);
         Some(Partial {
             level,
             last,
@@ -512,9 +524,9 @@ impl Partial {
             expiries,
             deletions: Deletions::restored(last.index.0, deletions),
             hash,
-            left,
-            map,
-            map_hash,
+            left: pairs,
+            map: Ascending::default(),
+            map_hash: 0,
             pair_bytes: 0,
             large_pairs: 0,
         })
@@ -540,9 +552,11 @@ impl Partial {
             let value = &Versioned { value: key.split_off(key_len), revision };
             self.map.push(&key, Slot::Loose { key: &key, value })
         };
-        if !is_in_order
-            || revision > self.last.index.0
-            || end.is_some_and(|end| !self.expiries.push(key, end))
+        if !is_in_order || revision > self.last.index.0 {
+            return Err(NotASnapshot::Malformed);
+        }
+        if let Some(end) = end
+            && !self.expiries.push(key, end)
         {
             return Err(NotASnapshot::Malformed);
         }
@@ -551,8 +565,8 @@ impl Partial {
 
     fn finish(self) -> Result<Snapshot, NotASnapshot> {
         let Partial { last, genesis, configuration, members, sessions, expiries, deletions, hash, .. } = self;
-        let (at, map) =
-            ((last.index, self.level), (self.map.finish(), self.map_hash, self.pair_bytes, self.large_pairs));
+        let at = (last.index, self.level);
+        let map = (self.map.finish(), self.map_hash, self.pair_bytes, self.large_pairs);
         let expiries = (Arc::new(expiries.finish()), deletions);
         let mut machine = Machine::restored(at, map, expiries, sessions, genesis.cluster, members);
         let hash_matches = machine.hash() == hash;

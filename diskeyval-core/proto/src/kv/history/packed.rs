@@ -64,7 +64,9 @@ impl Chunks {
         let chunk = self.first.wrapping_add(self.chunks.len() as u32 - 1);
         let last = self.chunks.back_mut()?;
         let offset = last.len() as u16;
-        parts.iter().for_each(|part| last.extend_from_slice(part));
+        for part in &parts {
+            last.extend_from_slice(part);
+        }
         Some(Packed {
             revision: update.revision,
             previous_revision: update.previous.as_ref().map_or(0, |found| found.revision),

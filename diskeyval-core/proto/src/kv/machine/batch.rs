@@ -90,7 +90,8 @@ impl Machine {
         operations: Operations,
         buffer: &mut PreviousValue,
     ) -> Applied {
-        let (mut update, mut updates) = (None, Vec::new());
+        let mut update = None;
+        let mut updates = Vec::new();
         let decision = decision(verdict, || {
             let result =
                 self.once(revision, operations.client.as_deref(), |machine| match operations.plain_set() {
@@ -191,7 +192,7 @@ impl Machine {
             ..Changes::default()
         };
         let mut results = Vec::with_capacity(operations.len());
-        let mut ends = false;
+        let mut skips_rest = false;
         let ops: Vec<Op> = operations.iter().collect();
         // A copy makes the next changes slower. Nodes write several operations for leases only in batches that are never undone.
         let may_undo = ops.len() > 1 && !operations.independent;
@@ -202,8 +203,8 @@ impl Machine {
             self.expiries.touch(ops.iter().map(|op| &op.key[..]));
             for op in ops {
                 let result =
-                    if ends { OpResult::Skipped } else { self.execute_op(revision, op, &mut changes) };
-                ends |= !result.is_applied() && (op.action.is_check() || !operations.independent);
+                    if skips_rest { OpResult::Skipped } else { self.execute_op(revision, op, &mut changes) };
+                skips_rest |= !result.is_applied() && (op.action.is_check() || !operations.independent);
                 results.push(result);
             }
         }
@@ -217,17 +218,23 @@ impl Machine {
             }
             (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes) = sums;
             changes = Changes::default();
-            results
-                .iter_mut()
-                .filter(|result| result.is_applied())
-                .for_each(|done| *done = OpResult::Skipped);
+            for result in &mut results {
+                if result.is_applied() {
+                    *result = OpResult::Skipped;
+                }
+            }
         }
-        let deleted =
-            changes.updates.iter().filter(|update| update.value.is_none()).map(|update| &update.key);
         if changes.has_deleted || !changes.transient.is_empty() {
-            deleted.chain(&changes.transient).for_each(|key| self.deletions.push(revision, key));
+            for update in changes.updates.iter().filter(|update| update.value.is_none()) {
+                self.deletions.push(revision, &update.key);
+            }
+            for key in &changes.transient {
+                self.deletions.push(revision, key);
+            }
         }
-        core::mem::take(&mut changes.ended).into_iter().for_each(|lease| self.clients.end(lease));
+        for lease in core::mem::take(&mut changes.ended) {
+            self.clients.end(lease);
+        }
         (BatchResult::new(revision, applied, results), changes.into_updates())
     }
 
@@ -262,7 +269,9 @@ impl Machine {
                 if let Some(Condition::Is(Expect::Absent) | Condition::AbsentSince(_)) = condition {
                     changes.transient.push(key.clone());
                 }
-                update.into_iter().for_each(|update| changes.note(update, end));
+                if let Some(update) = update {
+                    changes.note(update, end);
+                }
                 return OpResult::Deleted { found };
             }
             Action::Set(value, expiry) => (value.clone(), *expiry, OpResult::Set, Cause::Set),

@@ -11,7 +11,10 @@ use crate::types::{Versioned, compact, state_bytes};
 impl Machine {
     /// Copies about `most` bytes, from a key on. Returns the bytes, and the next key if there is one.
     pub(crate) fn relocate(&mut self, from: &[u8], most: usize) -> (usize, Option<Bytes>) {
-        let (mut pairs, mut copies, mut bytes, mut last) = (self.map.range(from, None), Vec::new(), 0, None);
+        let mut pairs = self.map.range(from, None);
+        let mut copies = Vec::new();
+        let mut bytes = 0;
+        let mut last = None;
         while bytes < most
             && let Some(pair) = pairs.next()
         {

@@ -52,7 +52,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Ascending<V, LEAF, INNER> 
     /// Returns the map of all pairs.
     pub(crate) fn finish(mut self) -> Map<V, LEAF, INNER> {
         self.close_leaf();
-        let (mut nodes, mut separators) = (self.leaves, self.separators);
+        let mut nodes = self.leaves;
+        let mut separators = self.separators;
         loop {
             join_last(&mut nodes, &mut separators);
             if nodes.len() == 1 {
@@ -85,8 +86,10 @@ fn level_above<V: Value, const LEAF: usize, const INNER: usize>(
     nodes: Vec<Node<V, LEAF, INNER>>,
     separators: Vec<Separator>,
 ) -> (Vec<Node<V, LEAF, INNER>>, Vec<Separator>) {
-    let (mut above, mut between) = (Vec::new(), Vec::new());
-    let (mut nodes, mut separators) = (nodes.into_iter(), separators.into_iter());
+    let mut above = Vec::new();
+    let mut between = Vec::new();
+    let mut nodes = nodes.into_iter();
+    let mut separators = separators.into_iter();
     while nodes.len() > 0 {
         let children: Vec<_> = nodes.by_ref().take(INNER - min(INNER)).collect();
         let inside = separators.by_ref().take(children.len() - 1).collect();

@@ -18,8 +18,11 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
                 Kind::Leaf(leaf) => return (place < leaf.len()).then(|| leaf.pair(place)),
                 Kind::Inner(inner) => {
                     let mut children = inner.children.iter();
-                    node = children
-                        .find(|child| place.checked_sub(child.len).map(|rest| place = rest).is_none())?;
+                    node = children.next()?;
+                    while place >= node.len {
+                        place -= node.len;
+                        node = children.next()?;
+                    }
                 }
             }
         }

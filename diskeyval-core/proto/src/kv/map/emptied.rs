@@ -38,7 +38,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Emptied<V, LEAF, INNER> {
         loop {
             match self.ahead.last_mut()?.next().map(|node| node.kind) {
                 Some(Kind::Leaf(leaf)) => {
-                    (self.leaf, self.read) = (leaf, 0);
+                    self.leaf = leaf;
+                    self.read = 0;
                     return Some(());
                 }
                 Some(Kind::Inner(inner)) => self.ahead.push(Arc::unwrap_or_clone(inner.children).into_iter()),

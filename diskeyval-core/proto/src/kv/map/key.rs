@@ -49,7 +49,8 @@ impl<'a> Key<'a> {
             return self.suffix;
         }
         buffer.clear();
-        self.parts().into_iter().for_each(|part| buffer.extend_from_slice(part));
+        buffer.extend_from_slice(self.prefix);
+        buffer.extend_from_slice(self.suffix);
         buffer
     }
 

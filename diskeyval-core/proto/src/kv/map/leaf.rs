@@ -75,8 +75,14 @@ impl<V: Value, const N: usize> Default for Leaf<V, N> {
 impl<V: Value, const N: usize> Leaf<V, N> {
     fn with_prefix(prefix: &[u8]) -> Self {
         const { assert!(N < u32::BITS as usize && N * (FIELDS + MOST_PACKED) <= u16::MAX as usize) };
-        let (records, loose) = (Vec::new(), Vec::new());
-        Self { heads: Heads::new(prefix), ends: [0; N], len: 0, loose_bits: 0, records, loose }
+        Self {
+            heads: Heads::new(prefix),
+            ends: [0; N],
+            len: 0,
+            loose_bits: 0,
+            records: Vec::new(),
+            loose: Vec::new(),
+        }
     }
 
     /// Creates a leaf of pairs that ascend, with the longest possible prefix.
@@ -87,31 +93,38 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     }
 
     fn of_with_prefix(pairs: &[Pair<'_, V, N>], prefix: &[u8]) -> Self {
-        let (mut leaf, mut records, mut loose) = (Self::with_prefix(prefix), 0, 0);
+        let mut leaf = Self::with_prefix(prefix);
+        let mut record_bytes = 0;
+        let mut loose_count = 0;
         for pair in pairs {
             match pair.leaf.record(pair.at).len() {
-                0 => loose += 1,
-                len => records += len + pair.leaf.heads.prefix().len() - prefix.len(),
+                0 => loose_count += 1,
+                // The suffix grows by as much as the prefix shrinks.
+                len => record_bytes += len + pair.leaf.heads.prefix().len() - prefix.len(),
             }
         }
-        leaf.records.reserve_exact(size_class(records));
-        leaf.loose.reserve_exact(loose);
-        pairs.iter().for_each(|pair| leaf.push(pair.key(), pair.slot()));
+        leaf.records.reserve_exact(size_class(record_bytes));
+        leaf.loose.reserve_exact(loose_count);
+        for pair in pairs {
+            leaf.push(pair.key(), pair.slot());
+        }
         leaf
     }
 
     /// Adds a pair after all others. Its key has the prefix.
     pub(super) fn push(&mut self, key: Key<'_>, slot: Slot<'_, V>) {
-        let (at, common) = (self.len(), self.heads.prefix().len());
+        let at = self.len();
+        let common = self.heads.prefix().len();
         match slot {
             Slot::Packed { number, bytes } => {
-                let (start, suffix) = (self.records.len() + FIELDS, key.len() - common);
-                self.records.extend_from_slice(&fields(suffix, number));
-                for part in key.parts_after(common).into_iter().chain([bytes]).filter(|part| !part.is_empty())
-                {
+                let suffix_start = self.records.len() + FIELDS;
+                let suffix_len = key.len() - common;
+                self.records.extend_from_slice(&fields(suffix_len, number));
+                let parts = key.parts_after(common).into_iter().chain([bytes]);
+                for part in parts.filter(|part| !part.is_empty()) {
                     self.records.extend_from_slice(part);
                 }
-                self.heads.insert(at, at, &self.records[start..start + suffix]);
+                self.heads.insert(at, at, &self.records[suffix_start..suffix_start + suffix_len]);
             }
             Slot::Loose { key, value } => {
                 self.heads.insert(at, at, &key[common..]);
@@ -127,7 +140,9 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     pub(super) fn clear(&mut self) {
         self.records.clear();
         self.loose.clear();
-        (self.heads, self.len, self.loose_bits) = (Heads::new(&[]), 0, 0);
+        self.heads = Heads::new(&[]);
+        self.len = 0;
+        self.loose_bits = 0;
     }
 
     #[inline(always)]
@@ -162,11 +177,14 @@ impl<V: Value, const N: usize> Leaf<V, N> {
             let prefix = &key[..Key::from(key).common(self.heads.prefix().into())];
             *self = Self::of_with_prefix(&self.pairs().collect::<Vec<_>>(), prefix);
         }
-        let (len, start, below) = (self.len(), self.start(at), (1 << at) - 1);
+        let len = self.len();
+        let start = self.start(at);
+        let lower_bits = (1 << at) - 1;
         self.heads.insert(at, len, &key[self.heads.prefix().len()..]);
         self.ends.copy_within(at..len, at + 1);
         self.ends[at] = offset(start);
-        self.loose_bits = self.loose_bits & below | (self.loose_bits & !below) << 1;
+        // The bits of the later pairs move up by one.
+        self.loose_bits = (self.loose_bits & lower_bits) | ((self.loose_bits & !lower_bits) << 1);
         self.len += 1;
         self.fill(at, key, slot);
     }
@@ -186,7 +204,8 @@ impl<V: Value, const N: usize> Leaf<V, N> {
             // value's memory.
             (Slot::Loose { key, value }, []) => {
                 let place = self.loose_before(at);
-                return mem::replace(&mut self.loose[place], (key.clone(), value.clone())).1;
+                let (_, former) = mem::replace(&mut self.loose[place], (key.clone(), value.clone()));
+                return former;
             }
             (Slot::Packed { number, bytes }, record) => {
                 if let Some(([suffix, own_number @ ..], rest)) = record.split_first_chunk_mut::<FIELDS>()
@@ -208,13 +227,16 @@ impl<V: Value, const N: usize> Leaf<V, N> {
 
     /// Removes a pair, and returns its value.
     pub(super) fn remove(&mut self, at: usize) -> V {
-        let (len, below, former) = (self.len(), (1 << at) - 1, self.take(at, V::unpack));
+        let len = self.len();
+        let lower_bits = (1 << at) - 1;
+        let value = self.take(at, V::unpack);
         self.resize(at, 0);
         self.heads.remove(at, len);
         self.ends.copy_within(at + 1..len, at);
-        self.loose_bits = self.loose_bits & below | self.loose_bits >> 1 & !below;
+        // The bits of the later pairs move down by one.
+        self.loose_bits = (self.loose_bits & lower_bits) | ((self.loose_bits >> 1) & !lower_bits);
         self.len -= 1;
-        former
+        value
     }
 
     /// Returns the value of a pair, which is no longer loose afterwards. Its record stays.
@@ -236,8 +258,8 @@ impl<V: Value, const N: usize> Leaf<V, N> {
             Slot::Packed { number, bytes } => {
                 assert!(is_small(key.len(), bytes.len()), "only small pairs are packed");
                 let suffix = &key[self.heads.prefix().len()..];
-                let (own_fields, rest) =
-                    self.resize(at, FIELDS + suffix.len() + bytes.len()).split_at_mut(FIELDS);
+                let record = self.resize(at, FIELDS + suffix.len() + bytes.len());
+                let (own_fields, rest) = record.split_at_mut(FIELDS);
                 let (own_suffix, own_bytes) = rest.split_at_mut(suffix.len());
                 own_fields.copy_from_slice(&fields(suffix.len(), number));
                 own_suffix.copy_from_slice(suffix);
@@ -256,22 +278,28 @@ impl<V: Value, const N: usize> Leaf<V, N> {
 
     /// Gives the record of a pair another length, and returns it with any content.
     fn resize(&mut self, at: usize, len: usize) -> &mut [u8] {
-        let (start, end, before) = (self.start(at), usize::from(self.ends[at]), self.records.len());
-        let after = before - (end - start) + len;
-        if after > self.records.capacity() || is_wasteful(self.records.capacity(), after) {
-            // A copy, since `realloc` may keep the larger block.
-            let mut records = Vec::with_capacity(size_class(after));
+        let start = self.start(at);
+        let end = usize::from(self.ends[at]);
+        let old_total = self.records.len();
+        let new_total = old_total - (end - start) + len;
+        if new_total > self.records.capacity() || is_wasteful(self.records.capacity(), new_total) {
+            // Copy to a new buffer, since `realloc` may keep the larger block.
+            let mut records = Vec::with_capacity(size_class(new_total));
             records.extend_from_slice(&self.records[..start]);
             records.resize(start + len, 0);
             records.extend_from_slice(&self.records[end..]);
             self.records = records;
-        } else if after != before {
-            self.records.resize(after.max(before), 0);
-            self.records.copy_within(end..before, start + len);
-            self.records.truncate(after);
+        } else if new_total != old_total {
+            // Move the later records within the buffer.
+            self.records.resize(new_total.max(old_total), 0);
+            self.records.copy_within(end..old_total, start + len);
+            self.records.truncate(new_total);
         }
-        let growth = offset(after).wrapping_sub(offset(before));
-        self.ends[at..self.len.into()].iter_mut().for_each(|end| *end = end.wrapping_add(growth));
+        // If the record shrinks, the difference wraps around, and adding it subtracts.
+        let growth = offset(new_total).wrapping_sub(offset(old_total));
+        for end in &mut self.ends[at..self.len.into()] {
+            *end = end.wrapping_add(growth);
+        }
         &mut self.records[start..start + len]
     }
 
@@ -309,7 +337,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         self.heads.check(&self.pairs().map(|pair| pair.key().to_bytes()).collect::<Vec<_>>());
         assert_eq!(self.start(self.len()), self.records.len(), "1");
         for at in 0..self.len() {
-            assert_eq!(self.loose_bits >> at & 1 == 1, self.record(at).is_empty(), "2");
+            assert_eq!((self.loose_bits >> at) & 1 == 1, self.record(at).is_empty(), "2");
         }
         assert_eq!((self.loose_bits >> self.len, self.loose_before(self.len())), (0, self.loose.len()), "2");
         assert!(!is_wasteful(self.records.capacity(), self.records.len()), "3");
@@ -366,14 +394,18 @@ impl<'a, V: Value, const N: usize> Pair<'a, V, N> {
     pub(super) fn touch(self) -> usize {
         match self.leaf.record(self.at) {
             record @ [first, .., last] => usize::from(first ^ last ^ record.get(64).unwrap_or(&0)),
-            _ => self.loose().0.len() ^ self.loose().1.touch_fields(),
+            _ => {
+                let (key, value) = self.loose();
+                key.len() ^ value.touch_fields()
+            }
         }
     }
 
     /// Reads what a loose pair points to.
     #[inline(always)]
     pub(super) fn touch_loose(self) -> u8 {
-        if self.leaf.loose_bits >> self.at & 1 == 0 {
+        let is_packed = (self.leaf.loose_bits >> self.at) & 1 == 0;
+        if is_packed {
             return 0;
         }
         let (key, value) = self.loose();

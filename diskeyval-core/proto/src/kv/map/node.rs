@@ -55,7 +55,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     pub(super) fn inner(separators: Vec<Separator>, mut children: Vec<Self>) -> Self {
         children.shrink_to_fit();
         let len = children.iter().map(|child| child.len).sum();
-        let (separators, children) = (Arc::new(Separators::new(separators)), Arc::new(children));
+        let separators = Arc::new(Separators::new(separators));
+        let children = Arc::new(children);
         Self::new(len, Kind::Inner(Inner { separators, children }))
     }
 
@@ -78,13 +79,14 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     /// Returns the same to change it, and the path to it.
     #[inline(always)]
     pub(super) fn leaf_mut(&mut self, key: &[u8]) -> (&mut Leaf<V, LEAF>, Path) {
-        let (mut node, mut path) = (self, Path::default());
+        let mut node = self;
+        let mut path = Path::default();
         loop {
             match &mut node.kind {
                 Kind::Inner(inner) => {
                     let at = inner.separators.child_for(key);
                     path = Path {
-                        children: path.children << Self::BITS | at as u64,
+                        children: (path.children << Self::BITS) | at as u64,
                         bits: path.bits + Self::BITS,
                     };
                     node = &mut unshared(&mut inner.children)[at];
@@ -113,13 +115,14 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
             Kind::Leaf(_) => {}
             Kind::Inner(inner) => {
                 let path = Path { bits: path.bits - Self::BITS, ..path };
-                let child = usize::try_from(path.children >> path.bits & ((1 << Self::BITS) - 1)).ok()?;
+                let child = usize::try_from((path.children >> path.bits) & ((1 << Self::BITS) - 1)).ok()?;
                 let children = Arc::make_mut(&mut inner.children);
                 if let Some(split) = children[child].note_insertion(path, at, former, time) {
                     inner.insert_child(child, split);
                 }
                 if inner.children.len() > INNER {
-                    let (separators, children) = (inner.separators.keys().to_vec(), inner.children.to_vec());
+                    let separators = inner.separators.keys().to_vec();
+                    let children = inner.children.to_vec();
                     let (left, split) = Self::of_children(separators, children, kept(child, INNER));
                     *self = left;
                     return split;
@@ -144,7 +147,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     pub(super) fn remove(&mut self, key: &[u8]) -> Option<(V, usize)> {
         let removed = match &mut self.kind {
             Kind::Leaf(leaf) => {
-                let (at, memory) = (leaf.find(key).ok()?, leaf.memory());
+                let at = leaf.find(key).ok()?;
+                let memory = leaf.memory();
                 (Arc::make_mut(leaf).remove(at), memory)
             }
             Kind::Inner(inner) => {
@@ -249,8 +253,10 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
 impl<V: Value, const LEAF: usize, const INNER: usize> Kind<V, LEAF, INNER> {
     /// Finds the earliest time below the node.
     pub(super) fn earliest(&self) -> u64 {
+        if !V::HAS_TIME {
+            return u64::MAX;
+        }
         match self {
-            _ if !V::HAS_TIME => u64::MAX,
             Kind::Leaf(leaf) => leaf.pairs().map(Pair::slot).filter_map(Slot::time).fold(u64::MAX, u64::min),
             Kind::Inner(inner) => inner.children.iter().map(|child| child.earliest).fold(u64::MAX, u64::min),
         }

@@ -85,7 +85,7 @@ impl Verifier {
 
     /// Returns the cluster, the revision and the number of pairs, if the snapshot is complete.
     pub(in crate::kv) fn finish(&self) -> Option<(ClusterId, u64, u64)> {
-        self.summary.filter(|_| self.step == Step::Done)
+        if self.step == Step::Done { self.summary } else { None }
     }
 
     /// Takes the next step. Returns `false` if that needs more bytes.
@@ -100,7 +100,8 @@ impl Verifier {
             _ if self.held.len() < self.wanted => return Ok(false),
             Step::Head { len } => match postcard::take_from_bytes::<Head>(&self.held) {
                 Ok((Head { last, genesis, pairs, .. }, _)) => {
-                    (self.summary, self.pairs_left) = (Some((genesis.cluster, last.index.0, pairs)), pairs);
+                    self.summary = Some((genesis.cluster, last.index.0, pairs));
+                    self.pairs_left = pairs;
                     self.skipped = (len - self.held.len()) as u64;
                     self.next_item()
                 }
@@ -116,7 +117,8 @@ impl Verifier {
                 if self.summary.is_none_or(|(_, last, _)| revision > last) {
                     return Err(NotASnapshot::Malformed);
                 }
-                (self.skipped, self.pairs_left) = (key_len as u64 + value_len as u64, self.pairs_left - 1);
+                self.skipped = key_len as u64 + value_len as u64;
+                self.pairs_left -= 1;
                 if self.level >= Level::Two { (Step::EndOfPair, 1) } else { self.next_item() }
             }
             Step::EndOfPair => {
@@ -134,7 +136,8 @@ impl Verifier {
         self.checksum.update(&self.held);
         self.offset += self.held.len() as u64;
         self.held.clear();
-        (self.step, self.wanted) = (next, wanted);
+        self.step = next;
+        self.wanted = wanted;
         Ok(true)
     }
 

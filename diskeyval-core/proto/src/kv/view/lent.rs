@@ -46,9 +46,10 @@ impl Lent {
                 let first = self.0.get_or_init(|| {
                     Box::new(First { place, pair: pair.to_owned(), others: Trie::default() })
                 });
-                let (key, value) = match first.place == place {
-                    true => &first.pair,
-                    false => first.others.of_leaf(leaf).pairs[at].get_or_init(|| Box::new(pair.to_owned())),
+                let (key, value) = if first.place == place {
+                    &first.pair
+                } else {
+                    first.others.of_leaf(leaf).pairs[at].get_or_init(|| Box::new(pair.to_owned()))
                 };
                 (key, value)
             }
@@ -63,8 +64,9 @@ impl Lent {
 
 impl Trie {
     fn of_leaf(&self, leaf: usize) -> &OfLeaf {
+        let mut cell = self;
         // An odd factor gives different leaves different hashes.
-        let (mut cell, mut hash) = (self, (leaf as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let mut hash = (leaf as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         loop {
             let found = cell.0.get_or_init(|| Box::new(OfLeaf { leaf, ..OfLeaf::default() }));
             if found.leaf == leaf {
