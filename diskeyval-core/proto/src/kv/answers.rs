@@ -13,7 +13,7 @@ use crate::mutants::{Mutant, is};
 use crate::types::{Outcome, WriteResult};
 
 /// The most results of one writer.
-pub(super) const MOST_ANSWERS: usize = 1 << 20;
+pub(super) const MAX_ANSWERS: usize = 1 << 20;
 
 /// How to handle a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub(crate) enum Verdict {
 #[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 pub(super) struct Answers {
     floor: u64,
-    #[serde(deserialize_with = "bounded_queue::<MOST_ANSWERS, _, _>")]
+    #[serde(deserialize_with = "bounded_queue::<MAX_ANSWERS, _, _>")]
     results: VecDeque<Option<WriteResult>>,
     #[serde(skip)]
     summed: Summed,
@@ -99,7 +99,7 @@ impl Answers {
             self.results.resize(ahead, None);
         }
         match self.results.get_mut(ahead) {
-            Some(place) => *place = Some(result),
+            Some(slot) => *slot = Some(result),
             None => self.results.push_back(Some(result)),
         }
     }
@@ -174,8 +174,8 @@ fn answer_hash(session: u64, seq: u64, result: &WriteResult) -> u128 {
         }
     };
     let mut bytes = [0; 40];
-    for (chunk, word) in bytes.chunks_exact_mut(8).zip([session, seq, kind, revision, detail]) {
-        chunk.copy_from_slice(&u64::to_le_bytes(word));
+    for (chunk, field) in bytes.chunks_exact_mut(8).zip([session, seq, kind, revision, detail]) {
+        chunk.copy_from_slice(&u64::to_le_bytes(field));
     }
     xxh3_128(&bytes)
 }

@@ -22,7 +22,7 @@ use crate::types::{ClusterId, Fault, Level, Payload, Position, millis};
 use date::{Date, HEADER};
 
 /// The largest size of a chunk of a backup in bytes.
-const PIECE: usize = 256 << 10;
+const MAX_CHUNK_BYTES: usize = 256 << 10;
 
 /// A backup in the making: an iterator of its bytes. The state is frozen at one revision, while writes continue.
 #[doc(alias = "snapshot")]
@@ -93,7 +93,7 @@ impl Iterator for BackupStream {
             return Some(Ok(date.encode()));
         }
         let at = encoder.last().index;
-        Some(encoder.next(PIECE).map_err(|_| {
+        Some(encoder.next(MAX_CHUNK_BYTES).map_err(|_| {
             *step = Step::Failed;
             Fault::Corrupted { at }
         }))

@@ -16,7 +16,7 @@ use crate::bounded::bounded;
 const REMEMBERED: usize = 1 << 16;
 
 /// The first deletion after a view copies the last chunk.
-const CHUNK: usize = 256;
+const DELETIONS_PER_CHUNK: usize = 256;
 
 /// The revision of a deletion, and the hash of its key.
 type Deletion = (u64, u64);
@@ -45,7 +45,7 @@ impl Deletions {
         let Some(StoredDeletions { after, deletions }) = stored else {
             return Deletions { seen_after: revision, ..Deletions::default() };
         };
-        let chunks = deletions.chunks(CHUNK).map(|chunk| Arc::new(chunk.to_vec())).collect();
+        let chunks = deletions.chunks(DELETIONS_PER_CHUNK).map(|chunk| Arc::new(chunk.to_vec())).collect();
         Deletions { chunks: Arc::new(chunks), seen_after: after, replicated_after: Some(after) }
     }
 
@@ -69,10 +69,10 @@ impl Deletions {
     pub(super) fn push(&mut self, revision: u64, key: &[u8]) {
         let chunks = Arc::make_mut(&mut self.chunks);
         let deletion = (revision, xxh3_64(key));
-        match chunks.last_mut().filter(|last| last.len() < CHUNK) {
+        match chunks.last_mut().filter(|last| last.len() < DELETIONS_PER_CHUNK) {
             Some(last) => Arc::make_mut(last).push(deletion),
             None => {
-                if chunks.len() > REMEMBERED / CHUNK {
+                if chunks.len() > REMEMBERED / DELETIONS_PER_CHUNK {
                     chunks.remove(0);
                 }
                 chunks.push(Arc::new(alloc::vec![deletion]));
@@ -157,7 +157,7 @@ mod tests {
                 }
             }
         }
-        assert!(old.chunks.len() <= REMEMBERED / CHUNK + 1);
+        assert!(old.chunks.len() <= REMEMBERED / DELETIONS_PER_CHUNK + 1);
         assert_eq!(old.stored().map(|stored| stored.deletions), new.stored().map(|stored| stored.deletions));
     }
 }

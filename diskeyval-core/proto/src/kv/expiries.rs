@@ -19,10 +19,10 @@ use crate::types::{LeaseId, PreviousEnd, compact, state_bytes};
 pub(crate) const MOST_AT_ONCE: usize = 4096;
 
 /// The most keys of a lease.
-const MOST_KEYS: u32 = 4096;
+const MAX_KEYS_PER_LEASE: u32 = 4096;
 
 /// The most leases of a cluster.
-pub(super) const MOST_LEASES: usize = 1 << 16;
+pub(super) const MAX_LEASES: usize = 1 << 16;
 
 /// When keys and leases end. Nothing is stored for other keys.
 #[derive(Clone, Debug, Default, Hash)]
@@ -33,7 +33,7 @@ pub(crate) struct Expiries {
     /// By their ids, as [`lease_key`] has them.
     leases: TimedMap<Lease>,
     /// The keys of each lease: its id, followed by the key.
-    held: Map<()>,
+    keys_by_lease: Map<()>,
     /// The sum of the hashes of all keys and leases.
     hash: u128,
     /// What the expiry of all keys counts for the quota.
@@ -51,7 +51,7 @@ pub(crate) enum KeyExpiry {
 impl KeyExpiry {
     /// Calls `store` with the form in which a map holds this end of a key.
     #[inline(always)]
-    fn stored<R>(self, key: &[u8], store: impl FnOnce(Slot<'_, KeyExpiry>) -> R) -> R {
+    fn with_slot<R>(self, key: &[u8], store: impl FnOnce(Slot<'_, KeyExpiry>) -> R) -> R {
         let (number, kind): (u64, &[u8]) = match self {
             KeyExpiry::At(time) => (time, &[]),
             KeyExpiry::With(lease) => (lease.0, &[0]),
@@ -114,16 +114,16 @@ impl Value for Lease {
     }
 }
 
-/// Returns the entry in `held` of a key.
-fn held_key(lease: LeaseId, key: &[u8]) -> Bytes {
+/// Returns the entry in `keys_by_lease` of a key.
+fn key_with_lease(lease: LeaseId, key: &[u8]) -> Bytes {
     compact(&[&lease_key(lease), key])
 }
 
-fn lease_key(lease: LeaseId) -> [u8; 8] {
-    lease.0.to_be_bytes()
+fn lease_key(id: LeaseId) -> [u8; 8] {
+    id.0.to_be_bytes()
 }
 
-fn lease_of(pair: Pair<'_, Lease>) -> (LeaseId, Lease) {
+fn lease_entry(pair: Pair<'_, Lease>) -> (LeaseId, Lease) {
     let [_, key] = pair.key().parts();
     (LeaseId(key.first_chunk().map_or(0, |id| u64::from_be_bytes(*id))), pair.value())
 }
@@ -161,21 +161,21 @@ impl Expiries {
 
     /// Returns the time of what is due first.
     pub(crate) fn first(&self) -> Option<u64> {
-        self.first_key().into_iter().chain(self.first_lease()).min()
+        self.earliest_key_time().into_iter().chain(self.earliest_lease_time()).min()
     }
 
     /// Returns the earliest time of a key that has one of its own.
-    fn first_key(&self) -> Option<u64> {
-        let has_key_without_lease = self.keys.len() > self.held.len();
+    fn earliest_key_time(&self) -> Option<u64> {
+        let has_key_without_lease = self.keys.len() > self.keys_by_lease.len();
         has_key_without_lease.then(|| self.keys.earliest())
     }
 
-    fn first_lease(&self) -> Option<u64> {
+    fn earliest_lease_time(&self) -> Option<u64> {
         if self.leases.is_empty() { None } else { Some(self.leases.earliest()) }
     }
 
-    fn lease(&self, lease: LeaseId) -> Option<Lease> {
-        self.leases.get(&lease_key(lease)).map(Pair::value)
+    fn lease(&self, id: LeaseId) -> Option<Lease> {
+        self.leases.get(&lease_key(id)).map(Pair::value)
     }
 
     /// Returns by how much the clock of a leader may run ahead of the time in the state: an eighth of what is left until
@@ -186,7 +186,7 @@ impl Expiries {
     }
 
     /// Returns the time at which something ends that lives this long from now on.
-    fn end_of(&self, ttl: u64) -> u64 {
+    fn deadline_after(&self, ttl: u64) -> u64 {
         deadline(self.time, ttl)
     }
 
@@ -196,23 +196,23 @@ impl Expiries {
     }
 
     /// Returns how long a key still lives at a time, if it expires.
-    pub(super) fn left(&self, key: &[u8], time: u64) -> Option<u64> {
+    pub(super) fn time_left(&self, key: &[u8], time: u64) -> Option<u64> {
         let ends_at = match self.get(key)? {
-            KeyExpiry::At(time) => time,
-            KeyExpiry::With(lease) => self.lease(lease)?.ends_at,
+            KeyExpiry::At(ends_at) => ends_at,
+            KeyExpiry::With(id) => self.lease(id)?.ends_at,
         };
         Some(ends_at.saturating_sub(time))
     }
 
     /// Returns the end of a key that expires after this time.
-    pub(super) fn after(&self, ttl: u64) -> KeyExpiry {
-        KeyExpiry::At(self.end_of(ttl))
+    pub(super) fn expiry_after(&self, ttl: u64) -> KeyExpiry {
+        KeyExpiry::At(self.deadline_after(ttl))
     }
 
-    /// Loads the memory that the next changes of these keys need ([`Map::touch`]).
-    pub(super) fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
+    /// Loads the memory that the next changes of these keys need ([`Map::prefetch`]).
+    pub(super) fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
         if !self.is_empty() {
-            self.keys.touch(keys);
+            self.keys.prefetch(keys);
         }
     }
 
@@ -222,82 +222,85 @@ impl Expiries {
     }
 
     /// Sets when a key expires; `None` means never. Returns when it expired before.
-    pub(super) fn set(&mut self, key: &[u8], end: Option<KeyExpiry>) -> Option<KeyExpiry> {
-        let former = match end {
+    pub(super) fn set(&mut self, key: &[u8], expiry: Option<KeyExpiry>) -> Option<KeyExpiry> {
+        let previous = match expiry {
             None => self.keys.remove(key),
-            Some(end) => end.stored(key, |slot| self.keys.insert(key, slot)),
+            Some(expiry) => expiry.with_slot(key, |slot| self.keys.insert(key, slot)),
         };
-        if former != end {
-            if let Some(former) = former {
-                self.subtract(key, former);
+        if previous != expiry {
+            if let Some(previous) = previous {
+                self.subtract_from_totals(key, previous);
             }
-            if let Some(end) = end {
-                self.add(key, end);
+            if let Some(expiry) = expiry {
+                self.add_to_totals(key, expiry);
             }
         }
-        former
+        previous
     }
 
     /// Adds the end of a key to the sums, and the key to its lease.
-    fn add(&mut self, key: &[u8], end: KeyExpiry) {
-        self.hash = self.hash.wrapping_add(key_hash(key, end));
+    fn add_to_totals(&mut self, key: &[u8], expiry: KeyExpiry) {
+        self.hash = self.hash.wrapping_add(key_hash(key, expiry));
         self.bytes += state_bytes::of_expiry(key.len());
-        if let KeyExpiry::With(lease) = end {
-            let key = &held_key(lease, key);
+        if let KeyExpiry::With(id) = expiry {
+            let key = &key_with_lease(id, key);
             let slot = if is_small(key.len(), 0) {
                 Slot::Packed { number: 0, bytes: &[] }
             } else {
                 Slot::Loose { key, value: &() }
             };
-            self.held.insert(key, slot);
-            self.change_lease(lease, |lease| lease.keys += 1);
+            self.keys_by_lease.insert(key, slot);
+            self.change_lease(id, |lease| lease.keys += 1);
         }
     }
 
     /// Takes the former end of a key out of the sums, and the key from its lease.
-    fn subtract(&mut self, key: &[u8], end: KeyExpiry) {
-        self.hash = self.hash.wrapping_sub(key_hash(key, end));
+    fn subtract_from_totals(&mut self, key: &[u8], expiry: KeyExpiry) {
+        self.hash = self.hash.wrapping_sub(key_hash(key, expiry));
         self.bytes -= state_bytes::of_expiry(key.len());
-        if let KeyExpiry::With(lease) = end {
-            self.held.remove(&held_key(lease, key));
-            self.change_lease(lease, |lease| lease.keys -= 1);
+        if let KeyExpiry::With(id) = expiry {
+            self.keys_by_lease.remove(&key_with_lease(id, key));
+            self.change_lease(id, |lease| lease.keys -= 1);
         }
     }
 
     /// Returns whether a lease exists, and whether it takes another key.
-    pub(super) fn has_room(&self, lease: LeaseId) -> Option<bool> {
-        self.lease(lease).map(|lease| lease.keys < MOST_KEYS)
+    pub(super) fn has_room(&self, id: LeaseId) -> Option<bool> {
+        self.lease(id).map(|lease| lease.keys < MAX_KEYS_PER_LEASE)
     }
 
     /// Returns the key of the client that a lease was granted to, or 0. `None`: it has ended.
-    pub(super) fn owner(&self, lease: LeaseId) -> Option<u128> {
-        self.lease(lease).map(|lease| lease.owner)
+    pub(super) fn owner(&self, id: LeaseId) -> Option<u128> {
+        self.lease(id).map(|lease| lease.owner)
     }
 
     /// Returns `true` if there are keys that expire with a lease. The session of a client has none.
-    pub(crate) fn has_keys(&self, lease: LeaseId) -> bool {
-        self.lease(lease).is_some_and(|lease| lease.keys > 0)
+    pub(crate) fn has_keys(&self, id: LeaseId) -> bool {
+        self.lease(id).is_some_and(|lease| lease.keys > 0)
     }
 
     /// Returns the leases without keys that were granted to clients with such a key. All their sessions are among them.
-    pub(crate) fn without_keys(&self, is_of: impl Fn(u128) -> bool) -> Vec<LeaseId> {
+    pub(crate) fn without_keys(&self, is_wanted_owner: impl Fn(u128) -> bool) -> Vec<LeaseId> {
         let leases = self.leases().into_iter();
-        leases.filter(|(_, lease)| lease.keys == 0 && is_of(lease.owner)).map(|(id, _)| id).collect()
+        leases
+            .filter(|(_, lease)| lease.keys == 0 && is_wanted_owner(lease.owner))
+            .map(|(id, _)| id)
+            .collect()
     }
 
     /// Grants a lease. Returns `false` if there are too many.
-    pub(super) fn grant(&mut self, lease: LeaseId, ttl: u64, owner: u128) -> bool {
-        let has_room = self.leases.len() < MOST_LEASES;
-        if has_room && self.lease(lease).is_none() {
-            self.put_lease(lease, Lease { ttl, ends_at: self.end_of(ttl), owner, keys: 0 });
+    pub(super) fn grant(&mut self, id: LeaseId, ttl: u64, owner: u128) -> bool {
+        let has_room = self.leases.len() < MAX_LEASES;
+        if has_room && self.lease(id).is_none() {
+            self.put_lease(id, Lease { ttl, ends_at: self.deadline_after(ttl), owner, keys: 0 });
         }
         has_room
     }
 
     /// Renews a lease. Returns `false` if it has ended.
-    pub(super) fn renew(&mut self, lease: LeaseId) -> bool {
+    pub(super) fn renew(&mut self, id: LeaseId) -> bool {
         let time = self.time;
-        self.change_lease(lease, |lease| {
+        self.change_lease(id, |lease| {
             if is(Mutant::RenewalIgnored) {
                 return;
             }
@@ -306,16 +309,17 @@ impl Expiries {
     }
 
     /// Ends a lease. Returns its keys, which nothing expires any more.
-    pub(super) fn revoke(&mut self, lease: LeaseId) -> Option<Vec<Bytes>> {
-        self.lease(lease)?;
-        let id = lease_key(lease);
+    pub(super) fn revoke(&mut self, id: LeaseId) -> Option<Vec<Bytes>> {
+        self.lease(id)?;
+        let id_bytes = lease_key(id);
+        let pairs = self.keys_by_lease.with_prefix(&id_bytes);
         let mut keys: Vec<Bytes> =
-            self.held.with_prefix(&id).map(|pair| pair.key().to_bytes().split_off(id.len())).collect();
+            pairs.map(|pair| pair.key().to_bytes().split_off(id_bytes.len())).collect();
         for key in &keys {
             self.set(key, None);
         }
-        if let Some(former) = self.leases.remove(&id) {
-            self.hash = self.hash.wrapping_sub(lease_hash(lease, &former));
+        if let Some(lease) = self.leases.remove(&id_bytes) {
+            self.hash = self.hash.wrapping_sub(lease_hash(id, &lease));
         }
         if is(Mutant::LeaseForgetsKey) {
             keys.pop();
@@ -333,12 +337,12 @@ impl Expiries {
             && let Some(first) = self.first()
             && first <= self.time
         {
-            if self.first_key() == Some(first) {
+            if self.earliest_key_time() == Some(first) {
                 let Some(key) = self.keys.first_due().map(|pair| pair.key().to_bytes()) else { break };
                 self.set(&key, None);
                 keys.push(key);
             } else {
-                let Some((lease, _)) = self.leases.first_due().map(lease_of) else { break };
+                let Some((lease, _)) = self.leases.first_due().map(lease_entry) else { break };
                 keys.extend(self.revoke(lease).unwrap_or_default());
                 leases.push(lease);
             }
@@ -348,10 +352,10 @@ impl Expiries {
 
     /// Changes a lease. Returns `false` if there is none.
     fn change_lease(&mut self, id: LeaseId, change: impl FnOnce(&mut Lease)) -> bool {
-        let Some(former) = self.lease(id) else { return false };
-        let mut lease = former;
+        let Some(previous) = self.lease(id) else { return false };
+        let mut lease = previous;
         change(&mut lease);
-        if lease != former {
+        if lease != previous {
             self.put_lease(id, lease);
         }
         true
@@ -360,8 +364,8 @@ impl Expiries {
     fn put_lease(&mut self, id: LeaseId, lease: Lease) {
         self.hash = self.hash.wrapping_add(lease_hash(id, &lease));
         let key = &compact(&[&lease_key(id)]);
-        if let Some(former) = self.leases.insert(key, Slot::Loose { key, value: &lease }) {
-            self.hash = self.hash.wrapping_sub(lease_hash(id, &former));
+        if let Some(previous) = self.leases.insert(key, Slot::Loose { key, value: &lease }) {
+            self.hash = self.hash.wrapping_sub(lease_hash(id, &previous));
         }
     }
 
@@ -372,7 +376,7 @@ impl Expiries {
 
     /// Returns all leases, for a snapshot.
     pub(super) fn leases(&self) -> Vec<(LeaseId, Lease)> {
-        self.leases.iter().map(lease_of).collect()
+        self.leases.iter().map(lease_entry).collect()
     }
 
     /// Returns the owners of the leases of clients.
@@ -383,7 +387,7 @@ impl Expiries {
 
     /// Returns the maps, to free them leaf by leaf.
     pub(super) fn emptied(self) -> EmptiedExpiries {
-        EmptiedExpiries { keys: Emptied::new(self.keys), held: Emptied::new(self.held) }
+        EmptiedExpiries { keys: Emptied::new(self.keys), keys_by_lease: Emptied::new(self.keys_by_lease) }
     }
 }
 
@@ -391,13 +395,13 @@ impl Expiries {
 #[derive(Clone)]
 pub(super) struct EmptiedExpiries {
     keys: TimedEmptied<KeyExpiry>,
-    held: Emptied<()>,
+    keys_by_lease: Emptied<()>,
 }
 
 impl EmptiedExpiries {
     /// Lets go of a leaf. Returns `None` if it is the last one.
     pub(super) fn next_leaf(&mut self) -> Option<()> {
-        self.keys.next_leaf().or_else(|| self.held.next_leaf())
+        self.keys.next_leaf().or_else(|| self.keys_by_lease.next_leaf())
     }
 }
 
@@ -415,22 +419,22 @@ impl Loading {
         for (id, lease) in leases {
             expiries.put_lease(id, lease);
         }
-        for (lease, owner) in owners {
-            expiries.change_lease(lease, |lease| lease.owner = owner);
+        for (id, owner) in owners {
+            expiries.change_lease(id, |lease| lease.owner = owner);
         }
         Loading { expiries, keys: TimedAscending::default() }
     }
 
     /// Adds when the next key expires. Returns `false` if the key is out of order, or its lease does not exist or is full.
     #[must_use]
-    pub(super) fn push(&mut self, key: &[u8], end: KeyExpiry) -> bool {
-        let has_room = match end {
+    pub(super) fn push(&mut self, key: &[u8], expiry: KeyExpiry) -> bool {
+        let has_room = match expiry {
             KeyExpiry::At(_) => true,
             KeyExpiry::With(lease) => self.expiries.has_room(lease) == Some(true),
         };
-        let is_added = has_room && end.stored(key, |slot| self.keys.push(key, slot));
+        let is_added = has_room && expiry.with_slot(key, |slot| self.keys.push(key, slot));
         if is_added {
-            self.expiries.add(key, end);
+            self.expiries.add_to_totals(key, expiry);
         }
         is_added
     }
@@ -447,8 +451,8 @@ fn deadline(time: u64, ttl: u64) -> u64 {
     time.saturating_add(ttl).saturating_add(1)
 }
 
-fn key_hash(key: &[u8], end: KeyExpiry) -> u128 {
-    let (kind, number) = match end {
+fn key_hash(key: &[u8], expiry: KeyExpiry) -> u128 {
+    let (kind, number) = match expiry {
         KeyExpiry::At(time) => (0, time),
         KeyExpiry::With(lease) => (1, lease.0),
     };
@@ -457,9 +461,9 @@ fn key_hash(key: &[u8], end: KeyExpiry) -> u128 {
 
 fn lease_hash(id: LeaseId, lease: &Lease) -> u128 {
     let mut bytes = [0; 32];
-    let words = [id.0, lease.ttl, lease.ends_at, lease.keys.into()];
-    for (chunk, word) in bytes.chunks_exact_mut(8).zip(words) {
-        chunk.copy_from_slice(&word.to_le_bytes());
+    let fields = [id.0, lease.ttl, lease.ends_at, lease.keys.into()];
+    for (chunk, field) in bytes.chunks_exact_mut(8).zip(fields) {
+        chunk.copy_from_slice(&field.to_le_bytes());
     }
     // Without an owner, this is the hash that there was before leases had one.
     let owner = if lease.owner == 0 { 0 } else { xxh3_128_with_seed(&lease.owner.to_le_bytes(), id.0) };

@@ -11,7 +11,7 @@ use crate::types::{Index, Update};
 use packed::{Chunks, Packed};
 
 /// The memory of one update besides its key and values, in bytes.
-const OVERHEAD: usize = 128;
+const OVERHEAD_BYTES: usize = 128;
 
 /// The latest updates of all keys, in order, without a gap.
 #[derive(Clone, Debug, Default, Hash)]
@@ -45,7 +45,7 @@ impl Kept {
 
     fn size(&self) -> usize {
         match self {
-            Kept::Small(packed) => OVERHEAD + packed.len(),
+            Kept::Small(packed) => OVERHEAD_BYTES + packed.len(),
             Kept::Large(update) => size(update),
         }
     }
@@ -182,7 +182,7 @@ impl History {
 /// Returns the memory of an update.
 pub(crate) fn size(update: &Update) -> usize {
     let previous = update.previous.as_ref().map_or(0, |previous| previous.value.len());
-    OVERHEAD + update.key.len() + update.value.as_ref().map_or(0, |value| value.len()) + previous
+    OVERHEAD_BYTES + update.key.len() + update.value.as_ref().map_or(0, |value| value.len()) + previous
 }
 
 #[cfg(test)]
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn the_oldest_updates_go_first_and_leave_a_gap() {
-        let mut history = History::new(3 * (OVERHEAD + 101));
+        let mut history = History::new(3 * (OVERHEAD_BYTES + 101));
         for revision in 1..=5 {
             push(&mut history, "k", revision, 100);
         }

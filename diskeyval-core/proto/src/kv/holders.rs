@@ -31,12 +31,12 @@ impl Handovers {
             && is_lock_key(&update.key)
             && let Some(previous) = &update.previous
         {
-            self.note_departure(queue_of(&update.key), previous.revision, kv);
+            self.record_departure(queue_of(&update.key), previous.revision, kv);
         }
     }
 
     #[cold]
-    fn note_departure(&mut self, queue: &[u8], token: u64, kv: &Machine) {
+    fn record_departure(&mut self, queue: &[u8], token: u64, kv: &Machine) {
         self.0.remove(&token);
         let front = kv.map().with_prefix(queue).take(FRONT);
         let next_token = front.map(|pair| pair.found().revision).min();
@@ -55,13 +55,13 @@ impl Handovers {
 pub(crate) fn count_locks(kv: &Machine, activity: &mut Activity) {
     // The length of a name follows the prefix.
     let keys = kv.map().range(b"lock/0", Some(b"lock/:")).take(MAX_COUNTED);
-    let mut places = keys
+    let mut entries = keys
         .map(|pair| (pair.key().to_bytes(), pair.found().revision))
         .filter(|(key, _)| is_lock_key(key))
         .peekable();
-    while let Some((first, mut token)) = places.next() {
+    while let Some((first, mut token)) = entries.next() {
         let mut waiters = 0;
-        while let Some((_, other)) = places.next_if(|(next, _)| queue_of(next) == queue_of(&first)) {
+        while let Some((_, other)) = entries.next_if(|(next, _)| queue_of(next) == queue_of(&first)) {
             token = token.min(other);
             waiters += 1;
         }

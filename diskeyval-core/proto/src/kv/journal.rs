@@ -14,7 +14,7 @@ use crate::types::{
 };
 
 /// So many bytes of other values are kept. They show the type of a value.
-const VALUE_START: usize = 16;
+const VALUE_PREFIX_BYTES: usize = 16;
 
 /// Which steps a reader wants.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
@@ -145,10 +145,10 @@ impl Journal {
         let notes = operations.iter().take_while(is_note).count();
         let expires = |expiry| matches!(expiry, Expiry::After(_) | Expiry::Lease(_));
         let mut has_revoked = false;
-        for (place, (op, result)) in operations.iter().zip(results).enumerate() {
+        for (position, (op, result)) in operations.iter().zip(results).enumerate() {
             has_revoked |= matches!(op.action, Action::Lease(LeaseAction::Revoke(_)));
             let kind = match (&op.action, result) {
-                _ if place < notes => StepKind::Note,
+                _ if position < notes => StepKind::Note,
                 (Action::Set(_, expiry) | Action::Patch(_, expiry), OpResult::Set) => {
                     StepKind::Set { expires: expires(*expiry) }
                 }
@@ -186,7 +186,7 @@ impl Journal {
         }
         // Copies: the key of a batch would hold the memory of all its values.
         let mut both =
-            compact(&[key, if is_message { value } else { &value[..value.len().min(VALUE_START)] }]);
+            compact(&[key, if is_message { value } else { &value[..value.len().min(VALUE_PREFIX_BYTES)] }]);
         let value = both.split_off(key.len());
         let step = Step { revision: self.applied.0, key: both, value, kind };
         self.bytes += step.size();

@@ -5,12 +5,12 @@ use crate::types::lock_key::{PREFIX, is_lock_key};
 use crate::types::state_bytes;
 
 /// Returns what a key takes of the reserve for locks, given the length of its value.
-pub(super) fn bytes_of(key: &[u8], value: usize) -> usize {
-    state_bytes::of_pair(key.len(), value) + state_bytes::of_expiry(key.len())
+pub(super) fn bytes_of(key: &[u8], value_len: usize) -> usize {
+    state_bytes::of_pair(key.len(), value_len) + state_bytes::of_expiry(key.len())
 }
 
 /// Returns the same for all keys.
 pub(super) fn bytes_in(map: &Map) -> usize {
     let queues = map.with_prefix(PREFIX).map(|pair| (pair.key().to_bytes(), pair.found().value.len()));
-    queues.filter(|(key, _)| is_lock_key(key)).map(|(key, value)| bytes_of(&key, value)).sum()
+    queues.filter(|(key, _)| is_lock_key(key)).map(|(key, value_len)| bytes_of(&key, value_len)).sum()
 }

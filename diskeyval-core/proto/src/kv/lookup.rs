@@ -6,7 +6,7 @@ use super::Machine;
 use crate::types::{Lookup, Lookups};
 
 /// An answer takes no further value once it has so many bytes.
-const MOST_BYTES: usize = 1 << 20;
+const MAX_BYTES: usize = 1 << 20;
 
 impl Machine {
     /// Returns which keys exist, and as many of their values as fit into one answer.
@@ -14,7 +14,7 @@ impl Machine {
         let mut bytes = 0;
         let keys = keys.iter().map(|key| match self.get(key) {
             None => Lookup::Absent,
-            Some(_) if bytes >= MOST_BYTES => Lookup::LeftOut,
+            Some(_) if bytes >= MAX_BYTES => Lookup::LeftOut,
             Some(found) => {
                 bytes += found.value.len();
                 Lookup::Found(found.to_versioned())

@@ -136,14 +136,14 @@ impl Machine {
                 Applied::Members
             }
             Payload::Members(members) => {
-                self.sessions.end_of_others(|node| members.member(node).is_some());
+                self.sessions.end_of_non_members(|node| members.member(node).is_some());
                 self.members = Some(members.into());
                 Applied::Members
             }
             Payload::OpenSession(owner) => {
-                let named =
+                let is_admitted =
                     self.members().is_some_and(|members| members.names(&owner.node, owner.incarnation));
-                let id = named.then(|| self.sessions.open(at.0, owner.clone()));
+                let id = is_admitted.then(|| self.sessions.open(at.0, owner.clone()));
                 Applied::Session { owner, id }
             }
             Payload::Write(write) => self.write(at, write, buffer),
@@ -154,7 +154,7 @@ impl Machine {
                 }
                 let mut updates = Vec::with_capacity(due.len());
                 for keys in due.chunks(TOUCHED) {
-                    self.map.touch(keys.iter().map(|key| &key[..]));
+                    self.map.prefetch(keys.iter().map(|key| &key[..]));
                     updates.extend(
                         keys.iter().filter_map(|key| {
                             self.remove(key.clone(), at.0, Cause::Expired, PreviousEnd::PAST)
@@ -182,16 +182,16 @@ impl Machine {
         }
     }
 
-    /// Loads the memory that the next writes need ([`Map::touch`]). Returns for how many entries that is done.
+    /// Loads the memory that the next writes need ([`Map::prefetch`]). Returns for how many entries that is done.
     pub(crate) fn touch<'p>(&self, payloads: impl Iterator<Item = &'p Payload>) -> usize {
-        self.map.touch(payloads.take(TOUCHED).filter_map(only_key));
+        self.map.prefetch(payloads.take(TOUCHED).filter_map(only_key));
         TOUCHED
     }
 
     /// Loads the memory that one write needs.
     pub(crate) fn touch_one(&self, payload: &Payload) {
         if let Some(key) = only_key(payload) {
-            self.map.touch_one(key);
+            self.map.prefetch_one(key);
         }
     }
 
@@ -234,7 +234,7 @@ impl Machine {
     ) -> (Outcome, Option<Update>) {
         match command {
             Command::Set { key, value } => {
-                let previous_end = self.never_expires(&key).into();
+                let previous_end = self.clear_expiry(&key).into();
                 (
                     Outcome::Set { revision },
                     Some(self.put(
@@ -264,10 +264,10 @@ impl Machine {
                     return (Outcome::Mismatch { revision, actual }, None);
                 }
                 let (key, value) = match expect {
-                    Expect::Value(_) => apart(&key, &value),
+                    Expect::Value(_) => copy_pair(&key, &value),
                     Expect::Absent | Expect::Revision(_) => (key, value),
                 };
-                let previous_end = self.never_expires(&key).into();
+                let previous_end = self.clear_expiry(&key).into();
                 (
                     Outcome::Swapped { revision },
                     Some(self.put(
@@ -306,7 +306,7 @@ impl Machine {
             None => (self.map.set(&key, &new), None),
         };
         if let Some(previous) = &previous {
-            self.subtract(
+            self.subtract_from_totals(
                 &key,
                 buffer.map_or(&previous.value, |buffer| buffer.of(previous)),
                 previous.revision,
@@ -317,7 +317,7 @@ impl Machine {
 
     /// Takes a value that has left the map out of the sums.
     #[inline(always)]
-    fn subtract(&mut self, key: &[u8], value: &[u8], revision: u64) {
+    fn subtract_from_totals(&mut self, key: &[u8], value: &[u8], revision: u64) {
         let bytes = state_bytes::of_pair(key.len(), value.len());
         self.map_hash = self.map_hash.wrapping_sub(pair_hash(key, value, revision));
         self.pair_bytes -= bytes;
@@ -333,7 +333,7 @@ impl Machine {
 
     /// Deletes a key, if it exists.
     fn delete(&mut self, key: Bytes, revision: u64) -> Option<Update> {
-        let previous_end = self.never_expires(&key).into();
+        let previous_end = self.clear_expiry(&key).into();
         self.remove(key, revision, Cause::Deleted, previous_end)
     }
 
@@ -345,9 +345,9 @@ impl Machine {
         cause: Cause,
         previous_end: PreviousEnd,
     ) -> Option<Update> {
-        let former = self.map.remove(&key)?;
-        self.subtract(&key, &former.value, former.revision);
-        Some(Update { key, value: None, revision, previous: Some(former), cause, previous_end })
+        let previous = self.map.remove(&key)?;
+        self.subtract_from_totals(&key, &previous.value, previous.revision);
+        Some(Update { key, value: None, revision, previous: Some(previous), cause, previous_end })
     }
 
     pub(crate) fn get(&self, key: &[u8]) -> Option<Found<'_>> {
@@ -420,7 +420,7 @@ impl Machine {
 
     /// Returns the memory that changes have replaced in this process. A view keeps no more alive than was added since it was taken.
     fn replaced(&self) -> u64 {
-        self.replaced + self.map.changed_bytes()
+        self.replaced + self.map.max_copied_bytes()
     }
 
     /// Returns the work of applying so far, in bytes. A small entry can change large values.
@@ -481,7 +481,7 @@ impl Machine {
     }
 
     /// A key that was set or deleted does not expire any more. Returns when it did.
-    fn never_expires(&mut self, key: &[u8]) -> Option<KeyExpiry> {
+    fn clear_expiry(&mut self, key: &[u8]) -> Option<KeyExpiry> {
         if self.expiries.is_empty() { None } else { self.expiries_mut().set(key, None) }
     }
 
@@ -599,7 +599,7 @@ fn decision(verdict: Verdict, execute: impl FnOnce() -> WriteResult) -> Decision
 
 /// Copies key and value into separate memory. The memory of their entry also contains an expected value, and
 /// would be held as long as they are.
-fn apart(key: &[u8], value: &[u8]) -> (Bytes, Bytes) {
+fn copy_pair(key: &[u8], value: &[u8]) -> (Bytes, Bytes) {
     let mut key = compact(&[key, value]);
     let value = key.split_off(key.len() - value.len());
     (key, value)

@@ -60,12 +60,12 @@ pub(crate) trait Value: Clone {
     }
 
     /// Reads a loose value as far as it lies in its leaf.
-    fn touch_fields(&self) -> usize {
+    fn prefetch_inline(&self) -> usize {
         0
     }
 
     /// Reads the memory that a loose value points to.
-    fn touch(&self) -> u8 {
+    fn prefetch(&self) -> u8 {
         0
     }
 }
@@ -103,12 +103,12 @@ impl<V: Value> Slot<'_, V> {
 pub(crate) struct Map<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
     root: Node<V, LEAF, INNER>,
     /// The memory of the leaf of each change so far.
-    changed: u64,
+    max_copied_bytes: u64,
 }
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Default for Map<V, LEAF, INNER> {
     fn default() -> Self {
-        Self { root: Node::leaf(Leaf::default()), changed: 0 }
+        Self { root: Node::leaf(Leaf::default()), max_copied_bytes: 0 }
     }
 }
 
@@ -124,14 +124,14 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
     }
 
     /// Returns the most memory that all changes so far have copied for clones. It does not depend on whether there were any.
-    pub(crate) fn changed_bytes(&self) -> u64 {
-        self.changed
+    pub(crate) fn max_copied_bytes(&self) -> u64 {
+        self.max_copied_bytes
     }
 
     /// Returns the pair of a key.
     pub(crate) fn get(&self, key: &[u8]) -> Option<Pair<'_, V, LEAF>> {
         let leaf = self.root.leaf_for(key);
-        leaf.find(key).ok().map(|at| leaf.pair(at))
+        leaf.find(key).ok().map(|index| leaf.pair(index))
     }
 
     /// Returns the earliest time of a value, or `u64::MAX` if no value has one.
@@ -157,29 +157,29 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
         unpack: impl FnOnce(u64, &[u8]) -> V,
     ) -> Option<V> {
         let (leaf, path) = self.root.leaf_mut(key);
-        self.changed += leaf.memory() as u64;
-        let (at, former) = match leaf.find(key) {
-            Ok(at) => (at, Some(leaf.replace(at, key, slot, unpack))),
-            Err(at) => {
-                leaf.insert(at, key, slot);
-                (at, None)
+        self.max_copied_bytes += leaf.memory_bytes() as u64;
+        let (index, previous) = match leaf.find(key) {
+            Ok(index) => (index, Some(leaf.replace(index, key, slot, unpack))),
+            Err(index) => {
+                leaf.insert(index, key, slot);
+                (index, None)
             }
         };
         // Most writes replace a value without a time, which changes nothing above the leaf.
-        let changes_ancestors = former.is_none() || V::HAS_TIME;
+        let changes_ancestors = previous.is_none() || V::HAS_TIME;
         if changes_ancestors
             && let Some(Split { separator, right }) =
-                self.root.note_insertion(path, at, former.as_ref(), slot.time())
+                self.root.record_insertion(path, index, previous.as_ref(), slot.time())
         {
             self.root = Node::inner([separator].into(), [self.root.clone(), right].into());
         }
-        former
+        previous
     }
 
     /// Removes a key, and returns the value that it had.
     pub(crate) fn remove(&mut self, key: &[u8]) -> Option<V> {
         let (removed, leaf_bytes) = self.root.remove(key)?;
-        self.changed += leaf_bytes as u64;
+        self.max_copied_bytes += leaf_bytes as u64;
         if let Kind::Inner(inner) = &self.root.kind
             && let [only] = &inner.children[..]
         {

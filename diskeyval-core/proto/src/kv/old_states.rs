@@ -11,7 +11,7 @@ use super::expiries::EmptiedExpiries;
 use super::map::Emptied;
 
 /// So many leaves are freed in one turn.
-const SLICE: usize = 512;
+const LEAVES_PER_SLICE: usize = 512;
 
 #[derive(Clone, Default)]
 pub(crate) struct OldStates(Vec<(Emptied, EmptiedExpiries)>);
@@ -30,7 +30,7 @@ impl OldStates {
     /// Frees the next slice. The number of slices does not depend on what a view still shares.
     #[cold]
     pub(crate) fn free_slice(&mut self) {
-        for _ in 0..SLICE {
+        for _ in 0..LEAVES_PER_SLICE {
             let Some((keys, expiries)) = self.0.last_mut() else { return };
             if keys.next_leaf().or_else(|| expiries.next_leaf()).is_none() {
                 self.0.pop();
@@ -67,7 +67,8 @@ mod tests {
         old.free_slice();
         assert!(old.is_empty());
 
-        let values: Vec<Bytes> = (0..2 * SLICE * LEAF_WIDTH).map(|_| alloc::vec![0; 300].into()).collect();
+        let values: Vec<Bytes> =
+            (0..2 * LEAVES_PER_SLICE * LEAF_WIDTH).map(|_| alloc::vec![0; 300].into()).collect();
         for (seq, value) in (1_u64..).zip(&values) {
             run(
                 &mut machine,
@@ -81,7 +82,7 @@ mod tests {
             old.free_slice();
             let before =
                 core::mem::replace(&mut freed, values.iter().filter(|value| value.is_unique()).count());
-            assert!(freed - before <= SLICE * LEAF_WIDTH);
+            assert!(freed - before <= LEAVES_PER_SLICE * LEAF_WIDTH);
         }
         assert_eq!(freed, values.len());
     }

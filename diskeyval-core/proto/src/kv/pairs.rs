@@ -8,7 +8,7 @@ use super::map::{Key, Map, Pair, Slot, Value, is_small};
 use crate::types::{Found, Update, Versioned, compact};
 
 /// The size of a cache line. Processors load the rest of a long value by themselves, after its first lines.
-const LINE: usize = 64;
+const CACHE_LINE_BYTES: usize = 64;
 
 impl Value for Versioned {
     /// Most such values are never cloned, and then a plain copy is the cheapest.
@@ -18,14 +18,17 @@ impl Value for Versioned {
     }
 
     #[inline]
-    fn touch_fields(&self) -> usize {
+    fn prefetch_inline(&self) -> usize {
         usize::from(self.revision == 0) ^ self.value.len()
     }
 
     #[inline]
-    fn touch(&self) -> u8 {
-        let at = |place: usize| self.value.get(place).unwrap_or(&0);
-        at(0) ^ at(LINE) ^ at(2 * LINE) ^ at(self.value.len().wrapping_sub(1))
+    fn prefetch(&self) -> u8 {
+        let byte_at = |offset: usize| self.value.get(offset).unwrap_or(&0);
+        byte_at(0)
+            ^ byte_at(CACHE_LINE_BYTES)
+            ^ byte_at(2 * CACHE_LINE_BYTES)
+            ^ byte_at(self.value.len().wrapping_sub(1))
     }
 }
 

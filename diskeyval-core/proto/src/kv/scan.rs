@@ -41,7 +41,7 @@ pub struct Scan {
 enum State {
     Present,
     /// That of the page before.
-    Former(View),
+    Previous(View),
     /// That of the page before, which the node of a client keeps.
     AtNode(NextPage),
 }
@@ -161,14 +161,14 @@ impl Scan {
     pub(crate) fn page_at_node(&self) -> Option<NextPage> {
         match self.state {
             State::AtNode(page) => Some(page),
-            State::Present | State::Former(_) => None,
+            State::Present | State::Previous(_) => None,
         }
     }
 
     /// Returns the state that this scan continues to read, if it is the [`next`](Page::next) of a page that a node has read.
     pub fn view(&self) -> Option<&View> {
         match &self.state {
-            State::Former(view) => Some(view),
+            State::Previous(view) => Some(view),
             State::Present | State::AtNode(_) => None,
         }
     }
@@ -192,7 +192,7 @@ impl View {
         let view = scan.view().unwrap_or(self);
         let count = view.count(&scan.range).min(MAX_COUNTED) as u64;
         let rest = view.nth(&scan.range, MAX_COUNTED - 1).map(|last| scan.range.rest(&last, false));
-        let next = rest.map(|range| Scan { range, state: State::Former(view.clone()), ..scan.clone() });
+        let next = rest.map(|range| Scan { range, state: State::Previous(view.clone()), ..scan.clone() });
         Page { revision: view.revision(), pairs: Vec::new(), count, next }
     }
 
@@ -222,7 +222,7 @@ impl View {
             && next().is_some()
         {
             let range = scan.range.rest(last, scan.reversed);
-            page.next = Some(Scan { range, state: State::Former(view.clone()), ..scan.clone() });
+            page.next = Some(Scan { range, state: State::Previous(view.clone()), ..scan.clone() });
         }
         page.count = page.pairs.len() as u64;
         page

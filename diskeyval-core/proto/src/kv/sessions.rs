@@ -12,12 +12,12 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::answers::{Answers, MOST_ANSWERS, Verdict};
+use super::answers::{Answers, MAX_ANSWERS, Verdict};
 use crate::mutants::mutate;
 use crate::types::{NodeId, Owner, SessionId, WriteResult};
 
 /// The largest difference between a write number and the low-water mark of its session.
-pub(crate) const WINDOW: u64 = MOST_ANSWERS as u64;
+pub(crate) const WINDOW: u64 = MAX_ANSWERS as u64;
 
 /// All sessions of the cluster.
 #[derive(Clone, Debug, Default, Hash)]
@@ -35,8 +35,8 @@ impl Sessions {
     /// Opens a session at an index. If the same process repeats this, the id stays the same. The next process
     /// of the owner ends the former session.
     pub(crate) fn open(&mut self, at: SessionId, owner: Owner) -> SessionId {
-        let former = self.open.iter().find(|(_, session)| session.owner.node == owner.node);
-        if let Some((&id, session)) = former {
+        let previous = self.open.iter().find(|(_, session)| session.owner.node == owner.node);
+        if let Some((&id, session)) = previous {
             let is_same_process = session.owner == owner;
             mutate!(is_same_process, OpeningNotIdempotent => false);
             if is_same_process {
@@ -49,7 +49,7 @@ impl Sessions {
     }
 
     /// Ends the sessions of all nodes that are not members.
-    pub(crate) fn end_of_others(&mut self, is_member: impl Fn(&NodeId) -> bool) {
+    pub(crate) fn end_of_non_members(&mut self, is_member: impl Fn(&NodeId) -> bool) {
         self.open.retain(|_, session| is_member(&session.owner.node));
     }
 
@@ -202,9 +202,9 @@ mod tests {
         let other = sessions.open(7, owner("n3", 1));
         sessions.check_repeat(other, 1, 1);
         sessions.record(other, 1, set(8));
-        sessions.end_of_others(|node| node.as_str() != "n3");
+        sessions.end_of_non_members(|node| node.as_str() != "n3");
         assert_eq!((sessions.check_repeat(other, 2, 1), sessions.hash()), (Verdict::NoSession, before));
-        sessions.end_of_others(|node| node.as_str() == "n1");
+        sessions.end_of_non_members(|node| node.as_str() == "n1");
         assert_eq!(
             (sessions.check_repeat(goes, 1, 1), sessions.check_repeat(stays, 1, 1)),
             (Verdict::NoSession, Verdict::New)

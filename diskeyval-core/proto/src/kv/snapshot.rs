@@ -33,7 +33,7 @@ use crate::bounded::bounded;
 use crate::kv::answers::Answers;
 use crate::kv::clients::Clients;
 use crate::kv::deletions::{Deletions, StoredDeletions};
-use crate::kv::expiries::{Expiries, KeyExpiry, Lease, Loading, MOST_LEASES};
+use crate::kv::expiries::{Expiries, KeyExpiry, Lease, Loading, MAX_LEASES};
 use crate::kv::machine::{Machine, pair_hash};
 use crate::kv::map::{Ascending, Emptied, Slot, is_small};
 use crate::kv::sessions::{Session, Sessions};
@@ -56,13 +56,13 @@ fn version(level: Level) -> u16 {
 }
 
 /// The number of bytes before the head.
-const PREFIX: usize = MAGIC.len() + 2 + 4;
+const PREFIX_BYTES: usize = MAGIC.len() + 2 + 4;
 
 /// The number of bytes of a pair before its key.
-const PAIR: usize = 4 + 4 + 8;
+const PAIR_HEADER_BYTES: usize = 4 + 4 + 8;
 
 /// The most bytes after its value.
-const END: usize = 1 + 8;
+const MAX_EXPIRY_BYTES: usize = 1 + 8;
 
 /// The state after an entry. Creating one copies no data.
 #[derive(Clone, Debug, Hash)]
@@ -91,7 +91,7 @@ struct Head {
 #[derive(Debug, Serialize, Deserialize)]
 struct Timing {
     time: u64,
-    #[serde(deserialize_with = "bounded::<MOST_LEASES, _, _>")]
+    #[serde(deserialize_with = "bounded::<MAX_LEASES, _, _>")]
     leases: Vec<(LeaseId, Lease)>,
 }
 
@@ -99,10 +99,10 @@ struct Timing {
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct OfClients {
     /// The leases of clients, and the keys of those clients.
-    #[serde(deserialize_with = "bounded::<MOST_LEASES, _, _>")]
+    #[serde(deserialize_with = "bounded::<MAX_LEASES, _, _>")]
     owners: Vec<(LeaseId, u128)>,
     /// The results of their writes, by session.
-    #[serde(deserialize_with = "bounded::<MOST_LEASES, _, _>")]
+    #[serde(deserialize_with = "bounded::<MAX_LEASES, _, _>")]
     sessions: Vec<(LeaseId, Answers)>,
 }
 
@@ -123,24 +123,24 @@ pub(crate) struct Encoder {
     pairs: Emptied,
     expiries: Arc<Expiries>,
     /// Encoded bytes that were not returned yet.
-    made: BytesMut,
+    output: BytesMut,
     pairs_made: usize,
-    is_made: bool,
+    has_all_pairs: bool,
     /// The sum of the hashes of all pairs, as it was stored and as it is computed now.
-    kept_hash: u128,
+    stored_hash: u128,
     map_hash: u128,
     checksum: Xxh3,
 }
 
 impl Encoder {
     pub(crate) fn new(snapshot: Snapshot) -> Encoder {
-        let mut made = BytesMut::new();
-        write_prefix(&mut made, &snapshot);
+        let mut output = BytesMut::new();
+        write_prefix(&mut output, &snapshot);
         let mut checksum = Xxh3::new();
-        checksum.update(&made);
+        checksum.update(&output);
         let Snapshot { last, machine, .. } = snapshot;
         let level = machine.level();
-        let kept_hash = machine.map_hash();
+        let stored_hash = machine.map_hash();
         let (pairs, expiries) = machine.into_keys();
         let pairs = Emptied::new(pairs);
         Encoder {
@@ -148,10 +148,10 @@ impl Encoder {
             level,
             pairs,
             expiries,
-            made,
+            output,
             pairs_made: 0,
-            is_made: false,
-            kept_hash,
+            has_all_pairs: false,
+            stored_hash,
             map_hash: 0,
             checksum,
         }
@@ -169,70 +169,70 @@ impl Encoder {
 
     /// Returns whether all bytes were returned.
     pub(crate) fn is_done(&self) -> bool {
-        self.is_made && self.made.is_empty()
+        self.has_all_pairs && self.output.is_empty()
     }
 
     /// Returns the next `count` bytes, or all that are left.
     pub(crate) fn next(&mut self, count: usize) -> Result<Bytes, Corrupted> {
-        if !self.is_made {
-            let before = self.made.len();
+        if !self.has_all_pairs {
+            let before = self.output.len();
             self.write_pairs(count);
-            self.checksum.update(self.made.get(before..).unwrap_or_default());
-            if self.is_made {
-                if self.map_hash != self.kept_hash {
+            self.checksum.update(self.output.get(before..).unwrap_or_default());
+            if self.has_all_pairs {
+                if self.map_hash != self.stored_hash {
                     return Err(Corrupted);
                 }
-                self.made.put_u128_le(self.checksum.digest128());
+                self.output.put_u128_le(self.checksum.digest128());
             }
         }
-        Ok(self.made.split_to(count.min(self.made.len())).freeze())
+        Ok(self.output.split_to(count.min(self.output.len())).freeze())
     }
 
     /// Encodes pairs until at least `count` bytes are ready.
     fn write_pairs(&mut self, count: usize) {
-        while self.made.len() < count {
+        while self.output.len() < count {
             let Some(pair) = self.pairs.next() else {
-                self.is_made = true;
+                self.has_all_pairs = true;
                 return;
             };
             let key = pair.key();
             let found = pair.found();
             self.pairs_made += 1;
-            self.made.reserve(PAIR + key.len() + found.value.len() + END);
+            self.output.reserve(PAIR_HEADER_BYTES + key.len() + found.value.len() + MAX_EXPIRY_BYTES);
             for len in [key.len(), found.value.len()] {
-                self.made.put_u32_le(u32::try_from(len).unwrap_or(u32::MAX));
+                self.output.put_u32_le(u32::try_from(len).unwrap_or(u32::MAX));
             }
-            self.made.put_u64_le(found.revision);
-            let start = self.made.len();
+            self.output.put_u64_le(found.revision);
+            let start = self.output.len();
             let [prefix, suffix] = key.parts();
-            self.made.put_slice(prefix);
-            self.made.put_slice(suffix);
-            let key = self.made.get(start..).unwrap_or_default();
+            self.output.put_slice(prefix);
+            self.output.put_slice(suffix);
+            let key = self.output.get(start..).unwrap_or_default();
             self.map_hash = self.map_hash.wrapping_add(pair_hash(key, found.value, found.revision));
-            let end = if self.expiries.is_empty() { None } else { self.expiries.get(key) };
-            self.made.put_slice(found.value);
+            let expiry = if self.expiries.is_empty() { None } else { self.expiries.get(key) };
+            self.output.put_slice(found.value);
             if self.level >= Level::Two {
-                write_end(&mut self.made, end);
+                write_expiry(&mut self.output, expiry);
             }
         }
     }
 }
 
-fn write_end(made: &mut BytesMut, end: Option<KeyExpiry>) {
-    let (kind, number) = match end {
+fn write_expiry(output: &mut BytesMut, expiry: Option<KeyExpiry>) {
+    let (kind, number) = match expiry {
         None => {
-            made.put_u8(NEVER);
+            output.put_u8(NEVER);
             return;
         }
         Some(KeyExpiry::At(time)) => (AT, time),
         Some(KeyExpiry::With(lease)) => (WITH, lease.0),
     };
-    made.put_u8(kind);
-    made.put_u64_le(number);
+    output.put_u8(kind);
+    output.put_u64_le(number);
 }
 
 /// Encodes everything before the pairs.
-fn write_prefix(made: &mut BytesMut, snapshot: &Snapshot) {
+fn write_prefix(output: &mut BytesMut, snapshot: &Snapshot) {
     let Snapshot { last, genesis, configuration, machine } = snapshot;
     let head = Head {
         last: *last,
@@ -257,16 +257,16 @@ fn write_prefix(made: &mut BytesMut, snapshot: &Snapshot) {
             write_head(&mut bytes, &OfClients { owners, sessions: machine.clients().table() });
         }
     }
-    made.put_slice(&MAGIC);
-    made.put_u16_le(version(machine.level()));
-    made.put_u32_le(u32::try_from(bytes.len()).unwrap_or(u32::MAX));
-    made.put_slice(&bytes);
+    output.put_slice(&MAGIC);
+    output.put_u16_le(version(machine.level()));
+    output.put_u32_le(u32::try_from(bytes.len()).unwrap_or(u32::MAX));
+    output.put_slice(&bytes);
 }
 
 /// The checksum stands for all that was encoded so far, and the entry for what follows.
 impl core::hash::Hash for Encoder {
     fn hash<H: core::hash::Hasher>(&self, state: &mut H) {
-        (self.last, self.made.len(), self.is_made, self.checksum.digest()).hash(state);
+        (self.last, self.output.len(), self.has_all_pairs, self.checksum.digest()).hash(state);
     }
 }
 
@@ -332,7 +332,7 @@ struct Partial {
     expiries: Loading,
     deletions: Deletions,
     hash: u128,
-    left: u64,
+    pairs_left: u64,
     map: Ascending,
     map_hash: u128,
     pair_bytes: usize,
@@ -395,11 +395,11 @@ impl Decoder {
                 self.reading = Reading::Pairs(Box::new(partial));
                 len
             }
-            Reading::Pairs(partial) if partial.left > 0 => {
+            Reading::Pairs(partial) if partial.pairs_left > 0 => {
                 let Some(len) = partial.read_pair(bytes, self.packs)? else { return Ok(None) };
                 len
             }
-            Reading::Pairs(_) => return self.end(bytes),
+            Reading::Pairs(_) => return self.read_checksum(bytes),
             Reading::Done(_) if bytes.is_empty() => return Ok(None),
             Reading::Done(_) => return Err(NotASnapshot::Malformed),
         };
@@ -407,7 +407,7 @@ impl Decoder {
         Ok(Some(len))
     }
 
-    fn end(&mut self, bytes: &[u8]) -> Result<Option<usize>, NotASnapshot> {
+    fn read_checksum(&mut self, bytes: &[u8]) -> Result<Option<usize>, NotASnapshot> {
         let Some(checksum) = bytes.first_chunk().map(|bytes| u128::from_le_bytes(*bytes)) else {
             return Ok(None);
         };
@@ -431,7 +431,7 @@ fn read_prefix(bytes: &[u8]) -> Result<Option<(Level, usize)>, NotASnapshot> {
     if !MAGIC.starts_with(magic) {
         return Err(NotASnapshot::Malformed);
     }
-    let Some(prefix) = bytes.get(..PREFIX) else { return Ok(None) };
+    let Some(prefix) = bytes.get(..PREFIX_BYTES) else { return Ok(None) };
     let (version, len) = match prefix.get(MAGIC.len()..) {
         Some(&[v0, v1, l0, l1, l2, l3]) => {
             (u16::from_le_bytes([v0, v1]), u32::from_le_bytes([l0, l1, l2, l3]))
@@ -451,7 +451,7 @@ fn read_prefix(bytes: &[u8]) -> Result<Option<(Level, usize)>, NotASnapshot> {
 /// Decodes everything before the pairs, if it is complete.
 fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
     let Some((level, len)) = read_prefix(bytes)? else { return Ok(None) };
-    let Some(head) = bytes.get(PREFIX..).and_then(|rest| rest.get(..len)) else { return Ok(None) };
+    let Some(head) = bytes.get(PREFIX_BYTES..).and_then(|rest| rest.get(..len)) else { return Ok(None) };
     let (head, after) = postcard::take_from_bytes::<Head>(head).map_err(|_| NotASnapshot::Malformed)?;
     let (timing, after) = match level {
         Level::One => (Timing { time: 0, leases: Vec::new() }, after),
@@ -472,27 +472,29 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
     if !after.is_empty() {
         return Err(NotASnapshot::Malformed);
     }
-    Ok(Some((PREFIX + len, partial)))
+    Ok(Some((PREFIX_BYTES + len, partial)))
 }
 
 /// Decodes the length of a key, that of its value, and its revision.
 #[inline]
-fn read_pair_head(&[k0, k1, k2, k3, v0, v1, v2, v3, revision @ ..]: &[u8; PAIR]) -> (usize, usize, u64) {
+fn read_pair_head(
+    &[k0, k1, k2, k3, v0, v1, v2, v3, revision @ ..]: &[u8; PAIR_HEADER_BYTES],
+) -> (usize, usize, u64) {
     let [key_len, value_len] = [[k0, k1, k2, k3], [v0, v1, v2, v3]].map(u32::from_le_bytes);
     (key_len as usize, value_len as usize, u64::from_le_bytes(revision))
 }
 
 /// Decodes when a key expires, if that is complete. Returns its length with it.
-fn read_end(bytes: &[u8]) -> Result<Option<(usize, Option<KeyExpiry>)>, NotASnapshot> {
+fn read_expiry(bytes: &[u8]) -> Result<Option<(usize, Option<KeyExpiry>)>, NotASnapshot> {
     let Some((kind, rest)) = bytes.split_first() else { return Ok(None) };
     let number = rest.first_chunk().map(|number| u64::from_le_bytes(*number));
-    let end = match *kind {
+    let expiry = match *kind {
         NEVER => return Ok(Some((1, None))),
         AT => number.map(KeyExpiry::At),
         WITH => number.map(|lease| KeyExpiry::With(LeaseId(lease))),
         _ => return Err(NotASnapshot::Malformed),
     };
-    Ok(end.map(|end| (END, Some(end))))
+    Ok(expiry.map(|expiry| (MAX_EXPIRY_BYTES, Some(expiry))))
 }
 
 impl Partial {
@@ -504,8 +506,9 @@ impl Partial {
         of_clients: OfClients,
     ) -> Option<Partial> {
         let Head { last, genesis, configuration, members, sessions, pairs, hash } = head;
-        let places = configuration.index <= last.index && configuration.term <= last.term;
-        if !(places && last.index <= Index::MAX_KEPT && genesis.members.is_valid() && members.is_valid()) {
+        let is_ordered = configuration.index <= last.index && configuration.term <= last.term;
+        if !(is_ordered && last.index <= Index::MAX_KEPT && genesis.members.is_valid() && members.is_valid())
+        {
             return None;
         }
         let clients = Clients::from_table(of_clients.sessions)?;
@@ -524,7 +527,7 @@ impl Partial {
             expiries,
             deletions: Deletions::restored(last.index.0, deletions),
             hash,
-            left: pairs,
+            pairs_left: pairs,
             map: Ascending::default(),
             map_hash: 0,
             pair_bytes: 0,
@@ -538,13 +541,13 @@ impl Partial {
         let (key_len, value_len, revision) = read_pair_head(head);
         let both = key_len.checked_add(value_len).ok_or(NotASnapshot::Malformed)?;
         let Some((pair, rest)) = rest.split_at_checked(both) else { return Ok(None) };
-        let end = if self.level >= Level::Two { read_end(rest)? } else { Some((0, None)) };
-        let Some((end_len, end)) = end else { return Ok(None) };
+        let expiry = if self.level >= Level::Two { read_expiry(rest)? } else { Some((0, None)) };
+        let Some((expiry_len, expiry)) = expiry else { return Ok(None) };
         let (key, value) = pair.split_at(key_len);
         self.map_hash = self.map_hash.wrapping_add(pair_hash(key, value, revision));
         self.pair_bytes += state_bytes::of_pair(key_len, value_len);
         self.large_pairs += usize::from(!is_small(key_len, value_len));
-        self.left -= 1;
+        self.pairs_left -= 1;
         let is_in_order = if packs && is_small(key_len, value_len) {
             self.map.push(key, Slot::Packed { number: revision, bytes: value })
         } else {
@@ -555,12 +558,12 @@ impl Partial {
         if !is_in_order || revision > self.last.index.0 {
             return Err(NotASnapshot::Malformed);
         }
-        if let Some(end) = end
-            && !self.expiries.push(key, end)
+        if let Some(expiry) = expiry
+            && !self.expiries.push(key, expiry)
         {
             return Err(NotASnapshot::Malformed);
         }
-        Ok(Some(PAIR + both + end_len))
+        Ok(Some(PAIR_HEADER_BYTES + both + expiry_len))
     }
 
     fn finish(self) -> Result<Snapshot, NotASnapshot> {

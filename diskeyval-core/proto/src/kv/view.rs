@@ -113,12 +113,12 @@ impl View {
     /// Returns how long a key still lived when the view was created. `None`: it does not expire, or does not exist.
     #[doc(alias = "ttl")]
     pub fn expires_in(&self, key: &[u8]) -> Option<Duration> {
-        self.expiries.left(key, self.time).map(Duration::from_millis)
+        self.expiries.time_left(key, self.time).map(Duration::from_millis)
     }
 
-    /// Loads the memory that reads of these keys need ([`Map::touch`]).
+    /// Loads the memory that reads of these keys need ([`Map::prefetch`]).
     pub(crate) fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
-        self.map.touch(keys);
+        self.map.prefetch(keys);
     }
 
     /// Returns `true` if a key ends with a lease.
@@ -168,9 +168,9 @@ impl View {
     }
 
     /// Returns the key that has so many keys of a range before it, without walking over them.
-    pub(crate) fn nth(&self, range: &KeyRange, place: usize) -> Option<Bytes> {
+    pub(crate) fn nth(&self, range: &KeyRange, position: usize) -> Option<Bytes> {
         let before = self.map.count(&[], Some(range.start()));
-        self.map.nth(before + place).map(|pair| pair.key().to_bytes()).filter(|key| range.contains(key))
+        self.map.nth(before + position).map(|pair| pair.key().to_bytes()).filter(|key| range.contains(key))
     }
 
     /// Returns the keys of a range with their values, sorted by the bytes of the keys. The iterator goes in both directions.

@@ -7,11 +7,11 @@ use crate::types::{Batch, Instant, Op, Ticket};
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns the keys, each with the whole seconds that it has to live. The state must survive being stored.
-fn lives(backup: Backup) -> Vec<(String, Option<u64>)> {
+fn ttls(backup: Backup) -> Vec<(String, Option<u64>)> {
     let view = self::backup(backup.into_snapshot(), None).view();
-    let life =
+    let ttl_of =
         |key: &Bytes| (String::from_utf8_lossy(key).into(), view.expires_in(key).map(|left| left.as_secs()));
-    view.iter().map(|(key, _)| life(key)).collect()
+    view.iter().map(|(key, _)| ttl_of(key)).collect()
 }
 
 fn listed(keys: &[(&str, u64)]) -> Vec<(String, Option<u64>)> {
@@ -53,10 +53,10 @@ fn the_verifier_agrees_with_the_reader() {
         for cut in 0..=longer.len() {
             assert_eq!(verify(&longer[..cut], 7), read(&longer[..cut]).map(summary), "{cut}");
         }
-        for (place, bit) in (0..whole.len()).flat_map(|place| (0..8).map(move |bit| (place, bit))) {
+        for (offset, bit) in (0..whole.len()).flat_map(|offset| (0..8).map(move |bit| (offset, bit))) {
             let mut changed = whole.clone();
-            changed[place] ^= 1 << bit;
-            assert!(verify(&changed, 7).is_err(), "{place}");
+            changed[offset] ^= 1 << bit;
+            assert!(verify(&changed, 7).is_err(), "{offset}");
         }
     }
 }
@@ -88,12 +88,12 @@ fn the_error_names_the_byte() {
 #[test]
 fn the_time_since_the_date_counts_for_keys_and_leases() {
     let after = |seconds| backup(expiring(), Some(DATE)).as_of(DATE + seconds * SECOND);
-    assert_eq!(lives(after(9)), listed(&[("10 s", 1), ("100 s", 91), ("leased", 41)]));
-    assert_eq!(lives(after(11)), listed(&[("100 s", 89), ("leased", 39)]));
-    assert_eq!(lives(after(51)), listed(&[("100 s", 49)]));
-    assert_eq!(lives(after(11).as_of(DATE + 51 * SECOND)), lives(after(51)), "no time counts twice");
+    assert_eq!(ttls(after(9)), listed(&[("10 s", 1), ("100 s", 91), ("leased", 41)]));
+    assert_eq!(ttls(after(11)), listed(&[("100 s", 89), ("leased", 39)]));
+    assert_eq!(ttls(after(51)), listed(&[("100 s", 49)]));
+    assert_eq!(ttls(after(11).as_of(DATE + 51 * SECOND)), ttls(after(51)), "no time counts twice");
     assert_eq!((after(51).revision(), after(51).view().revision(), after(51).date()), (4, 4, Some(DATE)));
-    assert_eq!(lives(after(0).as_of(Duration::MAX)), listed(&[]));
+    assert_eq!(ttls(after(0).as_of(Duration::MAX)), listed(&[]));
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn the_time_since_the_last_entry_counts_too() {
     let stream = BackupStream::new(expiring()).frozen_at(30_000);
     let backup = read(&bytes_of(stream, Some(DATE))).expect("a backup");
     assert_eq!(backup.view().expires_in(b"100 s").map(|left| left.as_secs()), Some(70));
-    assert_eq!(lives(backup.as_of(DATE + SECOND)), listed(&[("100 s", 69), ("leased", 19)]));
+    assert_eq!(ttls(backup.as_of(DATE + SECOND)), listed(&[("100 s", 69), ("leased", 19)]));
 }
 
 /// An idle leader appends an entry with the time only once a minute.
@@ -133,7 +133,7 @@ fn every_node_freezes_its_backup_at_the_present_time() {
 fn no_time_counts_before_the_date_or_without_one() {
     let unchanged = listed(&[("10 s", 10), ("100 s", 100), ("leased", 50)]);
     for date in [None, Some(DATE + 3600 * SECOND), Some(Duration::MAX)] {
-        assert_eq!(lives(backup(expiring(), date).as_of(DATE)), unchanged, "{date:?}");
+        assert_eq!(ttls(backup(expiring(), date).as_of(DATE)), unchanged, "{date:?}");
     }
 }
 

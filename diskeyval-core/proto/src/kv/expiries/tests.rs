@@ -8,8 +8,8 @@ use super::*;
 const SECOND: u64 = 1000;
 
 fn expire_after(expiries: &mut Expiries, key: &[u8], ttl: u64) {
-    let end = expiries.after(ttl);
-    expiries.set(key, Some(end));
+    let expiry = expiries.expiry_after(ttl);
+    expiries.set(key, Some(expiry));
 }
 
 fn due(expiries: &mut Expiries, time: u64) -> Vec<Bytes> {
@@ -25,13 +25,13 @@ fn keys_expire_in_the_order_of_their_times_and_never_early() {
     expire_after(&mut expiries, b"soon", SECOND);
     expire_after(&mut expiries, b"never", SECOND);
     expiries.set(b"never", None);
-    assert_eq!((expiries.first(), expiries.left(b"soon", 505)), (Some(1006), Some(501)));
+    assert_eq!((expiries.first(), expiries.time_left(b"soon", 505)), (Some(1006), Some(501)));
     assert_eq!(
         (due(&mut expiries, 1005), due(&mut expiries, 1006)),
         (Vec::new(), alloc::vec!["soon".into()])
     );
     assert_eq!(due(&mut expiries, 9000), ["later"]);
-    assert_eq!((expiries.first(), expiries.left(b"later", 0)), (None, None));
+    assert_eq!((expiries.first(), expiries.time_left(b"later", 0)), (None, None));
     assert_eq!(expiries.hash(), 9000 << 64);
 }
 
@@ -79,8 +79,9 @@ struct Released {
 
 impl Released {
     fn due(&self) -> BTreeSet<(u64, bool, Bytes)> {
-        let keys = self.keys.iter().filter_map(|(key, end)| Some((end.time()?, false, key.clone())));
-        keys.chain(self.leases.iter().map(|(id, end)| (*end, true, compact(&[&id.to_be_bytes()])))).collect()
+        let keys = self.keys.iter().filter_map(|(key, expiry)| Some((expiry.time()?, false, key.clone())));
+        keys.chain(self.leases.iter().map(|(id, expiry)| (*expiry, true, compact(&[&id.to_be_bytes()]))))
+            .collect()
     }
 
     fn take_due(&mut self, now: u64) -> (Vec<Bytes>, Vec<LeaseId>) {
@@ -91,7 +92,9 @@ impl Released {
             } else if is_lease {
                 let lease = LeaseId(u64::from_be_bytes(name[..].try_into().expect("an id")));
                 keys.extend(
-                    self.keys.extract_if(.., |_, end| *end == KeyExpiry::With(lease)).map(|(key, _)| key),
+                    self.keys
+                        .extract_if(.., |_, expiry| *expiry == KeyExpiry::With(lease))
+                        .map(|(key, _)| key),
                 );
                 self.leases.remove(&lease.0);
                 leases.push(lease);
@@ -157,18 +160,18 @@ proptest! {
     fn keys_and_leases_expire_in_the_released_order(steps in prop::collection::vec(step(), 0..100)) {
         let (mut expiries, mut released) = (Expiries::default(), Released::default());
         for step in steps {
-            let mut set = |expiries: &mut Expiries, number, end| {
-                let former = match end {
-                    Some(end) => released.keys.insert(key(number), end),
+            let mut set = |expiries: &mut Expiries, number, expiry| {
+                let previous = match expiry {
+                    Some(expiry) => released.keys.insert(key(number), expiry),
                     None => released.keys.remove(&key(number)),
                 };
-                assert_eq!(expiries.set(&key(number), end), former);
+                assert_eq!(expiries.set(&key(number), expiry), previous);
             };
             match step {
                 Step::Expire { from, count, ttl, step } => {
                     for number in from..from + count {
-                        let end = expiries.after(ttl.saturating_add(u64::from(number) * step % 17));
-                        set(&mut expiries, number, Some(end));
+                        let expiry = expiries.expiry_after(ttl.saturating_add(u64::from(number) * step % 17));
+                        set(&mut expiries, number, Some(expiry));
                     }
                 }
                 Step::Keep(number) => set(&mut expiries, number, None),
@@ -178,18 +181,18 @@ proptest! {
                 Step::Attach(..) => {}
                 Step::Grant(lease, ttl) => {
                     expiries.grant(LeaseId(lease), ttl, 0);
-                    released.leases.entry(lease).or_insert(expiries.end_of(ttl));
+                    released.leases.entry(lease).or_insert(expiries.deadline_after(ttl));
                 }
                 Step::Renew(lease) => {
                     let ttl = expiries.lease(LeaseId(lease)).map(|lease| lease.ttl);
-                    released.leases.extend(ttl.map(|ttl| (lease, expiries.end_of(ttl))));
+                    released.leases.extend(ttl.map(|ttl| (lease, expiries.deadline_after(ttl))));
                     prop_assert_eq!(expiries.renew(LeaseId(lease)), released.leases.contains_key(&lease));
                 }
                 Step::Tick(passed) => {
                     expiries.advance(expiries.time.saturating_add(passed));
                     prop_assert_eq!(expiries.take_due(), released.take_due(expiries.time));
                     prop_assert_eq!(expiries.first(), released.due().first().map(|(time, ..)| *time));
-                    _ = (expiries.keys.check(), expiries.leases.check(), expiries.held.check());
+                    _ = (expiries.keys.check(), expiries.leases.check(), expiries.keys_by_lease.check());
                 }
                 Step::Reload => {
                     let before = (expiries.hash(), expiries.bytes(), expiries.first());

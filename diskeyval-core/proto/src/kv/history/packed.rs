@@ -12,7 +12,7 @@ use crate::types::{Cause, PreviousEnd, Update, Versioned, compact};
 const CHUNK: usize = 4096;
 
 /// The most bytes of key and values of an update that is copied.
-const LARGEST: usize = 512;
+const MAX_PACKED_BYTES: usize = 512;
 
 /// An update whose key, value and previous value are in [`Chunks`], in this order.
 #[derive(Clone, Copy, Debug, Hash)]
@@ -55,7 +55,7 @@ impl Chunks {
         let value = update.value.as_deref();
         let parts = [&update.key[..], value.unwrap_or_default(), previous.unwrap_or_default()];
         let len: usize = parts.iter().map(|part| part.len()).sum();
-        if len > LARGEST {
+        if len > MAX_PACKED_BYTES {
             return None;
         }
         if self.chunks.back().is_none_or(|last| last.len() + len > CHUNK) {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{Applied, Decision, Machine, apart, decision};
+use super::{Applied, Decision, Machine, copy_pair, decision};
 use crate::kv::answers::Verdict;
 use crate::kv::expiries::KeyExpiry;
 use crate::kv::pairs::PreviousValue;
@@ -18,11 +18,11 @@ use crate::types::{
 };
 
 /// The longest value that is read back. Thousands of answers can wait at once.
-const MOST_READ_BACK: usize = 64 << 10;
+const MAX_READ_BACK_BYTES: usize = 64 << 10;
 
 /// Returns a copy of a key, with a value that is no part of the batch. A long value is not copied: a batch can name a thousand.
-fn beside(key: &[u8], value: Bytes) -> (Bytes, Bytes) {
-    if value.len() <= 1024 { apart(key, &value) } else { (compact(&[key]), value) }
+fn copy_unless_long(key: &[u8], value: Bytes) -> (Bytes, Bytes) {
+    if value.len() <= 1024 { copy_pair(key, &value) } else { (compact(&[key]), value) }
 }
 
 /// What a batch has changed so far, in order.
@@ -30,7 +30,7 @@ fn beside(key: &[u8], value: Bytes) -> (Bytes, Bytes) {
 struct Changes {
     updates: Vec<Update>,
     /// When the key of each update expired before it.
-    ends: Vec<Option<KeyExpiry>>,
+    previous_expiries: Vec<Option<KeyExpiry>>,
     has_deleted: bool,
     /// Keys that were deleted on condition that they are absent. So a transaction says that it has set and deleted them.
     transient: Vec<Bytes>,
@@ -39,16 +39,16 @@ struct Changes {
     /// The key of the client that has sent the batch, if it was one.
     client: Option<u128>,
     /// The leases that were revoked.
-    ended: Vec<LeaseId>,
+    revoked_leases: Vec<LeaseId>,
 }
 
 impl Changes {
-    fn note(&mut self, update: Update, end: Option<KeyExpiry>) {
+    fn record(&mut self, update: Update, previous_expiry: Option<KeyExpiry>) {
         let has_changed = |previous: &Versioned| previous.revision == update.revision;
         self.has_repeated |= update.previous.as_ref().map_or(self.has_deleted, has_changed);
         self.has_deleted |= update.value.is_none();
         self.updates.push(update);
-        self.ends.push(end);
+        self.previous_expiries.push(previous_expiry);
     }
 
     /// Returns one update for each key that is another one now, in the order of the first changes.
@@ -57,12 +57,12 @@ impl Changes {
             return self.updates;
         }
         let mut updates: Vec<Update> = Vec::with_capacity(self.updates.len());
-        let mut places = BTreeMap::<Bytes, usize>::new();
+        let mut positions = BTreeMap::<Bytes, usize>::new();
         for update in self.updates {
-            match places.get(&update.key) {
+            match positions.get(&update.key) {
                 // Only the value before the batch stays. The key of the first change shares the memory of its value.
-                Some(place) => {
-                    let first = &mut updates[*place];
+                Some(position) => {
+                    let first = &mut updates[*position];
                     *first = Update {
                         previous: first.previous.take(),
                         previous_end: first.previous_end,
@@ -70,7 +70,7 @@ impl Changes {
                     };
                 }
                 None => {
-                    places.insert(update.key.clone(), updates.len());
+                    positions.insert(update.key.clone(), updates.len());
                     updates.push(update);
                 }
             }
@@ -94,15 +94,17 @@ impl Machine {
         let mut updates = Vec::new();
         let decision = decision(verdict, || {
             let result =
-                self.once(revision, operations.client.as_deref(), |machine| match operations.plain_set() {
-                    Some(set) => {
-                        (_, update) = machine.execute(revision, set, buffer);
-                        WriteResult::OneSet(revision)
-                    }
-                    None => {
-                        let (result, changed) = machine.execute_batch(revision, &operations);
-                        updates = changed;
-                        result.into()
+                self.execute_once(revision, operations.client.as_deref(), |machine| {
+                    match operations.plain_set() {
+                        Some(set) => {
+                            (_, update) = machine.execute(revision, set, buffer);
+                            WriteResult::OneSet(revision)
+                        }
+                        None => {
+                            let (result, changed) = machine.execute_batch(revision, &operations);
+                            updates = changed;
+                            result.into()
+                        }
                     }
                 });
             self.sessions.record(session, seq, result.clone());
@@ -122,7 +124,7 @@ impl Machine {
 
     /// Carries out a batch by `execute`. If a client has sent it by another node before, it changes nothing and returns the first
     /// result. If the session of the client has ended, there is no result of any operation.
-    fn once(
+    fn execute_once(
         &mut self,
         revision: u64,
         client: Option<&ClientWrite>,
@@ -156,18 +158,18 @@ impl Machine {
             && let Some(Op { key, action: Action::Check, condition: None, .. }) = operations.iter().last()
             && let Some(found) = self.map.find(&key)
         {
-            let is_wanted = found.revision == batch.revision && found.value.len() <= MOST_READ_BACK;
+            let is_wanted = found.revision == batch.revision && found.value.len() <= MAX_READ_BACK_BYTES;
             batch.value = is_wanted.then(|| found.to_bytes());
         }
         // An operation of a batch without effect may have found what an earlier one had set. No key ever has that revision.
         if !batch.applied && !operations.independent {
-            let never = Some(batch.revision);
+            let own_revision = Some(batch.revision);
             for (op, result) in operations.iter().zip(&mut batch.results) {
                 if let OpResult::Mismatch { actual } = result
-                    && *actual == never
+                    && *actual == own_revision
                 {
                     *actual = match op.action {
-                        Action::CheckNone => self.first_with(&op.key),
+                        Action::CheckNone => self.first_revision_with_prefix(&op.key),
                         _ => self.map.find(&op.key).map(|found| found.revision),
                     };
                 }
@@ -177,17 +179,17 @@ impl Machine {
     }
 
     /// Returns the revision of the first key with a prefix.
-    fn first_with(&self, prefix: &[u8]) -> Option<u64> {
+    fn first_revision_with_prefix(&self, prefix: &[u8]) -> Option<u64> {
         self.map.with_prefix(prefix).next().map(|pair| pair.found().revision)
     }
 
     /// Carries out a batch. Returns its result, and an update for each key that it has changed.
     fn execute_batch(&mut self, revision: u64, operations: &Operations) -> (BatchResult, Vec<Update>) {
-        let sums = (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes);
+        let totals_before = (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes);
         let client = operations.client.as_ref().map(|write| write.client.0);
         let mut changes = Changes {
             updates: Vec::with_capacity(operations.len()),
-            ends: Vec::with_capacity(operations.len()),
+            previous_expiries: Vec::with_capacity(operations.len()),
             client,
             ..Changes::default()
         };
@@ -197,10 +199,10 @@ impl Machine {
         // A copy makes the next changes slower. Nodes write several operations for leases only in batches that are never undone.
         let may_undo = ops.len() > 1 && !operations.independent;
         let has_lease = may_undo && ops.iter().any(|op| matches!(op.action, Action::Lease(_)));
-        let leases = has_lease.then(|| self.expiries.clone());
+        let expiries_before = has_lease.then(|| self.expiries.clone());
         for ops in ops.chunks(TOUCHED) {
-            self.map.touch(ops.iter().map(|op| &op.key[..]));
-            self.expiries.touch(ops.iter().map(|op| &op.key[..]));
+            self.map.prefetch(ops.iter().map(|op| &op.key[..]));
+            self.expiries.prefetch(ops.iter().map(|op| &op.key[..]));
             for op in ops {
                 let result =
                     if skips_rest { OpResult::Skipped } else { self.execute_op(revision, op, &mut changes) };
@@ -213,10 +215,10 @@ impl Machine {
         mutate!(must_undo, BatchHalfDone => false);
         if must_undo {
             self.undo(&changes);
-            if let Some(leases) = leases {
-                self.expiries = leases;
+            if let Some(expiries) = expiries_before {
+                self.expiries = expiries;
             }
-            (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes) = sums;
+            (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes) = totals_before;
             changes = Changes::default();
             for result in &mut results {
                 if result.is_applied() {
@@ -232,7 +234,7 @@ impl Machine {
                 self.deletions.push(revision, key);
             }
         }
-        for lease in core::mem::take(&mut changes.ended) {
+        for lease in core::mem::take(&mut changes.revoked_leases) {
             self.clients.end(lease);
         }
         (BatchResult::new(revision, applied, results), changes.into_updates())
@@ -258,19 +260,19 @@ impl Machine {
         let (value, expiry, result, cause) = match action {
             Action::Check => return OpResult::Matched,
             Action::CheckNone => {
-                let first = self.first_with(key);
+                let first = self.first_revision_with_prefix(key);
                 return first.map_or(OpResult::Matched, |_| OpResult::Mismatch { actual: first });
             }
             Action::Lease(action) => return self.execute_lease(revision, *action, changes),
             Action::Delete => {
-                let end = self.expiries.get(key);
+                let previous_expiry = self.expiries.get(key);
                 let update = self.delete(compact(&[key]), revision);
                 let found = update.is_some();
                 if let Some(Condition::Is(Expect::Absent) | Condition::AbsentSince(_)) = condition {
                     changes.transient.push(key.clone());
                 }
                 if let Some(update) = update {
-                    changes.note(update, end);
+                    changes.record(update, previous_expiry);
                 }
                 return OpResult::Deleted { found };
             }
@@ -289,20 +291,26 @@ impl Machine {
                 let Some(value) = current.map_or(Some(0), |current| counter(current.value)) else {
                     return OpResult::NotANumber;
                 };
-                let (least, most) = within.unwrap_or((i64::MIN, i64::MAX));
-                let sum = value.checked_add(*by).filter(|sum| (least..=most).contains(sum));
+                let (min, max) = within.unwrap_or((i64::MIN, i64::MAX));
+                let sum = value.checked_add(*by).filter(|sum| (min..=max).contains(sum));
                 let Some(sum) = sum else { return OpResult::OutOfRange { value } };
                 (sum.to_string().into(), Expiry::Keep, OpResult::Value(sum), Cause::Added)
             }
         };
-        let end = match self.expire(key, expiry, changes.client) {
-            Ok(former) => former,
+        let previous_expiry = match self.set_expiry(key, expiry, changes.client) {
+            Ok(previous) => previous,
             Err(why) => return why,
         };
         // A copy: the memory of the batch would be held as long as one of its keys.
-        let (key, value) =
-            if matches!(action, Action::Set(..)) { apart(key, &value) } else { beside(key, value) };
-        changes.note(self.put(key, Versioned { value, revision }, cause, end.into(), None), end);
+        let (key, value) = if matches!(action, Action::Set(..)) {
+            copy_pair(key, &value)
+        } else {
+            copy_unless_long(key, value)
+        };
+        changes.record(
+            self.put(key, Versioned { value, revision }, cause, previous_expiry.into(), None),
+            previous_expiry,
+        );
         result
     }
 
@@ -312,16 +320,16 @@ impl Machine {
     }
 
     /// Sets when a key expires, and returns when it expired before.
-    fn expire(
+    fn set_expiry(
         &mut self,
         key: &[u8],
         expiry: Expiry,
         client: Option<u128>,
     ) -> Result<Option<KeyExpiry>, OpResult> {
-        let end = match expiry {
+        let key_expiry = match expiry {
             Expiry::Keep => return Ok(self.expiries.get(key)),
-            Expiry::Never => return Ok(self.never_expires(key)),
-            Expiry::After(ttl) => self.expiries.after(millis(ttl)),
+            Expiry::Never => return Ok(self.clear_expiry(key)),
+            Expiry::After(ttl) => self.expiries.expiry_after(millis(ttl)),
             Expiry::Lease(lease) if !self.may_use(lease, client) => return Err(OpResult::NoSuchLease),
             Expiry::Lease(lease) => {
                 let has_room = self.expiries.has_room(lease).ok_or(OpResult::NoSuchLease)?;
@@ -331,7 +339,7 @@ impl Machine {
                 KeyExpiry::With(lease)
             }
         };
-        Ok(self.expiries_mut().set(key, Some(end)))
+        Ok(self.expiries_mut().set(key, Some(key_expiry)))
     }
 
     fn execute_lease(&mut self, revision: u64, action: LeaseAction, changes: &mut Changes) -> OpResult {
@@ -350,10 +358,10 @@ impl Machine {
             LeaseAction::Revoke(lease) => {
                 let keys = self.expiries_mut().revoke(lease);
                 let found = keys.is_some();
-                changes.ended.push(lease);
+                changes.revoked_leases.push(lease);
                 for key in keys.into_iter().flatten() {
                     if let Some(update) = self.delete(key, revision) {
-                        changes.note(Update { previous_end: PreviousEnd::WITH_LEASE, ..update }, None);
+                        changes.record(Update { previous_end: PreviousEnd::WITH_LEASE, ..update }, None);
                     }
                 }
                 OpResult::Deleted { found }
@@ -363,16 +371,18 @@ impl Machine {
 
     /// Gives the changed keys the values that they had before, and lets them expire as before.
     fn undo(&mut self, changes: &Changes) {
-        for (Update { key, previous, .. }, end) in changes.updates.iter().zip(&changes.ends).rev() {
-            let has_other_expiry = self.expiries.get(key) != *end;
+        for (Update { key, previous, .. }, previous_expiry) in
+            changes.updates.iter().zip(&changes.previous_expiries).rev()
+        {
+            let has_other_expiry = self.expiries.get(key) != *previous_expiry;
             mutate!(has_other_expiry, RollbackKeepsExpiry => false);
             if has_other_expiry {
-                self.expiries_mut().set(key, *end);
+                self.expiries_mut().set(key, *previous_expiry);
             }
             match previous {
                 Some(previous) => {
                     // Otherwise the key would hold the memory of the value that is given up.
-                    let (key, value) = beside(key, previous.value.clone());
+                    let (key, value) = copy_unless_long(key, previous.value.clone());
                     self.map.set(&key, &Versioned { value, revision: previous.revision });
                 }
                 None => _ = self.map.remove(key),
@@ -484,8 +494,8 @@ mod tests {
         }
         let mut machine = founded();
         run(&mut machine, 1, Command::Set { key: bytes("text"), value: bytes("x") });
-        let most = Op::add("n", i64::MAX);
-        assert_eq!(carried_out(&mut machine, 2, most).0.results, [OpResult::Value(i64::MAX)]);
+        let max = Op::add("n", i64::MAX);
+        assert_eq!(carried_out(&mut machine, 2, max).0.results, [OpResult::Value(i64::MAX)]);
         let more = Batch::from([Op::add("n", 1), Op::add("text", 1), Op::add("n", -1).within(0..=9)]);
         let refused = OpResult::OutOfRange { value: i64::MAX };
         assert_eq!(

@@ -4,23 +4,23 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{Machine, apart};
+use super::{Machine, copy_pair};
 use crate::kv::map::Slot;
 use crate::types::{Versioned, compact, state_bytes};
 
 impl Machine {
-    /// Copies about `most` bytes, from a key on. Returns the bytes, and the next key if there is one.
-    pub(crate) fn relocate(&mut self, from: &[u8], most: usize) -> (usize, Option<Bytes>) {
+    /// Copies about `max_bytes` bytes, from a key on. Returns the bytes, and the next key if there is one.
+    pub(crate) fn relocate(&mut self, from: &[u8], max_bytes: usize) -> (usize, Option<Bytes>) {
         let mut pairs = self.map.range(from, None);
         let mut copies = Vec::new();
         let mut bytes = 0;
         let mut last = None;
-        while bytes < most
+        while bytes < max_bytes
             && let Some(pair) = pairs.next()
         {
             bytes += state_bytes::of_pair(pair.key().len(), pair.found().value.len());
             if let Slot::Loose { key, value } = pair.slot() {
-                copies.push((apart(key, &value.value), value.revision));
+                copies.push((copy_pair(key, &value.value), value.revision));
             }
             last = Some(pair.key());
         }

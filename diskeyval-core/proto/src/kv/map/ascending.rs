@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::node::min;
+use super::node::min_items;
 use super::separators::{Separator, separator};
 use super::{INNER_WIDTH, LEAF_WIDTH, Leaf, Map, Node, Slot, Value, Versioned};
 
@@ -45,7 +45,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Ascending<V, LEAF, INNER> 
     }
 
     fn close_leaf(&mut self) {
-        self.leaves.push(Node::leaf(Leaf::of(&self.open.pairs().collect::<Vec<_>>())));
+        self.leaves.push(Node::leaf(Leaf::from_pairs(&self.open.pairs().collect::<Vec<_>>())));
         self.open.clear();
     }
 
@@ -61,7 +61,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Ascending<V, LEAF, INNER> 
             }
             (nodes, separators) = level_above(nodes, separators);
         }
-        nodes.pop().map_or_else(Map::default, |root| Map { root, changed: 0 })
+        nodes.pop().map_or_else(Map::default, |root| Map { root, max_copied_bytes: 0 })
     }
 }
 
@@ -70,7 +70,7 @@ fn join_last<V: Value, const LEAF: usize, const INNER: usize>(
     nodes: &mut Vec<Node<V, LEAF, INNER>>,
     separators: &mut Vec<Separator>,
 ) {
-    if nodes.last().is_some_and(Node::has_too_few)
+    if nodes.last().is_some_and(Node::is_underfull)
         && let Some(between) = separators.pop()
         && let Some(last) = nodes.pop()
         && let Some(before) = nodes.last_mut()
@@ -91,7 +91,7 @@ fn level_above<V: Value, const LEAF: usize, const INNER: usize>(
     let mut nodes = nodes.into_iter();
     let mut separators = separators.into_iter();
     while nodes.len() > 0 {
-        let children: Vec<_> = nodes.by_ref().take(INNER - min(INNER)).collect();
+        let children: Vec<_> = nodes.by_ref().take(INNER - min_items(INNER)).collect();
         let inside = separators.by_ref().take(children.len() - 1).collect();
         above.push(Node::inner(inside, children));
         between.extend(separators.next());

@@ -36,7 +36,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
                 let separators = || separators.iter().map(|separator| Some(&separator[..]));
                 let bounds = core::iter::once(from).chain(separators()).zip(separators().chain([below]));
                 let mut heights = inner.children.iter().zip(bounds).map(|(child, (from, below))| {
-                    assert!(!child.has_too_few(), "4: too few items");
+                    assert!(!child.is_underfull(), "4: too few items");
                     child.check(from, below)
                 });
                 let height = heights.next().expect("2: a child");

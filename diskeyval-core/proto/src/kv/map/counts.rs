@@ -11,16 +11,16 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
     }
 
     /// Returns the pair that has so many pairs before it.
-    pub(crate) fn nth(&self, mut place: usize) -> Option<Pair<'_, V, LEAF>> {
+    pub(crate) fn nth(&self, mut position: usize) -> Option<Pair<'_, V, LEAF>> {
         let mut node = &self.root;
         loop {
             match &node.kind {
-                Kind::Leaf(leaf) => return (place < leaf.len()).then(|| leaf.pair(place)),
+                Kind::Leaf(leaf) => return (position < leaf.len()).then(|| leaf.pair(position)),
                 Kind::Inner(inner) => {
                     let mut children = inner.children.iter();
                     node = children.next()?;
-                    while place >= node.len {
-                        place -= node.len;
+                    while position >= node.len {
+                        position -= node.len;
                         node = children.next()?;
                     }
                 }
@@ -33,7 +33,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     /// Returns the number of keys that are less than this one.
     fn count_below(&self, key: &[u8]) -> usize {
         match &self.kind {
-            Kind::Leaf(leaf) => leaf.find(key).unwrap_or_else(|at| at),
+            Kind::Leaf(leaf) => leaf.find(key).unwrap_or_else(|index| index),
             Kind::Inner(inner) => {
                 let (before, rest) = inner.children.split_at(inner.separators.child_for(key));
                 before.iter().map(|child| child.len).sum::<usize>() + rest[0].count_below(key)

@@ -15,22 +15,22 @@ pub(crate) struct Emptied<V = Versioned, const LEAF: usize = LEAF_WIDTH, const I
     ahead: Vec<vec::IntoIter<Node<V, LEAF, INNER>>>,
     leaf: Arc<Leaf<V, LEAF>>,
     /// How many pairs of the leaf were read.
-    read: usize,
+    read_count: usize,
 }
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Emptied<V, LEAF, INNER> {
     pub(crate) fn new(map: Map<V, LEAF, INNER>) -> Self {
         let ahead = alloc::vec![alloc::vec![map.root].into_iter()];
-        Self { ahead, leaf: Arc::default(), read: 0 }
+        Self { ahead, leaf: Arc::default(), read_count: 0 }
     }
 
     /// Returns the next pair in the order of the keys.
     pub(crate) fn next(&mut self) -> Option<Pair<'_, V, LEAF>> {
-        while self.read == self.leaf.len() {
+        while self.read_count == self.leaf.len() {
             self.next_leaf()?;
         }
-        self.read += 1;
-        Some(self.leaf.pair(self.read - 1))
+        self.read_count += 1;
+        Some(self.leaf.pair(self.read_count - 1))
     }
 
     /// Lets go of the present leaf. Returns `None` if it is the last one.
@@ -39,7 +39,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Emptied<V, LEAF, INNER> {
             match self.ahead.last_mut()?.next().map(|node| node.kind) {
                 Some(Kind::Leaf(leaf)) => {
                     self.leaf = leaf;
-                    self.read = 0;
+                    self.read_count = 0;
                     return Some(());
                 }
                 Some(Kind::Inner(inner)) => self.ahead.push(Arc::unwrap_or_clone(inner.children).into_iter()),

@@ -28,7 +28,7 @@ impl Head for u32 {
 /// The keys of a node.
 pub(super) trait Suffixes {
     /// Returns a key without the prefix.
-    fn suffix(&self, at: usize) -> &[u8];
+    fn suffix(&self, index: usize) -> &[u8];
 }
 
 /// The heads of at most `N` keys that ascend strictly.
@@ -58,16 +58,16 @@ impl<H: Head, const N: usize> Heads<H, N> {
     /// Returns where the key is among `len` keys, or else where it belongs.
     #[inline(always)]
     pub(super) fn find(&self, key: &[u8], len: usize, keys: &impl Suffixes) -> Result<usize, usize> {
-        let Some(common) = self.prefix.length_in(key) else {
+        let Some(prefix_len) = self.prefix.length_in(key) else {
             return Err(if *key < *self.prefix { 0 } else { len });
         };
-        let head = H::of(head(key, common));
+        let head = H::of(head(key, prefix_len));
         let less = self.heads.partition_point(|other| *other < head);
         if self.heads.get(less) != Some(&head) {
             return Err(less);
         }
         // If the head is the whole suffix, the length tells the keys apart.
-        let wanted = &key[common..];
+        let wanted = &key[prefix_len..];
         if wanted.len() <= size_of::<H>() && less < len && keys.suffix(less).len() == wanted.len() {
             return Ok(less);
         }
@@ -98,9 +98,11 @@ impl<H: Head, const N: usize> Heads<H, N> {
 
     /// Reads the prefix and some of the heads, so that all of them are loaded.
     #[inline(always)]
-    pub(super) fn touch(&self) -> u64 {
+    pub(super) fn prefetch(&self) -> u64 {
         let lines = (0..N).step_by(64 / size_of::<H>()).chain([N - 1]);
-        lines.fold(u64::from(matches!(self.prefix, Prefix::Long(_))), |sum, at| sum ^ self.heads[at].into())
+        lines.fold(u64::from(matches!(self.prefix, Prefix::Long(_))), |sum, index| {
+            sum ^ self.heads[index].into()
+        })
     }
 
     /// Returns where the key probably is, without a look at any key.
@@ -111,16 +113,16 @@ impl<H: Head, const N: usize> Heads<H, N> {
     }
 
     /// Inserts the head of a key among `len` others, given the key without the prefix.
-    pub(super) fn insert(&mut self, at: usize, len: usize, suffix: &[u8]) {
-        if at < len {
-            self.heads.copy_within(at..len, at + 1);
+    pub(super) fn insert(&mut self, index: usize, len: usize, suffix: &[u8]) {
+        if index < len {
+            self.heads.copy_within(index..len, index + 1);
         }
-        self.heads[at] = H::of(head(suffix, 0));
+        self.heads[index] = H::of(head(suffix, 0));
     }
 
     /// Removes one of `len` heads.
-    pub(super) fn remove(&mut self, at: usize, len: usize) {
-        self.heads.copy_within(at + 1..len, at);
+    pub(super) fn remove(&mut self, index: usize, len: usize) {
+        self.heads.copy_within(index + 1..len, index);
         self.heads[len - 1] = H::MAX;
     }
 

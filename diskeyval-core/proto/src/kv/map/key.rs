@@ -74,7 +74,7 @@ impl<'a> Key<'a> {
     }
 
     /// Returns how many bytes two keys have in common at their start.
-    pub(super) fn common(self, other: Key<'_>) -> usize {
+    pub(super) fn common_prefix_len(self, other: Key<'_>) -> usize {
         self.bytes().zip(other.bytes()).take_while(|(left, right)| left == right).count()
     }
 }

@@ -16,18 +16,18 @@ use super::heads::{Heads, Suffixes};
 use super::{Key, LEAF_WIDTH, Value};
 
 /// The most bytes that key and value of a packed pair have together.
-const MOST_PACKED: usize = 255;
+const MAX_PACKED_BYTES: usize = 255;
 
 /// The bytes of a record before the suffix.
-const FIELDS: usize = 1 + 8;
+const HEADER_BYTES: usize = 1 + 8;
 
 /// For how many more loose pairs memory is reserved at once.
-const ROOM: usize = 4;
+const LOOSE_GROWTH: usize = 4;
 
 /// Returns `true` if a pair with these lengths can be packed.
 #[inline(always)]
-pub(crate) fn is_small(key: usize, bytes: usize) -> bool {
-    key + bytes <= MOST_PACKED
+pub(crate) fn is_small(key_len: usize, value_len: usize) -> bool {
+    key_len + value_len <= MAX_PACKED_BYTES
 }
 
 /// A value in the form in which a leaf holds it, or is to hold it.
@@ -46,7 +46,7 @@ pub(crate) enum Slot<'a, V> {
 /// A pair in its leaf.
 pub(crate) struct Pair<'a, V, const N: usize = LEAF_WIDTH> {
     leaf: &'a Leaf<V, N>,
-    at: usize,
+    index: usize,
 }
 
 /// At most `N` pairs whose keys ascend strictly.
@@ -74,7 +74,7 @@ impl<V: Value, const N: usize> Default for Leaf<V, N> {
 
 impl<V: Value, const N: usize> Leaf<V, N> {
     fn with_prefix(prefix: &[u8]) -> Self {
-        const { assert!(N < u32::BITS as usize && N * (FIELDS + MOST_PACKED) <= u16::MAX as usize) };
+        const { assert!(N < u32::BITS as usize && N * (HEADER_BYTES + MAX_PACKED_BYTES) <= u16::MAX as usize) };
         Self {
             heads: Heads::new(prefix),
             ends: [0; N],
@@ -86,18 +86,18 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     }
 
     /// Creates a leaf of pairs that ascend, with the longest possible prefix.
-    pub(super) fn of(pairs: &[Pair<'_, V, N>]) -> Self {
+    pub(super) fn from_pairs(pairs: &[Pair<'_, V, N>]) -> Self {
         let (Some(first), Some(last)) = (pairs.first(), pairs.last()) else { return Self::default() };
-        let prefix: Vec<u8> = first.key().bytes().take(first.key().common(last.key())).collect();
-        Self::of_with_prefix(pairs, &prefix)
+        let prefix: Vec<u8> = first.key().bytes().take(first.key().common_prefix_len(last.key())).collect();
+        Self::from_pairs_with_prefix(pairs, &prefix)
     }
 
-    fn of_with_prefix(pairs: &[Pair<'_, V, N>], prefix: &[u8]) -> Self {
+    fn from_pairs_with_prefix(pairs: &[Pair<'_, V, N>], prefix: &[u8]) -> Self {
         let mut leaf = Self::with_prefix(prefix);
         let mut record_bytes = 0;
         let mut loose_count = 0;
         for pair in pairs {
-            match pair.leaf.record(pair.at).len() {
+            match pair.leaf.record(pair.index).len() {
                 0 => loose_count += 1,
                 // The suffix grows by as much as the prefix shrinks.
                 len => record_bytes += len + pair.leaf.heads.prefix().len() - prefix.len(),
@@ -113,26 +113,26 @@ impl<V: Value, const N: usize> Leaf<V, N> {
 
     /// Adds a pair after all others. Its key has the prefix.
     pub(super) fn push(&mut self, key: Key<'_>, slot: Slot<'_, V>) {
-        let at = self.len();
-        let common = self.heads.prefix().len();
+        let index = self.len();
+        let prefix_len = self.heads.prefix().len();
         match slot {
             Slot::Packed { number, bytes } => {
-                let suffix_start = self.records.len() + FIELDS;
-                let suffix_len = key.len() - common;
-                self.records.extend_from_slice(&fields(suffix_len, number));
-                let parts = key.parts_after(common).into_iter().chain([bytes]);
+                let suffix_start = self.records.len() + HEADER_BYTES;
+                let suffix_len = key.len() - prefix_len;
+                self.records.extend_from_slice(&header(suffix_len, number));
+                let parts = key.parts_after(prefix_len).into_iter().chain([bytes]);
                 for part in parts.filter(|part| !part.is_empty()) {
                     self.records.extend_from_slice(part);
                 }
-                self.heads.insert(at, at, &self.records[suffix_start..suffix_start + suffix_len]);
+                self.heads.insert(index, index, &self.records[suffix_start..suffix_start + suffix_len]);
             }
             Slot::Loose { key, value } => {
-                self.heads.insert(at, at, &key[common..]);
+                self.heads.insert(index, index, &key[prefix_len..]);
                 self.loose.push((key.clone(), value.clone()));
-                self.loose_bits |= 1 << at;
+                self.loose_bits |= 1 << index;
             }
         }
-        self.ends[at] = offset(self.records.len());
+        self.ends[index] = to_offset(self.records.len());
         self.len += 1;
     }
 
@@ -152,17 +152,17 @@ impl<V: Value, const N: usize> Leaf<V, N> {
 
     /// Returns the memory that a copy of the leaf takes.
     #[inline(always)]
-    pub(super) fn memory(&self) -> usize {
+    pub(super) fn memory_bytes(&self) -> usize {
         size_of::<Self>() + self.records.len() + size_of_val(&self.loose[..])
     }
 
     #[inline(always)]
-    pub(super) fn pair(&self, at: usize) -> Pair<'_, V, N> {
-        Pair { leaf: self, at }
+    pub(super) fn pair(&self, index: usize) -> Pair<'_, V, N> {
+        Pair { leaf: self, index }
     }
 
     pub(super) fn pairs(&self) -> impl Iterator<Item = Pair<'_, V, N>> {
-        (0..self.len()).map(|at| self.pair(at))
+        (0..self.len()).map(|index| self.pair(index))
     }
 
     /// Returns where the key is, or else where it belongs.
@@ -172,67 +172,68 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     }
 
     /// Inserts a pair where [`find`](Self::find) said that its key belongs.
-    pub(super) fn insert(&mut self, at: usize, key: &[u8], slot: Slot<'_, V>) {
+    pub(super) fn insert(&mut self, index: usize, key: &[u8], slot: Slot<'_, V>) {
         if !key.starts_with(self.heads.prefix()) {
-            let prefix = &key[..Key::from(key).common(self.heads.prefix().into())];
-            *self = Self::of_with_prefix(&self.pairs().collect::<Vec<_>>(), prefix);
+            let prefix = &key[..Key::from(key).common_prefix_len(self.heads.prefix().into())];
+            *self = Self::from_pairs_with_prefix(&self.pairs().collect::<Vec<_>>(), prefix);
         }
         let len = self.len();
-        let start = self.start(at);
-        let lower_bits = (1 << at) - 1;
-        self.heads.insert(at, len, &key[self.heads.prefix().len()..]);
-        self.ends.copy_within(at..len, at + 1);
-        self.ends[at] = offset(start);
+        let start = self.record_start(index);
+        let lower_bits = (1 << index) - 1;
+        self.heads.insert(index, len, &key[self.heads.prefix().len()..]);
+        self.ends.copy_within(index..len, index + 1);
+        self.ends[index] = to_offset(start);
         // The bits of the later pairs move up by one.
         self.loose_bits = (self.loose_bits & lower_bits) | ((self.loose_bits & !lower_bits) << 1);
         self.len += 1;
-        self.fill(at, key, slot);
+        self.store(index, key, slot);
     }
 
     /// Replaces a pair by one with an equal key, and returns the former value. `unpack` makes that of a packed pair.
     #[inline(always)]
     pub(super) fn replace(
         &mut self,
-        at: usize,
+        index: usize,
         key: &[u8],
         slot: Slot<'_, V>,
         unpack: impl FnOnce(u64, &[u8]) -> V,
     ) -> V {
-        let start = self.start(at);
-        match (slot, &mut self.records[start..self.ends[at].into()]) {
+        let start = self.record_start(index);
+        match (slot, &mut self.records[start..self.ends[index].into()]) {
             // The key too, though it is equal: key and value are slices of one allocation, and the old key would keep the old
             // value's memory.
             (Slot::Loose { key, value }, []) => {
-                let place = self.loose_before(at);
-                let (_, former) = mem::replace(&mut self.loose[place], (key.clone(), value.clone()));
-                return former;
+                let loose_index = self.count_loose_before(index);
+                let (_, previous) = mem::replace(&mut self.loose[loose_index], (key.clone(), value.clone()));
+                return previous;
             }
             (Slot::Packed { number, bytes }, record) => {
-                if let Some(([suffix, own_number @ ..], rest)) = record.split_first_chunk_mut::<FIELDS>()
-                    && let Some(own) = rest.get_mut(usize::from(*suffix)..)
-                    && own.len() == bytes.len()
+                if let Some(([suffix_len, stored_number @ ..], rest)) =
+                    record.split_first_chunk_mut::<HEADER_BYTES>()
+                    && let Some(stored_bytes) = rest.get_mut(usize::from(*suffix_len)..)
+                    && stored_bytes.len() == bytes.len()
                 {
-                    let former = unpack(u64::from_le_bytes(*own_number), own);
-                    *own_number = number.to_le_bytes();
-                    own.copy_from_slice(bytes);
-                    return former;
+                    let previous = unpack(u64::from_le_bytes(*stored_number), stored_bytes);
+                    *stored_number = number.to_le_bytes();
+                    stored_bytes.copy_from_slice(bytes);
+                    return previous;
                 }
             }
             (Slot::Loose { .. }, _) => {}
         }
-        let former = self.take(at, unpack);
-        self.fill(at, key, slot);
-        former
+        let previous = self.take_value(index, unpack);
+        self.store(index, key, slot);
+        previous
     }
 
     /// Removes a pair, and returns its value.
-    pub(super) fn remove(&mut self, at: usize) -> V {
+    pub(super) fn remove(&mut self, index: usize) -> V {
         let len = self.len();
-        let lower_bits = (1 << at) - 1;
-        let value = self.take(at, V::unpack);
-        self.resize(at, 0);
-        self.heads.remove(at, len);
-        self.ends.copy_within(at + 1..len, at);
+        let lower_bits = (1 << index) - 1;
+        let value = self.take_value(index, V::unpack);
+        self.resize_record(index, 0);
+        self.heads.remove(index, len);
+        self.ends.copy_within(index + 1..len, index);
         // The bits of the later pairs move down by one.
         self.loose_bits = (self.loose_bits & lower_bits) | ((self.loose_bits >> 1) & !lower_bits);
         self.len -= 1;
@@ -240,46 +241,46 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     }
 
     /// Returns the value of a pair, which is no longer loose afterwards. Its record stays.
-    fn take(&mut self, at: usize, unpack: impl FnOnce(u64, &[u8]) -> V) -> V {
-        if let Some((_, number, bytes)) = parse(self.record(at)) {
+    fn take_value(&mut self, index: usize, unpack: impl FnOnce(u64, &[u8]) -> V) -> V {
+        if let Some((_, number, bytes)) = parse_record(self.record(index)) {
             return unpack(number, bytes);
         }
-        self.loose_bits &= !(1 << at);
-        let (_, value) = self.loose.remove(self.loose_before(at));
-        if self.loose.capacity() > 2 * self.loose.len() + ROOM || self.loose.is_empty() {
+        self.loose_bits &= !(1 << index);
+        let (_, value) = self.loose.remove(self.count_loose_before(index));
+        if self.loose.capacity() > 2 * self.loose.len() + LOOSE_GROWTH || self.loose.is_empty() {
             self.loose.shrink_to_fit();
         }
         value
     }
 
     /// Stores a pair at a place that has its head, and no loose pair.
-    fn fill(&mut self, at: usize, key: &[u8], slot: Slot<'_, V>) {
+    fn store(&mut self, index: usize, key: &[u8], slot: Slot<'_, V>) {
         match slot {
             Slot::Packed { number, bytes } => {
                 assert!(is_small(key.len(), bytes.len()), "only small pairs are packed");
                 let suffix = &key[self.heads.prefix().len()..];
-                let record = self.resize(at, FIELDS + suffix.len() + bytes.len());
-                let (own_fields, rest) = record.split_at_mut(FIELDS);
-                let (own_suffix, own_bytes) = rest.split_at_mut(suffix.len());
-                own_fields.copy_from_slice(&fields(suffix.len(), number));
-                own_suffix.copy_from_slice(suffix);
-                own_bytes.copy_from_slice(bytes);
+                let record = self.resize_record(index, HEADER_BYTES + suffix.len() + bytes.len());
+                let (stored_header, rest) = record.split_at_mut(HEADER_BYTES);
+                let (stored_suffix, stored_bytes) = rest.split_at_mut(suffix.len());
+                stored_header.copy_from_slice(&header(suffix.len(), number));
+                stored_suffix.copy_from_slice(suffix);
+                stored_bytes.copy_from_slice(bytes);
             }
             Slot::Loose { key, value } => {
-                self.resize(at, 0);
+                self.resize_record(index, 0);
                 if self.loose.len() == self.loose.capacity() {
-                    self.loose.reserve_exact(ROOM);
+                    self.loose.reserve_exact(LOOSE_GROWTH);
                 }
-                self.loose.insert(self.loose_before(at), (key.clone(), value.clone()));
-                self.loose_bits |= 1 << at;
+                self.loose.insert(self.count_loose_before(index), (key.clone(), value.clone()));
+                self.loose_bits |= 1 << index;
             }
         }
     }
 
     /// Gives the record of a pair another length, and returns it with any content.
-    fn resize(&mut self, at: usize, len: usize) -> &mut [u8] {
-        let start = self.start(at);
-        let end = usize::from(self.ends[at]);
+    fn resize_record(&mut self, index: usize, len: usize) -> &mut [u8] {
+        let start = self.record_start(index);
+        let end = usize::from(self.ends[index]);
         let old_total = self.records.len();
         let new_total = old_total - (end - start) + len;
         if new_total > self.records.capacity() || is_wasteful(self.records.capacity(), new_total) {
@@ -296,61 +297,65 @@ impl<V: Value, const N: usize> Leaf<V, N> {
             self.records.truncate(new_total);
         }
         // If the record shrinks, the difference wraps around, and adding it subtracts.
-        let growth = offset(new_total).wrapping_sub(offset(old_total));
-        for end in &mut self.ends[at..self.len.into()] {
+        let growth = to_offset(new_total).wrapping_sub(to_offset(old_total));
+        for end in &mut self.ends[index..self.len.into()] {
             *end = end.wrapping_add(growth);
         }
         &mut self.records[start..start + len]
     }
 
     #[inline(always)]
-    fn start(&self, at: usize) -> usize {
-        at.checked_sub(1).map_or(0, |before| self.ends[before].into())
+    fn record_start(&self, index: usize) -> usize {
+        index.checked_sub(1).map_or(0, |previous| self.ends[previous].into())
     }
 
     #[inline(always)]
-    fn record(&self, at: usize) -> &[u8] {
-        &self.records[self.start(at)..self.ends[at].into()]
+    fn record(&self, index: usize) -> &[u8] {
+        &self.records[self.record_start(index)..self.ends[index].into()]
     }
 
     /// Returns how many loose pairs precede a pair.
-    fn loose_before(&self, at: usize) -> usize {
-        (self.loose_bits & ((1 << at) - 1)).count_ones() as usize
+    fn count_loose_before(&self, index: usize) -> usize {
+        (self.loose_bits & ((1 << index) - 1)).count_ones() as usize
     }
 
     /// Reads all memory of the leaf itself.
     #[inline(always)]
-    pub(super) fn touch(&self) -> u64 {
-        self.heads.touch() ^ u64::from(self.ends[0] ^ self.ends[N - 1]) ^ self.records.len() as u64
+    pub(super) fn prefetch(&self) -> u64 {
+        self.heads.prefetch() ^ u64::from(self.ends[0] ^ self.ends[N - 1]) ^ self.records.len() as u64
     }
 
     /// Returns the pair that probably has this key, without a look at any pair.
     #[inline(always)]
     pub(super) fn guess(&self, key: &[u8]) -> Option<Pair<'_, V, N>> {
-        let at = self.heads.guess(key);
-        (at < self.len()).then(|| self.pair(at))
+        let index = self.heads.guess(key);
+        (index < self.len()).then(|| self.pair(index))
     }
 
     /// Checks the invariants of the type; the numbers are those of its documentation.
     #[cfg(any(test, feature = "inspect"))]
     pub(super) fn check(&self) {
         self.heads.check(&self.pairs().map(|pair| pair.key().to_bytes()).collect::<Vec<_>>());
-        assert_eq!(self.start(self.len()), self.records.len(), "1");
-        for at in 0..self.len() {
-            assert_eq!((self.loose_bits >> at) & 1 == 1, self.record(at).is_empty(), "2");
+        assert_eq!(self.record_start(self.len()), self.records.len(), "1");
+        for index in 0..self.len() {
+            assert_eq!((self.loose_bits >> index) & 1 == 1, self.record(index).is_empty(), "2");
         }
-        assert_eq!((self.loose_bits >> self.len, self.loose_before(self.len())), (0, self.loose.len()), "2");
+        assert_eq!(
+            (self.loose_bits >> self.len, self.count_loose_before(self.len())),
+            (0, self.loose.len()),
+            "2"
+        );
         assert!(!is_wasteful(self.records.capacity(), self.records.len()), "3");
-        assert!(self.loose.capacity() <= 2 * self.loose.len() + ROOM, "3");
+        assert!(self.loose.capacity() <= 2 * self.loose.len() + LOOSE_GROWTH, "3");
     }
 }
 
 impl<V: Value, const N: usize> Suffixes for Leaf<V, N> {
     #[inline(always)]
-    fn suffix(&self, at: usize) -> &[u8] {
-        match parse(self.record(at)) {
+    fn suffix(&self, index: usize) -> &[u8] {
+        match parse_record(self.record(index)) {
             Some((suffix, ..)) => suffix,
-            None => &self.pair(at).loose().0[self.heads.prefix().len()..],
+            None => &self.pair(index).loose_entry().0[self.heads.prefix().len()..],
         }
     }
 }
@@ -358,18 +363,18 @@ impl<V: Value, const N: usize> Suffixes for Leaf<V, N> {
 impl<'a, V: Value, const N: usize> Pair<'a, V, N> {
     #[inline(always)]
     pub(crate) fn key(self) -> Key<'a> {
-        match parse(self.leaf.record(self.at)) {
+        match parse_record(self.leaf.record(self.index)) {
             Some((suffix, ..)) => Key::packed(self.leaf.heads.prefix(), suffix),
-            None => Key::from(&self.loose().0),
+            None => Key::from(&self.loose_entry().0),
         }
     }
 
     #[inline(always)]
     pub(crate) fn slot(self) -> Slot<'a, V> {
-        match parse(self.leaf.record(self.at)) {
+        match parse_record(self.leaf.record(self.index)) {
             Some((_, number, bytes)) => Slot::Packed { number, bytes },
             None => {
-                let (key, value) = self.loose();
+                let (key, value) = self.loose_entry();
                 Slot::Loose { key, value }
             }
         }
@@ -385,35 +390,35 @@ impl<'a, V: Value, const N: usize> Pair<'a, V, N> {
     }
 
     /// Returns a number that no other leaf of the map has, and the place of the pair in its leaf.
-    pub(crate) fn place(self) -> (usize, usize) {
-        (ptr::from_ref(self.leaf).addr(), self.at)
+    pub(crate) fn location(self) -> (usize, usize) {
+        (ptr::from_ref(self.leaf).addr(), self.index)
     }
 
     /// Reads the record, or the fields of a loose pair.
     #[inline(always)]
-    pub(super) fn touch(self) -> usize {
-        match self.leaf.record(self.at) {
+    pub(super) fn prefetch(self) -> usize {
+        match self.leaf.record(self.index) {
             record @ [first, .., last] => usize::from(first ^ last ^ record.get(64).unwrap_or(&0)),
             _ => {
-                let (key, value) = self.loose();
-                key.len() ^ value.touch_fields()
+                let (key, value) = self.loose_entry();
+                key.len() ^ value.prefetch_inline()
             }
         }
     }
 
     /// Reads what a loose pair points to.
     #[inline(always)]
-    pub(super) fn touch_loose(self) -> u8 {
-        let is_packed = (self.leaf.loose_bits >> self.at) & 1 == 0;
+    pub(super) fn prefetch_loose(self) -> u8 {
+        let is_packed = (self.leaf.loose_bits >> self.index) & 1 == 0;
         if is_packed {
             return 0;
         }
-        let (key, value) = self.loose();
-        key.first().unwrap_or(&0) ^ value.touch()
+        let (key, value) = self.loose_entry();
+        key.first().unwrap_or(&0) ^ value.prefetch()
     }
 
-    fn loose(self) -> &'a (Bytes, V) {
-        &self.leaf.loose[self.leaf.loose_before(self.at)]
+    fn loose_entry(self) -> &'a (Bytes, V) {
+        &self.leaf.loose[self.leaf.count_loose_before(self.index)]
     }
 }
 
@@ -435,22 +440,22 @@ impl<V, const N: usize> Copy for Pair<'_, V, N> {}
 
 /// Returns suffix, number and bytes of a record, or `None` if it is empty.
 #[inline(always)]
-fn parse(record: &[u8]) -> Option<(&[u8], u64, &[u8])> {
-    let (&[suffix, number @ ..], rest) = record.split_first_chunk::<FIELDS>()?;
-    let (suffix, bytes) = rest.split_at(suffix.into());
+fn parse_record(record: &[u8]) -> Option<(&[u8], u64, &[u8])> {
+    let (&[suffix_len, number @ ..], rest) = record.split_first_chunk::<HEADER_BYTES>()?;
+    let (suffix, bytes) = rest.split_at(suffix_len.into());
     Some((suffix, u64::from_le_bytes(number), bytes))
 }
 
 #[inline(always)]
-fn fields(suffix: usize, number: u64) -> [u8; FIELDS] {
-    let mut fields = [suffix.to_le_bytes()[0]; FIELDS];
-    fields[1..].copy_from_slice(&number.to_le_bytes());
-    fields
+fn header(suffix_len: usize, number: u64) -> [u8; HEADER_BYTES] {
+    let mut header = [suffix_len.to_le_bytes()[0]; HEADER_BYTES];
+    header[1..].copy_from_slice(&number.to_le_bytes());
+    header
 }
 
 #[inline(always)]
 #[expect(clippy::cast_possible_truncation, reason = "`with_prefix` asserts that a full buffer fits")]
-fn offset(bytes: usize) -> u16 {
+fn to_offset(bytes: usize) -> u16 {
     bytes as u16
 }
 

@@ -46,7 +46,7 @@ pub(super) struct Path {
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     /// The bits of a path for each level.
-    const BITS: u32 = INNER.next_power_of_two().ilog2();
+    const BITS_PER_LEVEL: u32 = INNER.next_power_of_two().ilog2();
 
     pub(super) fn leaf(leaf: Leaf<V, LEAF>) -> Self {
         Self::new(leaf.len(), Kind::Leaf(Arc::new(leaf)))
@@ -84,61 +84,63 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         loop {
             match &mut node.kind {
                 Kind::Inner(inner) => {
-                    let at = inner.separators.child_for(key);
+                    let index = inner.separators.child_for(key);
                     path = Path {
-                        children: (path.children << Self::BITS) | at as u64,
-                        bits: path.bits + Self::BITS,
+                        children: (path.children << Self::BITS_PER_LEVEL) | index as u64,
+                        bits: path.bits + Self::BITS_PER_LEVEL,
                     };
-                    node = &mut unshared(&mut inner.children)[at];
+                    node = &mut make_unique(&mut inner.children)[index];
                 }
-                Kind::Leaf(leaf) => return (unshared(leaf), path),
+                Kind::Leaf(leaf) => return (make_unique(leaf), path),
             }
         }
     }
 
     /// Notes along a path that its leaf has got a pair, or another value. Splits the nodes that are full now, and returns what was
-    /// split off this one. `at` is the place of the pair in its leaf.
-    pub(super) fn note_insertion(
+    /// split off this one. `index` is the place of the pair in its leaf.
+    pub(super) fn record_insertion(
         &mut self,
         path: Path,
-        at: usize,
-        former: Option<&V>,
+        index: usize,
+        previous: Option<&V>,
         time: Option<u64>,
     ) -> Option<Split<V, LEAF, INNER>> {
-        self.len += usize::from(former.is_none());
+        self.len += usize::from(previous.is_none());
         match &mut self.kind {
             Kind::Leaf(leaf) if self.len == LEAF => {
-                let (left, split) = Self::of_pairs(&leaf.pairs().collect::<Vec<_>>(), kept(at, LEAF));
+                let (left, split) =
+                    Self::split_pairs(&leaf.pairs().collect::<Vec<_>>(), split_point(index, LEAF));
                 *self = left;
                 return split;
             }
             Kind::Leaf(_) => {}
             Kind::Inner(inner) => {
-                let path = Path { bits: path.bits - Self::BITS, ..path };
-                let child = usize::try_from((path.children >> path.bits) & ((1 << Self::BITS) - 1)).ok()?;
+                let path = Path { bits: path.bits - Self::BITS_PER_LEVEL, ..path };
+                let child =
+                    usize::try_from((path.children >> path.bits) & ((1 << Self::BITS_PER_LEVEL) - 1)).ok()?;
                 let children = Arc::make_mut(&mut inner.children);
-                if let Some(split) = children[child].note_insertion(path, at, former, time) {
+                if let Some(split) = children[child].record_insertion(path, index, previous, time) {
                     inner.insert_child(child, split);
                 }
                 if inner.children.len() > INNER {
                     let separators = inner.separators.keys().to_vec();
                     let children = inner.children.to_vec();
-                    let (left, split) = Self::of_children(separators, children, kept(child, INNER));
+                    let (left, split) = Self::split_children(separators, children, split_point(child, INNER));
                     *self = left;
                     return split;
                 }
             }
         }
-        self.note_times(former.and_then(V::time), time);
+        self.update_earliest(previous.and_then(V::time), time);
         None
     }
 
     /// Notes that one time below this node has gone, and that another one has come.
     #[inline(always)]
-    fn note_times(&mut self, gone: Option<u64>, new: Option<u64>) {
+    fn update_earliest(&mut self, removed: Option<u64>, new: Option<u64>) {
         match new {
             Some(new) if new <= self.earliest => self.earliest = new,
-            _ if gone == Some(self.earliest) => self.earliest = self.kind.earliest(),
+            _ if removed == Some(self.earliest) => self.earliest = self.kind.earliest(),
             _ => {}
         }
     }
@@ -147,26 +149,26 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     pub(super) fn remove(&mut self, key: &[u8]) -> Option<(V, usize)> {
         let removed = match &mut self.kind {
             Kind::Leaf(leaf) => {
-                let at = leaf.find(key).ok()?;
-                let memory = leaf.memory();
-                (Arc::make_mut(leaf).remove(at), memory)
+                let index = leaf.find(key).ok()?;
+                let memory_bytes = leaf.memory_bytes();
+                (Arc::make_mut(leaf).remove(index), memory_bytes)
             }
             Kind::Inner(inner) => {
-                let at = inner.separators.child_for(key);
+                let index = inner.separators.child_for(key);
                 // A key that is not there must not cost the copy of a path that a clone holds.
                 if Arc::strong_count(&inner.children) > 1 {
-                    inner.children[at].leaf_for(key).find(key).ok()?;
+                    inner.children[index].leaf_for(key).find(key).ok()?;
                 }
-                let child = &mut Arc::make_mut(&mut inner.children)[at];
+                let child = &mut Arc::make_mut(&mut inner.children)[index];
                 let removed = child.remove(key)?;
-                if child.has_too_few() {
-                    inner.refill(at);
+                if child.is_underfull() {
+                    inner.refill(index);
                 }
                 removed
             }
         };
         self.len -= 1;
-        self.note_times(removed.0.time(), None);
+        self.update_earliest(removed.0.time(), None);
         Some(removed)
     }
 
@@ -200,10 +202,10 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     ///
     /// The limit is a quarter and not a half: two halves that were just split need not be merged again by the
     /// next few removals, and a node that grows at its end can be split unevenly.
-    pub(super) fn has_too_few(&self) -> bool {
+    pub(super) fn is_underfull(&self) -> bool {
         match &self.kind {
-            Kind::Leaf(_) => self.len < min(LEAF),
-            Kind::Inner(inner) => inner.children.len() < min(INNER),
+            Kind::Leaf(_) => self.len < min_items(LEAF),
+            Kind::Inner(inner) => inner.children.len() < min_items(INNER),
         }
     }
 
@@ -212,13 +214,13 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         let (joined, split) = match (&self.kind, &next.kind) {
             (Kind::Leaf(left), Kind::Leaf(right)) => {
                 let pairs: Vec<_> = left.pairs().chain(right.pairs()).collect();
-                Self::of_pairs(&pairs, if pairs.len() < LEAF { pairs.len() } else { pairs.len() / 2 })
+                Self::split_pairs(&pairs, if pairs.len() < LEAF { pairs.len() } else { pairs.len() / 2 })
             }
             (Kind::Inner(left), Kind::Inner(right)) => {
                 let separators = [left.separators.keys(), &[between], right.separators.keys()].concat();
                 let children = [&left.children[..], &right.children[..]].concat();
-                let kept = if children.len() <= INNER { children.len() } else { children.len() / 2 };
-                Self::of_children(separators, children, kept)
+                let left_len = if children.len() <= INNER { children.len() } else { children.len() / 2 };
+                Self::split_children(separators, children, left_len)
             }
             _ => unreachable!("neighbours are equally deep"),
         };
@@ -226,25 +228,25 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         split
     }
 
-    /// Makes a leaf of the first `kept` pairs, and one of the others if there are any.
-    fn of_pairs(pairs: &[Pair<'_, V, LEAF>], kept: usize) -> (Self, Option<Split<V, LEAF, INNER>>) {
-        let (left, right) = pairs.split_at(kept);
+    /// Makes a leaf of the first `left_len` pairs, and one of the others if there are any.
+    fn split_pairs(pairs: &[Pair<'_, V, LEAF>], left_len: usize) -> (Self, Option<Split<V, LEAF, INNER>>) {
+        let (left, right) = pairs.split_at(left_len);
         let split = left.last().zip(right.first()).map(|(before, after)| Split {
             separator: separator(before.key(), after.key()),
-            right: Node::leaf(Leaf::of(right)),
+            right: Node::leaf(Leaf::from_pairs(right)),
         });
-        (Node::leaf(Leaf::of(left)), split)
+        (Node::leaf(Leaf::from_pairs(left)), split)
     }
 
-    /// Makes an inner node of the first `kept` children, and one of the others if there are any.
-    fn of_children(
+    /// Makes an inner node of the first `left_len` children, and one of the others if there are any.
+    fn split_children(
         mut separators: Vec<Separator>,
         mut children: Vec<Self>,
-        kept: usize,
+        left_len: usize,
     ) -> (Self, Option<Split<V, LEAF, INNER>>) {
-        let split = (kept < children.len()).then(|| {
-            let right = Node::inner(separators.split_off(kept), children.split_off(kept));
-            Split { separator: separators.remove(kept - 1), right }
+        let split = (left_len < children.len()).then(|| {
+            let right = Node::inner(separators.split_off(left_len), children.split_off(left_len));
+            Split { separator: separators.remove(left_len - 1), right }
         });
         (Node::inner(separators, children), split)
     }
@@ -264,16 +266,16 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Kind<V, LEAF, INNER> {
 }
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Inner<V, LEAF, INNER> {
-    /// Inserts what was split off the child at `at`.
-    fn insert_child(&mut self, at: usize, Split { separator, right }: Split<V, LEAF, INNER>) {
-        Arc::make_mut(&mut self.separators).insert(at, separator);
-        Arc::make_mut(&mut self.children).insert(at + 1, right);
+    /// Inserts what was split off the child at `index`.
+    fn insert_child(&mut self, index: usize, Split { separator, right }: Split<V, LEAF, INNER>) {
+        Arc::make_mut(&mut self.separators).insert(index, separator);
+        Arc::make_mut(&mut self.children).insert(index + 1, right);
     }
 
-    /// Joins the child at `at`, which has too few items, with a neighbour. If they have too many for one node,
+    /// Joins the child at `index`, which has too few items, with a neighbour. If they have too many for one node,
     /// both get half of them.
-    fn refill(&mut self, at: usize) {
-        let left = at.saturating_sub(1);
+    fn refill(&mut self, index: usize) {
+        let left = index.saturating_sub(1);
         let between = Arc::make_mut(&mut self.separators).remove(left);
         let children = Arc::make_mut(&mut self.children);
         let right = children.remove(left + 1);
@@ -285,7 +287,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Inner<V, LEAF, INNER> {
 
 /// Does what `Arc::make_mut` does, in a third of the instructions if nothing is shared.
 #[inline(always)]
-fn unshared<T: Clone>(part: &mut Arc<T>) -> &mut T {
+fn make_unique<T: Clone>(part: &mut Arc<T>) -> &mut T {
     #[cold]
     #[inline(never)]
     fn copy<T: Clone>(part: &mut Arc<T>) -> &mut T {
@@ -300,14 +302,14 @@ fn unshared<T: Clone>(part: &mut Arc<T>) -> &mut T {
 
 /// Returns the fewest items of a node other than the root, if `full` are too many. At least two, for an inner
 /// node.
-pub(super) const fn min(full: usize) -> usize {
+pub(super) const fn min_items(full: usize) -> usize {
     assert!(full >= 8);
     full / 4
 }
 
-/// Returns how many items a full node keeps when it is split because one was inserted at `at`.
+/// Returns how many items a full node keeps when it is split because one was inserted at `index`.
 ///
 /// Half of them; but keys that come in ascending order only ever go to the end, and would leave all nodes half empty.
-const fn kept(at: usize, full: usize) -> usize {
-    if at + 1 == full { full - min(full) } else { full / 2 }
+const fn split_point(index: usize, full: usize) -> usize {
+    if index + 1 == full { full - min_items(full) } else { full / 2 }
 }

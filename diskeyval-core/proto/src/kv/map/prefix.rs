@@ -4,23 +4,23 @@ use alloc::sync::Arc;
 use core::ops::Deref;
 
 /// The most bytes that are stored in place.
-const SHORT: usize = 22;
+const MAX_INLINE_BYTES: usize = 22;
 
 /// A byte string that needs no memory of its own if it is short. Every search compares it, and another allocation would
 /// rarely be in a cache.
 #[derive(Clone, Hash)]
 pub(super) enum Prefix {
-    Short(u8, [u8; SHORT]),
+    Short(u8, [u8; MAX_INLINE_BYTES]),
     Long(Arc<[u8]>),
 }
 
 impl From<&[u8]> for Prefix {
     fn from(bytes: &[u8]) -> Self {
-        let mut place = [0; SHORT];
-        match (place.get_mut(..bytes.len()), u8::try_from(bytes.len())) {
+        let mut inline = [0; MAX_INLINE_BYTES];
+        match (inline.get_mut(..bytes.len()), u8::try_from(bytes.len())) {
             (Some(start), Ok(len)) => {
                 start.copy_from_slice(bytes);
-                Self::Short(len, place)
+                Self::Short(len, inline)
             }
             _ => Self::Long(Arc::from(bytes)),
         }
@@ -54,7 +54,7 @@ impl Deref for Prefix {
 
     fn deref(&self) -> &[u8] {
         match self {
-            Self::Short(len, place) => &place[..usize::from(*len)],
+            Self::Short(len, inline) => &inline[..usize::from(*len)],
             Self::Long(bytes) => bytes,
         }
     }
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn every_length_is_kept() {
-        let bytes: [u8; 40] = core::array::from_fn(|at| at.to_le_bytes()[0]);
+        let bytes: [u8; 40] = core::array::from_fn(|index| index.to_le_bytes()[0]);
         for len in 0..bytes.len() {
             assert_eq!(Prefix::from(&bytes[..len])[..], bytes[..len]);
         }

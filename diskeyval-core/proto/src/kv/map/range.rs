@@ -32,10 +32,10 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Iterator for Range<'a,
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             let last = self.in_one_leaf();
-            let end = if last { self.back.at } else { self.front.leaf.len() };
-            if self.front.at < end {
-                self.front.at += 1;
-                return Some(self.front.leaf.pair(self.front.at - 1));
+            let end = if last { self.back.index } else { self.front.leaf.len() };
+            if self.front.index < end {
+                self.front.index += 1;
+                return Some(self.front.leaf.pair(self.front.index - 1));
             }
             if last {
                 return None;
@@ -49,10 +49,10 @@ impl<V: Value, const LEAF: usize, const INNER: usize> DoubleEndedIterator for Ra
     fn next_back(&mut self) -> Option<Self::Item> {
         loop {
             let last = self.in_one_leaf();
-            let start = if last { self.front.at } else { 0 };
-            if start < self.back.at {
-                self.back.at -= 1;
-                return Some(self.back.leaf.pair(self.back.at));
+            let start = if last { self.front.index } else { 0 };
+            if start < self.back.index {
+                self.back.index -= 1;
+                return Some(self.back.leaf.pair(self.back.index));
             }
             if last {
                 return None;
@@ -70,7 +70,7 @@ type Path<'a, V, const LEAF: usize, const INNER: usize> = Vec<(&'a [Node<V, LEAF
 struct Position<'a, V, const LEAF: usize, const INNER: usize> {
     path: Path<'a, V, LEAF, INNER>,
     leaf: &'a Leaf<V, LEAF>,
-    at: usize,
+    index: usize,
 }
 
 impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, INNER> {
@@ -88,17 +88,17 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, 
         loop {
             match &node.kind {
                 Kind::Inner(inner) => {
-                    let at = key.map_or(inner.children.len() - 1, |key| inner.separators.child_for(key));
-                    path.push((&inner.children, at));
-                    node = &inner.children[at];
+                    let index = key.map_or(inner.children.len() - 1, |key| inner.separators.child_for(key));
+                    path.push((&inner.children, index));
+                    node = &inner.children[index];
                 }
                 Kind::Leaf(leaf) => {
-                    let at = match key {
+                    let index = match key {
                         None => leaf.len(),
                         Some([]) => 0,
-                        Some(key) => leaf.find(key).unwrap_or_else(|at| at),
+                        Some(key) => leaf.find(key).unwrap_or_else(|index| index),
                     };
-                    return Self { path, leaf, at };
+                    return Self { path, leaf, index };
                 }
             }
         }
@@ -107,9 +107,9 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, 
     /// Goes to the start of the next leaf. Returns `None` if this is the last one.
     fn next_leaf(&mut self) -> Option<()> {
         loop {
-            let (children, at) = self.path.pop()?;
-            if let Some(child) = children.get(at + 1) {
-                self.path.push((children, at + 1));
+            let (children, index) = self.path.pop()?;
+            if let Some(child) = children.get(index + 1) {
+                self.path.push((children, index + 1));
                 *self = Self::below(mem::take(&mut self.path), child, Some(&[]));
                 return Some(());
             }
@@ -119,10 +119,10 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, 
     /// Goes to the end of the leaf before. Returns `None` if this is the first one.
     fn previous_leaf(&mut self) -> Option<()> {
         loop {
-            let (children, at) = self.path.pop()?;
-            if at > 0 {
-                self.path.push((children, at - 1));
-                *self = Self::below(mem::take(&mut self.path), &children[at - 1], None);
+            let (children, index) = self.path.pop()?;
+            if index > 0 {
+                self.path.push((children, index - 1));
+                *self = Self::below(mem::take(&mut self.path), &children[index - 1], None);
                 return Some(());
             }
         }

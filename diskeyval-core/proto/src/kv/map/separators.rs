@@ -12,7 +12,7 @@ pub(super) type Separator = Arc<[u8]>;
 
 /// Returns the shortest key that is greater than `before` and not greater than `after`.
 pub(super) fn separator(before: Key<'_>, after: Key<'_>) -> Separator {
-    after.bytes().take(before.common(after) + 1).collect()
+    after.bytes().take(before.common_prefix_len(after) + 1).collect()
 }
 
 /// At most `N` separators that ascend strictly.
@@ -24,17 +24,17 @@ pub(super) struct Separators<const N: usize> {
 
 impl<const N: usize> Separators<N> {
     /// For how many more separators memory is reserved at once. Doubling it would leave a third of it unused.
-    const ROOM: usize = 4;
+    const GROWTH: usize = 4;
 
     pub(super) fn new(mut keys: Vec<Separator>) -> Self {
         keys.shrink_to_fit();
         let prefix = match (keys.first(), keys.last()) {
-            (Some(first), Some(last)) => &first[..Key::from(&first[..]).common(last[..].into())],
+            (Some(first), Some(last)) => &first[..Key::from(&first[..]).common_prefix_len(last[..].into())],
             _ => &[],
         };
         let mut heads = Heads::new(prefix);
-        for (at, key) in keys.iter().enumerate() {
-            heads.insert(at, at, &key[prefix.len()..]);
+        for (index, key) in keys.iter().enumerate() {
+            heads.insert(index, index, &key[prefix.len()..]);
         }
         Self { heads, keys }
     }
@@ -47,32 +47,32 @@ impl<const N: usize> Separators<N> {
     #[inline(always)]
     pub(super) fn child_for(&self, key: &[u8]) -> usize {
         match self.heads.find(key, self.keys.len(), self) {
-            Ok(at) => at + 1,
-            Err(at) => at,
+            Ok(index) => index + 1,
+            Err(index) => index,
         }
     }
 
-    pub(super) fn insert(&mut self, at: usize, key: Separator) {
+    pub(super) fn insert(&mut self, index: usize, key: Separator) {
         let len = self.keys.len();
         if len == self.keys.capacity() {
-            self.keys.reserve_exact(Self::ROOM);
+            self.keys.reserve_exact(Self::GROWTH);
         }
-        self.keys.insert(at, key);
-        match self.keys[at].strip_prefix(self.heads.prefix()) {
-            Some(suffix) => self.heads.insert(at, len, suffix),
+        self.keys.insert(index, key);
+        match self.keys[index].strip_prefix(self.heads.prefix()) {
+            Some(suffix) => self.heads.insert(index, len, suffix),
             None => *self = Self::new(core::mem::take(&mut self.keys)),
         }
     }
 
-    pub(super) fn remove(&mut self, at: usize) -> Separator {
-        self.heads.remove(at, self.keys.len());
-        self.keys.remove(at)
+    pub(super) fn remove(&mut self, index: usize) -> Separator {
+        self.heads.remove(index, self.keys.len());
+        self.keys.remove(index)
     }
 }
 
 impl<const N: usize> Suffixes for Separators<N> {
     #[inline(always)]
-    fn suffix(&self, at: usize) -> &[u8] {
-        &self.keys[at][self.heads.prefix().len()..]
+    fn suffix(&self, index: usize) -> &[u8] {
+        &self.keys[index][self.heads.prefix().len()..]
     }
 }

@@ -421,7 +421,7 @@ fn keys_are_counted_and_found_by_their_place() {
             map.range(&key(lower), Some(&key(upper))).count()
         );
     }
-    assert!((0..).map_while(|place| map.nth(place)).map(Pair::to_owned).eq(map.pairs()));
+    assert!((0..).map_while(|position| map.nth(position)).map(Pair::to_owned).eq(map.pairs()));
 }
 
 #[test]

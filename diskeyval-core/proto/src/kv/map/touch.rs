@@ -7,8 +7,8 @@ use crate::types::TOUCHED;
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
     /// Reads what the next write to one key will read.
-    pub(crate) fn touch_one(&self, key: &[u8]) {
-        black_box(self.root.leaf_for(key).guess(key).map(|pair| (pair.touch(), pair.touch_loose())));
+    pub(crate) fn prefetch_one(&self, key: &[u8]) {
+        black_box(self.root.leaf_for(key).guess(key).map(|pair| (pair.prefetch(), pair.prefetch_loose())));
     }
 
     /// Reads what the next writes to these keys will read: at most [`TOUCHED`] keys.
@@ -16,38 +16,38 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
     /// A map of many keys is mostly outside of the caches. A write waits for its leaf, then for its pair, then for a
     /// loose value. Here the processor waits for all keys at the same time. Each loop waits for one kind of memory, and is short, so
     /// that the processor sees all of its reads at once.
-    pub(crate) fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
-        let mut places = [(&self.root, &[][..]); TOUCHED];
+    pub(crate) fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
+        let mut cursors = [(&self.root, &[][..]); TOUCHED];
         let mut count = 0;
-        for (place, key) in places.iter_mut().zip(keys) {
-            place.1 = key;
+        for (cursor, key) in cursors.iter_mut().zip(keys) {
+            cursor.1 = key;
             count += 1;
         }
         if count < 2 {
             return;
         }
-        let places = &mut places[..count];
-        while matches!(places[0].0.kind, Kind::Inner(_)) {
-            for (node, key) in &mut *places {
+        let cursors = &mut cursors[..count];
+        while matches!(cursors[0].0.kind, Kind::Inner(_)) {
+            for (node, key) in &mut *cursors {
                 if let Kind::Inner(inner) = &node.kind {
                     *node = &inner.children[inner.separators.child_for(key)];
                 }
             }
-            black_box(places.iter().filter(|(node, _)| matches!(node.kind, Kind::Leaf(_))).count());
-            for (node, _) in &*places {
+            black_box(cursors.iter().filter(|(node, _)| matches!(node.kind, Kind::Leaf(_))).count());
+            for (node, _) in &*cursors {
                 match &node.kind {
-                    Kind::Inner(inner) => black_box(inner.separators.heads.touch()),
-                    Kind::Leaf(leaf) => black_box(leaf.touch()),
+                    Kind::Inner(inner) => black_box(inner.separators.heads.prefetch()),
+                    Kind::Leaf(leaf) => black_box(leaf.prefetch()),
                 };
             }
         }
         let mut found = [None; TOUCHED];
-        for (found, (node, key)) in found.iter_mut().zip(&*places) {
+        for (found, (node, key)) in found.iter_mut().zip(&*cursors) {
             if let Kind::Leaf(leaf) = &node.kind {
                 *found = leaf.guess(key);
             }
         }
-        black_box(found.iter().flatten().fold(0, |sum, pair| sum ^ pair.touch()));
-        black_box(found.iter().flatten().fold(0, |sum, pair| sum ^ pair.touch_loose()));
+        black_box(found.iter().flatten().fold(0, |sum, pair| sum ^ pair.prefetch()));
+        black_box(found.iter().flatten().fold(0, |sum, pair| sum ^ pair.prefetch_loose()));
     }
 }

@@ -45,20 +45,20 @@ fn machine(writes: &[(Vec<u8>, Vec<u8>)]) -> Machine {
     machine
 }
 
-fn bytes_of(snapshot: Snapshot, piece: usize) -> Vec<u8> {
+fn bytes_of(snapshot: Snapshot, chunk: usize) -> Vec<u8> {
     let mut encoder = Encoder::new(snapshot);
     let mut bytes = Vec::new();
     while !encoder.is_done() {
-        let next = encoder.next(piece).expect("nothing is wrong with it");
-        assert!(next.len() == piece || encoder.is_done(), "as many as were asked for");
+        let next = encoder.next(chunk).expect("nothing is wrong with it");
+        assert!(next.len() == chunk || encoder.is_done(), "as many as were asked for");
         bytes.extend_from_slice(&next);
     }
     bytes
 }
 
-fn read(pieces: &[&[u8]]) -> Result<Snapshot, NotASnapshot> {
+fn read(chunks: &[&[u8]]) -> Result<Snapshot, NotASnapshot> {
     let mut decoder = Decoder::default();
-    pieces.iter().try_for_each(|piece| decoder.push(piece))?;
+    chunks.iter().try_for_each(|chunk| decoder.push(chunk))?;
     decoder.finish()
 }
 
@@ -135,7 +135,7 @@ fn a_corrupted_state_is_not_written_to_a_snapshot() {
     let machine = machine(&[(b"k".to_vec(), b"v".to_vec())]);
     let sessions = Sessions::from_table(machine.sessions().table().clone(), 3).expect("a good table");
     let wrong = machine.map_hash().wrapping_add(1);
-    let rotten = Machine::restored(
+    let corrupted = Machine::restored(
         (Index(3), Level::One),
         (machine.map().clone(), wrong, machine.bytes(), 0),
         (machine.expiries().clone(), machine.deletions().clone()),
@@ -143,7 +143,7 @@ fn a_corrupted_state_is_not_written_to_a_snapshot() {
         ClusterId(7),
         genesis().members,
     );
-    let mut encoder = Encoder::new(frozen(rotten));
+    let mut encoder = Encoder::new(frozen(corrupted));
     let result = core::iter::repeat_with(|| encoder.next(64)).take(100).find_map(Result::err);
     assert_eq!(result, Some(Corrupted));
 }
@@ -165,9 +165,9 @@ fn writes() -> impl Strategy<Value = Vec<(Vec<u8>, Vec<u8>)>> {
 
 proptest! {
     #[test]
-    fn encoding_and_decoding_preserve_everything(writes in writes(), piece in 1..300usize, cut in any::<proptest::sample::Index>()) {
+    fn encoding_and_decoding_preserve_everything(writes in writes(), chunk in 1..300usize, cut in any::<proptest::sample::Index>()) {
         let snapshot = frozen(machine(&writes));
-        let bytes = bytes_of(snapshot.clone(), piece);
+        let bytes = bytes_of(snapshot.clone(), chunk);
         let (left, right) = bytes.split_at(cut.index(bytes.len() + 1));
         assert_same(&snapshot, &read(&[left, right]).expect("all of it"));
     }

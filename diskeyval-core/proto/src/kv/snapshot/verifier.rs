@@ -4,11 +4,14 @@ use alloc::vec::Vec;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::{AT, END, Head, NEVER, NotASnapshot, PAIR, PREFIX, WITH, read_pair_head, read_prefix};
+use super::{
+    AT, Head, MAX_EXPIRY_BYTES, NEVER, NotASnapshot, PAIR_HEADER_BYTES, PREFIX_BYTES, WITH, read_pair_head,
+    read_prefix,
+};
 use crate::types::{ClusterId, Level};
 
 /// So many bytes of the head are tried first, and then twice as many. Its length may be damaged, and claim the whole file.
-const FIRST_TRY: usize = 64;
+const FIRST_TRY_BYTES: usize = 64;
 
 /// Verifies a snapshot in pieces of any size. Its memory does not grow with the keys and values.
 pub(in crate::kv) struct Verifier {
@@ -34,7 +37,7 @@ enum Step {
     Prefix,
     Head { len: usize },
     Pair,
-    EndOfPair,
+    Expiry,
     Checksum,
     Done,
 }
@@ -43,7 +46,7 @@ impl Default for Verifier {
     fn default() -> Verifier {
         Verifier {
             step: Step::Prefix,
-            wanted: PREFIX,
+            wanted: PREFIX_BYTES,
             held: Vec::new(),
             skipped: 0,
             checksum: Xxh3::new(),
@@ -95,7 +98,7 @@ impl Verifier {
             Step::Prefix => {
                 let Some((level, len)) = read_prefix(&self.held)? else { return Ok(false) };
                 self.level = level;
-                (Step::Head { len }, len.min(FIRST_TRY))
+                (Step::Head { len }, len.min(FIRST_TRY_BYTES))
             }
             _ if self.held.len() < self.wanted => return Ok(false),
             Step::Head { len } => match postcard::take_from_bytes::<Head>(&self.held) {
@@ -119,12 +122,12 @@ impl Verifier {
                 }
                 self.skipped = key_len as u64 + value_len as u64;
                 self.pairs_left -= 1;
-                if self.level >= Level::Two { (Step::EndOfPair, 1) } else { self.next_item() }
+                if self.level >= Level::Two { (Step::Expiry, 1) } else { self.next_item() }
             }
-            Step::EndOfPair => {
+            Step::Expiry => {
                 self.skipped = match self.held[..] {
                     [NEVER] => 0,
-                    [AT | WITH] => END as u64 - 1,
+                    [AT | WITH] => MAX_EXPIRY_BYTES as u64 - 1,
                     _ => return Err(NotASnapshot::Malformed),
                 };
                 self.next_item()
@@ -142,7 +145,11 @@ impl Verifier {
     }
 
     fn next_item(&self) -> (Step, usize) {
-        if self.pairs_left > 0 { (Step::Pair, PAIR) } else { (Step::Checksum, size_of::<u128>()) }
+        if self.pairs_left > 0 {
+            (Step::Pair, PAIR_HEADER_BYTES)
+        } else {
+            (Step::Checksum, size_of::<u128>())
+        }
     }
 }
 
@@ -163,12 +170,12 @@ mod tests {
     fn no_damaged_byte_makes_it_keep_what_follows() {
         let whole = bytes_of(BackupStream::new(expiring()), None);
         let rest = alloc::vec![1; 1 << 16];
-        for place in 0..whole.len() {
+        for offset in 0..whole.len() {
             let (mut damaged, mut verifier) = (whole.clone(), Verifier::default());
-            damaged[place] ^= 0x40;
+            damaged[offset] ^= 0x40;
             let pushed = verifier.push(&damaged).and_then(|()| verifier.push(&rest));
-            assert!(pushed.is_err() || verifier.finish().is_none(), "{place}");
-            assert!(verifier.held.capacity() <= 4 * whole.len(), "{place}");
+            assert!(pushed.is_err() || verifier.finish().is_none(), "{offset}");
+            assert!(verifier.held.capacity() <= 4 * whole.len(), "{offset}");
         }
     }
 }

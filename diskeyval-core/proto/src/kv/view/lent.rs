@@ -11,7 +11,7 @@ use crate::kv::map::{LEAF_WIDTH, Pair, Slot};
 use crate::types::Versioned;
 
 /// A level of the trie takes so many bits of the hash of a leaf.
-const BITS: u32 = 3;
+const BITS_PER_LEVEL: u32 = 3;
 
 /// The lent pairs. They only grow, so threads share them without a lock.
 #[derive(Default)]
@@ -19,7 +19,7 @@ pub(in crate::kv) struct Lent(OnceBox<First>);
 
 /// Many views lend only one pair, which needs no trie.
 struct First {
-    place: (usize, usize),
+    location: (usize, usize),
     pair: (Bytes, Versioned),
     others: Trie,
 }
@@ -32,7 +32,7 @@ struct Trie(OnceBox<OfLeaf>);
 struct OfLeaf {
     leaf: usize,
     pairs: [OnceBox<(Bytes, Versioned)>; LEAF_WIDTH],
-    below: [Trie; 1 << BITS],
+    below: [Trie; 1 << BITS_PER_LEVEL],
 }
 
 impl Lent {
@@ -42,14 +42,14 @@ impl Lent {
         match pair.slot() {
             Slot::Loose { key, value } => (key, value),
             Slot::Packed { .. } => {
-                let place @ (leaf, at) = pair.place();
+                let location @ (leaf, index) = pair.location();
                 let first = self.0.get_or_init(|| {
-                    Box::new(First { place, pair: pair.to_owned(), others: Trie::default() })
+                    Box::new(First { location, pair: pair.to_owned(), others: Trie::default() })
                 });
-                let (key, value) = if first.place == place {
+                let (key, value) = if first.location == location {
                     &first.pair
                 } else {
-                    first.others.of_leaf(leaf).pairs[at].get_or_init(|| Box::new(pair.to_owned()))
+                    first.others.of_leaf(leaf).pairs[index].get_or_init(|| Box::new(pair.to_owned()))
                 };
                 (key, value)
             }
@@ -72,8 +72,8 @@ impl Trie {
             if found.leaf == leaf {
                 return found;
             }
-            hash = hash.rotate_left(BITS);
-            cell = &found.below[usize::from(hash.to_le_bytes()[0]) % (1 << BITS)];
+            hash = hash.rotate_left(BITS_PER_LEVEL);
+            cell = &found.below[usize::from(hash.to_le_bytes()[0]) % (1 << BITS_PER_LEVEL)];
         }
     }
 }
