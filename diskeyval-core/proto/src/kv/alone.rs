@@ -1,6 +1,6 @@
 //! Creates the state of a new single-node cluster from that of a cluster that has lost its quorum for good.
 //!
-//! Its first revision is far above any that the former cluster can have used, so no revision is used twice.
+//! Its first revision is far above any that the previous cluster can have used, so no revision is used twice.
 
 use super::Snapshot;
 use crate::mutants::mutate;

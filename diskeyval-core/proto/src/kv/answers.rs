@@ -12,7 +12,7 @@ use crate::bounded::bounded_queue;
 use crate::mutants::{Mutant, is};
 use crate::types::{Outcome, WriteResult};
 
-/// The most results of one writer.
+/// The maximum number of stored results of one writer.
 pub(super) const MAX_ANSWERS: usize = 1 << 20;
 
 /// How to handle a write.
@@ -30,14 +30,17 @@ pub(crate) enum Verdict {
     TooFar,
 }
 
+/// The results of the writes of one session.
 #[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 pub(super) struct Answers {
+    /// The low-water mark. The writer raises it with its entries.
     floor: u64,
+    /// The result of write `floor + i` at index `i`, or `None` if that write was not applied.
     #[serde(deserialize_with = "bounded_queue::<MAX_ANSWERS, _, _>")]
     results: VecDeque<Option<WriteResult>>,
     #[serde(skip)]
     summed: Summed,
-    /// The memory of the results of batches.
+    /// The bytes that the results of batches take outside of `results`.
     #[serde(skip)]
     batch_bytes: usize,
 }
@@ -104,7 +107,7 @@ impl Answers {
         }
     }
 
-    /// Returns about the memory of all results.
+    /// Estimates the memory of all results in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.results.len() * size_of::<Option<WriteResult>>() + self.batch_bytes
     }
@@ -125,7 +128,7 @@ impl Answers {
         self.results.get(ahead)?.as_ref()
     }
 
-    /// Returns the latest result. Only a mutant wants it.
+    /// Returns the latest result. Only a mutant calls this.
     pub(super) fn last(&self) -> Option<&WriteResult> {
         self.results.back()?.as_ref()
     }

@@ -57,7 +57,8 @@ impl BackupStream {
         BackupStream { making: Box::new(making) }
     }
 
-    /// Notes what the node takes for the present time. The time in the state is that of its last entry, and may be a minute older.
+    /// Sets the replicated time of the backup to the node's estimate. The time in the state is that of its
+    /// last entry, and may be a minute older.
     pub(crate) fn frozen_at(mut self, time: u64) -> BackupStream {
         self.making.time = self.making.time.max(time);
         self

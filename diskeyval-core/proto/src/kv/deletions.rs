@@ -12,10 +12,10 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::bounded::bounded;
 
-/// So many deletions count. The result of a condition depends on this number, so it never changes.
+/// The number of latest deletions that count. The result of a condition depends on it, so it never changes.
 const REMEMBERED: usize = 1 << 16;
 
-/// The first deletion after a view copies the last chunk.
+/// The size of the parts that views share. The first deletion after a view copies the last chunk.
 const DELETIONS_PER_CHUNK: usize = 256;
 
 /// The revision of a deletion, and the hash of its key.
@@ -23,11 +23,11 @@ type Deletion = (u64, u64);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Deletions {
-    /// The oldest first. All but the last are full.
+    /// The deletions, the oldest first. All chunks but the last are full.
     chunks: Arc<Vec<Arc<Vec<Deletion>>>>,
     /// This node has seen every deletion after this revision.
     seen_after: u64,
-    /// The first entry of level 3. All nodes have the deletions after it.
+    /// The revision of the first entry of level 3. All nodes have the deletions after it.
     replicated_after: Option<u64>,
 }
 
@@ -66,6 +66,7 @@ impl Deletions {
         self.replicated_after = Some(revision);
     }
 
+    /// Records the deletion of a key, and forgets the oldest chunk once it no longer counts.
     pub(super) fn push(&mut self, revision: u64, key: &[u8]) {
         let chunks = Arc::make_mut(&mut self.chunks);
         let deletion = (revision, xxh3_64(key));

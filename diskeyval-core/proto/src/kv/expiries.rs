@@ -1,9 +1,10 @@
 //! Keys that expire, and leases.
 //!
-//! 1. The time is a number of milliseconds in the state. Entries advance it, and it never goes back.
-//! 2. A key expires at a time of its own, or when its lease ends.
-//! 3. What is due is removed by the next entry that does nothing else ([`Payload::Tick`](crate::types::Payload)), so all
-//!    nodes remove it at the same revision.
+//! 1. The *replicated time* is a part of the state. Entries advance it, and it never goes back. All times and
+//!    durations in this file are milliseconds.
+//! 2. A key expires at a time of its own, or when the lease to which it is attached ends.
+//! 3. A key or lease whose time has come is *due*. It is removed by the next *tick*, an entry that does nothing else
+//!    ([`Payload::Tick`](crate::types::Payload)), so all nodes remove it at the same revision.
 
 use alloc::vec::Vec;
 
@@ -15,41 +16,45 @@ use super::map::{Emptied, Map, Pair, Slot, TimedAscending, TimedEmptied, TimedMa
 use crate::mutants::{Mutant, is};
 use crate::types::{LeaseId, PreviousEnd, compact, state_bytes};
 
-/// As many keys expire at once, and those that share a lease with the last one.
+/// The maximum number of keys that one tick expires. The keys of a lease are never split, so the last lease
+/// of a tick may exceed it.
 pub(crate) const MOST_AT_ONCE: usize = 4096;
 
-/// The most keys of a lease.
+/// The maximum number of keys that are attached to one lease.
 const MAX_KEYS_PER_LEASE: u32 = 4096;
 
-/// The most leases of a cluster.
+/// The maximum number of leases in a cluster.
 pub(super) const MAX_LEASES: usize = 1 << 16;
 
-/// When keys and leases end. Nothing is stored for other keys.
+/// The expiry of all keys, and all leases. Nothing is stored for a key that never expires.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Expiries {
-    /// The present time, in milliseconds since the beginning of the cluster's first leader.
+    /// The replicated time, counted from the start of the cluster's first leader. Applied entries advance it.
     time: u64,
+    /// The expiry of each key that has one.
     keys: TimedMap<KeyExpiry>,
-    /// By their ids, as [`lease_key`] has them.
+    /// All leases, by their encoded ids ([`lease_key`]).
     leases: TimedMap<Lease>,
-    /// The keys of each lease: its id, followed by the key.
+    /// The keys that are attached to leases, sorted by lease ([`key_with_lease`]).
     keys_by_lease: Map<()>,
-    /// The sum of the hashes of all keys and leases.
+    /// The wrapping sum of the hashes of all entries of `keys` and `leases`.
     hash: u128,
-    /// What the expiry of all keys counts for the quota.
+    /// The bytes that the entries of `keys` count for the quota.
     bytes: usize,
 }
 
 /// When a key expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum KeyExpiry {
-    /// At this time.
+    /// At this replicated time.
     At(u64),
+    /// When this lease ends.
     With(LeaseId),
 }
 
 impl KeyExpiry {
-    /// Calls `store` with the form in which a map holds this end of a key.
+    /// Calls `store` with this expiry in the form in which a map stores it. If it is packed, the number is
+    /// the time or the id of the lease, and one more byte marks a lease.
     #[inline(always)]
     fn with_slot<R>(self, key: &[u8], store: impl FnOnce(Slot<'_, KeyExpiry>) -> R) -> R {
         let (number, kind): (u64, &[u8]) = match self {
@@ -93,15 +98,18 @@ impl From<Option<KeyExpiry>> for PreviousEnd {
     }
 }
 
-/// A lease, with times in milliseconds.
+/// A time to live that several keys share, and that their owner keeps renewing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Lease {
-    /// For how long it lives after it was granted or renewed.
+    /// The time for which the lease lives after it was granted or renewed.
     ttl: u64,
+    /// The replicated time at which the lease ends, unless it is renewed.
     ends_at: u64,
-    /// The key of the client that it was granted to; 0 for the programs of nodes, and for those who may use it.
+    /// The id (`ClientKey`) of the remote client that was granted the lease; no other client may use it. 0 if
+    /// it was granted to the program of a node. Snapshots store the owners separately.
     #[serde(skip)]
     owner: u128,
+    /// The number of attached keys. It is counted again when a snapshot is loaded.
     #[serde(skip)]
     keys: u32,
 }
@@ -114,37 +122,39 @@ impl Value for Lease {
     }
 }
 
-/// Returns the entry in `keys_by_lease` of a key.
+/// Returns the entry of a key in [`Expiries::keys_by_lease`]: the encoded id of its lease, then the key.
 fn key_with_lease(lease: LeaseId, key: &[u8]) -> Bytes {
     compact(&[&lease_key(lease), key])
 }
 
+/// Encodes the id of a lease as a key of a map. Big-endian keys sort as their ids do.
 fn lease_key(id: LeaseId) -> [u8; 8] {
     id.0.to_be_bytes()
 }
 
+/// Decodes an entry of [`Expiries::leases`].
 fn lease_entry(pair: Pair<'_, Lease>) -> (LeaseId, Lease) {
     let [_, key] = pair.key().parts();
     (LeaseId(key.first_chunk().map_or(0, |id| u64::from_be_bytes(*id))), pair.value())
 }
 
 impl Expiries {
-    /// Returns the present time.
+    /// Returns the replicated time.
     pub(crate) fn time(&self) -> u64 {
         self.time
     }
 
-    /// Goes on to a time, unless it has passed.
+    /// Advances the replicated time. An earlier time changes nothing.
     pub(super) fn advance(&mut self, time: u64) {
         self.time = self.time.max(time);
     }
 
-    /// Returns the number of keys that expire, between two bounds.
+    /// Returns the number of expiring keys from `lower` (inclusive) to `upper` (exclusive).
     pub(super) fn count(&self, lower: &[u8], upper: Option<&[u8]>) -> usize {
         self.keys.count(lower, upper)
     }
 
-    /// Returns what the expiry of all keys counts for the quota.
+    /// Returns the bytes that the expiry of all keys counts for the quota.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
     }
@@ -159,17 +169,18 @@ impl Expiries {
         self.keys.is_empty()
     }
 
-    /// Returns the time of what is due first.
+    /// Returns the earliest time at which a key or a lease expires.
     pub(crate) fn first(&self) -> Option<u64> {
         self.earliest_key_time().into_iter().chain(self.earliest_lease_time()).min()
     }
 
-    /// Returns the earliest time of a key that has one of its own.
+    /// Returns the earliest time at which a key without a lease expires.
     fn earliest_key_time(&self) -> Option<u64> {
         let has_key_without_lease = self.keys.len() > self.keys_by_lease.len();
         has_key_without_lease.then(|| self.keys.earliest())
     }
 
+    /// Returns the earliest time at which a lease ends.
     fn earliest_lease_time(&self) -> Option<u64> {
         if self.leases.is_empty() { None } else { Some(self.leases.earliest()) }
     }
@@ -178,14 +189,15 @@ impl Expiries {
         self.leases.get(&lease_key(id)).map(Pair::value)
     }
 
-    /// Returns by how much the clock of a leader may run ahead of the time in the state: an eighth of what is left until
-    /// something is due, at least 2 s and at most 2 min. An outage counts for no more.
+    /// Returns how far the clock of a leader may run ahead of the replicated time: an eighth of the time
+    /// until the next expiry, at least 2 s and at most 2 min. However long an outage lasts, no more of it
+    /// counts.
     pub(crate) fn most_ahead(&self) -> u64 {
         let left = self.first().map_or(0, |first| first.saturating_sub(self.time));
         (left / 8).clamp(2_000, 120_000)
     }
 
-    /// Returns the time at which something ends that lives this long from now on.
+    /// Returns the time at which a time to live ends if it begins now.
     fn deadline_after(&self, ttl: u64) -> u64 {
         deadline(self.time, ttl)
     }
@@ -195,7 +207,7 @@ impl Expiries {
         self.keys.get(key).map(Pair::value)
     }
 
-    /// Returns how long a key still lives at a time, if it expires.
+    /// Returns the time to live that a key has left at `time`, or `None` if the key does not expire.
     pub(super) fn time_left(&self, key: &[u8], time: u64) -> Option<u64> {
         let ends_at = match self.get(key)? {
             KeyExpiry::At(ends_at) => ends_at,
@@ -204,24 +216,24 @@ impl Expiries {
         Some(ends_at.saturating_sub(time))
     }
 
-    /// Returns the end of a key that expires after this time.
+    /// Returns the expiry of a key whose time to live begins now.
     pub(super) fn expiry_after(&self, ttl: u64) -> KeyExpiry {
         KeyExpiry::At(self.deadline_after(ttl))
     }
 
-    /// Loads the memory that the next changes of these keys need ([`Map::prefetch`]).
+    /// Loads the expiry of these keys into the CPU cache ([`Map::prefetch`]).
     pub(super) fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
         if !self.is_empty() {
             self.keys.prefetch(keys);
         }
     }
 
-    /// Copies the memory of the keys from `first` to `last` ([`Map::copy_leaves`]).
+    /// Moves the expiry of the keys from `first` to `last` to new memory ([`Map::copy_leaves`]).
     pub(super) fn copy_leaves(&mut self, first: &[u8], last: &[u8]) {
         self.keys.copy_leaves(first, last);
     }
 
-    /// Sets when a key expires; `None` means never. Returns when it expired before.
+    /// Sets when a key expires; `None` means never. Returns the previous expiry.
     pub(super) fn set(&mut self, key: &[u8], expiry: Option<KeyExpiry>) -> Option<KeyExpiry> {
         let previous = match expiry {
             None => self.keys.remove(key),
@@ -238,7 +250,7 @@ impl Expiries {
         previous
     }
 
-    /// Adds the end of a key to the sums, and the key to its lease.
+    /// Adds the expiry of a key to `hash` and `bytes`, and attaches the key to its lease, if it has one.
     fn add_to_totals(&mut self, key: &[u8], expiry: KeyExpiry) {
         self.hash = self.hash.wrapping_add(key_hash(key, expiry));
         self.bytes += state_bytes::of_expiry(key.len());
@@ -254,7 +266,8 @@ impl Expiries {
         }
     }
 
-    /// Takes the former end of a key out of the sums, and the key from its lease.
+    /// Subtracts the expiry of a key from `hash` and `bytes`, and detaches the key from its lease, if it has
+    /// one.
     fn subtract_from_totals(&mut self, key: &[u8], expiry: KeyExpiry) {
         self.hash = self.hash.wrapping_sub(key_hash(key, expiry));
         self.bytes -= state_bytes::of_expiry(key.len());
@@ -264,22 +277,23 @@ impl Expiries {
         }
     }
 
-    /// Returns whether a lease exists, and whether it takes another key.
+    /// Returns whether another key can be attached to a lease, or `None` if the lease does not exist.
     pub(super) fn has_room(&self, id: LeaseId) -> Option<bool> {
         self.lease(id).map(|lease| lease.keys < MAX_KEYS_PER_LEASE)
     }
 
-    /// Returns the key of the client that a lease was granted to, or 0. `None`: it has ended.
+    /// Returns the [`Lease::owner`] of a lease, or `None` if the lease does not exist.
     pub(super) fn owner(&self, id: LeaseId) -> Option<u128> {
         self.lease(id).map(|lease| lease.owner)
     }
 
-    /// Returns `true` if there are keys that expire with a lease. The session of a client has none.
+    /// Returns `true` if keys are attached to a lease. A lease that is the session of a client has none.
     pub(crate) fn has_keys(&self, id: LeaseId) -> bool {
         self.lease(id).is_some_and(|lease| lease.keys > 0)
     }
 
-    /// Returns the leases without keys that were granted to clients with such a key. All their sessions are among them.
+    /// Returns the leases that have no keys, and whose owner passes a test. These include all sessions of
+    /// those owners.
     pub(crate) fn without_keys(&self, is_wanted_owner: impl Fn(u128) -> bool) -> Vec<LeaseId> {
         let leases = self.leases().into_iter();
         leases
@@ -288,7 +302,7 @@ impl Expiries {
             .collect()
     }
 
-    /// Grants a lease. Returns `false` if there are too many.
+    /// Grants a lease, unless it exists already. Returns `false` if the cluster has [`MAX_LEASES`].
     pub(super) fn grant(&mut self, id: LeaseId, ttl: u64, owner: u128) -> bool {
         let has_room = self.leases.len() < MAX_LEASES;
         if has_room && self.lease(id).is_none() {
@@ -297,7 +311,7 @@ impl Expiries {
         has_room
     }
 
-    /// Renews a lease. Returns `false` if it has ended.
+    /// Restarts the time to live of a lease. Returns `false` if the lease does not exist.
     pub(super) fn renew(&mut self, id: LeaseId) -> bool {
         let time = self.time;
         self.change_lease(id, |lease| {
@@ -308,7 +322,8 @@ impl Expiries {
         })
     }
 
-    /// Ends a lease. Returns its keys, which nothing expires any more.
+    /// Removes a lease and the expiry of its keys. Returns the keys, which the caller must delete, or `None`
+    /// if the lease does not exist.
     pub(super) fn revoke(&mut self, id: LeaseId) -> Option<Vec<Bytes>> {
         self.lease(id)?;
         let id_bytes = lease_key(id);
@@ -327,7 +342,8 @@ impl Expiries {
         Some(keys)
     }
 
-    /// Ends what is due, but not all if it is too much. Returns the keys and the leases.
+    /// Removes and returns the keys and leases that are due, until [`MOST_AT_ONCE`] keys are reached. The
+    /// caller must delete the keys.
     ///
     /// All nodes have to agree on the order: by time, keys before leases, and then by key or id.
     pub(super) fn take_due(&mut self) -> (Vec<Bytes>, Vec<LeaseId>) {
@@ -350,7 +366,7 @@ impl Expiries {
         (keys, leases)
     }
 
-    /// Changes a lease. Returns `false` if there is none.
+    /// Changes a lease. Returns `false` if it does not exist.
     fn change_lease(&mut self, id: LeaseId, change: impl FnOnce(&mut Lease)) -> bool {
         let Some(previous) = self.lease(id) else { return false };
         let mut lease = previous;
@@ -361,6 +377,7 @@ impl Expiries {
         true
     }
 
+    /// Inserts or replaces a lease, and updates `hash`.
     fn put_lease(&mut self, id: LeaseId, lease: Lease) {
         self.hash = self.hash.wrapping_add(lease_hash(id, &lease));
         let key = &compact(&[&lease_key(id)]);
@@ -369,7 +386,8 @@ impl Expiries {
         }
     }
 
-    /// Returns the hash of all this. It is zero if there has never been anything that expires.
+    /// Returns the hash of the expiries, the leases and the time. It is zero while there are none, and the
+    /// time is zero.
     pub(super) fn hash(&self) -> u128 {
         self.hash.wrapping_add(u128::from(self.time) << 64)
     }
@@ -379,19 +397,19 @@ impl Expiries {
         self.leases.iter().map(lease_entry).collect()
     }
 
-    /// Returns the owners of the leases of clients.
+    /// Returns the leases of remote clients, each with its owner.
     pub(crate) fn owners(&self) -> Vec<(LeaseId, u128)> {
         let owners = self.leases().into_iter().map(|(id, lease)| (id, lease.owner));
         owners.filter(|(_, owner)| *owner != 0).collect()
     }
 
-    /// Returns the maps, to free them leaf by leaf.
+    /// Returns the two maps of keys, so that they can be freed leaf by leaf.
     pub(super) fn emptied(self) -> EmptiedExpiries {
         EmptiedExpiries { keys: Emptied::new(self.keys), keys_by_lease: Emptied::new(self.keys_by_lease) }
     }
 }
 
-/// What is left of the keys of [`Expiries`].
+/// The part of the large maps of [`Expiries`] that is not freed yet.
 #[derive(Clone)]
 pub(super) struct EmptiedExpiries {
     keys: TimedEmptied<KeyExpiry>,
@@ -399,21 +417,23 @@ pub(super) struct EmptiedExpiries {
 }
 
 impl EmptiedExpiries {
-    /// Lets go of a leaf. Returns `None` if it is the last one.
+    /// Drops one leaf. Returns `None` if no further leaf is left.
     pub(super) fn next_leaf(&mut self) -> Option<()> {
         self.keys.next_leaf().or_else(|| self.keys_by_lease.next_leaf())
     }
 }
 
-/// [`Expiries`] that are read from a snapshot: first the leases, and then the keys in ascending order.
+/// Builds [`Expiries`] from a snapshot: first the leases, and then the keys in ascending order.
 #[derive(Clone)]
 pub(super) struct Loading {
     /// Everything but `keys`.
     expiries: Expiries,
+    /// The keys that were read so far.
     keys: TimedAscending<KeyExpiry>,
 }
 
 impl Loading {
+    /// Begins with the time, the leases and their owners, from the head of a snapshot.
     pub(super) fn new(time: u64, leases: Vec<(LeaseId, Lease)>, owners: Vec<(LeaseId, u128)>) -> Loading {
         let mut expiries = Expiries { time, ..Expiries::default() };
         for (id, lease) in leases {
@@ -425,7 +445,8 @@ impl Loading {
         Loading { expiries, keys: TimedAscending::default() }
     }
 
-    /// Adds when the next key expires. Returns `false` if the key is out of order, or its lease does not exist or is full.
+    /// Adds the expiry of the next key. Returns `false` if the key is out of order, or its lease does not
+    /// exist or is full.
     #[must_use]
     pub(super) fn push(&mut self, key: &[u8], expiry: KeyExpiry) -> bool {
         let has_room = match expiry {
@@ -451,6 +472,7 @@ fn deadline(time: u64, ttl: u64) -> u64 {
     time.saturating_add(ttl).saturating_add(1)
 }
 
+/// Returns what the expiry of a key adds to the hash of the state.
 fn key_hash(key: &[u8], expiry: KeyExpiry) -> u128 {
     let (kind, number) = match expiry {
         KeyExpiry::At(time) => (0, time),
@@ -459,13 +481,14 @@ fn key_hash(key: &[u8], expiry: KeyExpiry) -> u128 {
     xxh3_128_with_seed(key, number.rotate_left(1) ^ kind)
 }
 
+/// Returns what a lease adds to the hash of the state.
 fn lease_hash(id: LeaseId, lease: &Lease) -> u128 {
     let mut bytes = [0; 32];
     let fields = [id.0, lease.ttl, lease.ends_at, lease.keys.into()];
     for (chunk, field) in bytes.chunks_exact_mut(8).zip(fields) {
         chunk.copy_from_slice(&field.to_le_bytes());
     }
-    // Without an owner, this is the hash that there was before leases had one.
+    // A lease without an owner must hash as in the releases that had no owners.
     let owner = if lease.owner == 0 { 0 } else { xxh3_128_with_seed(&lease.owner.to_le_bytes(), id.0) };
     xxh3_128(&bytes).wrapping_add(owner)
 }

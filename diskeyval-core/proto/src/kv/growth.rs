@@ -6,14 +6,15 @@ use super::map::Map;
 use super::{Expiries, is_lock_key};
 use crate::types::{Action, Expiry, Op, Operations, state_bytes};
 
-/// The most bytes that a write adds to a given state. Its deletions do not count: another write may delete the same keys first.
+/// An upper bound of the bytes that a write adds to a given state. Its deletions do not count: another write
+/// may delete the same keys first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Growth {
-    /// By new keys and longer values.
+    /// The bytes of new keys and longer values.
     pub(crate) pairs: usize,
-    /// By keys that begin to expire.
+    /// The bytes of the expiry of keys that had none.
     pub(crate) expiries: usize,
-    /// The part of both that enters the queues of locks.
+    /// The part of `pairs` and `expiries` that enters the queues of locks.
     pub(crate) locks: usize,
 }
 
@@ -53,7 +54,7 @@ pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expirie
     let present = |key: &[u8]| map.find(key).map(|found| (found.value.len(), expiries.get(key).is_some()));
     let mut keys = BTreeMap::new();
     for op in operations.iter() {
-        // The operation that frees could be left out.
+        // In an independent batch, the operation that frees memory could be left out while the others take effect.
         let may_fail = || op.condition.is_some() || op.action.is_check() || op.named_lease().is_some();
         if operations.independent && may_fail() {
             return false;

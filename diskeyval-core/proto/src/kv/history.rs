@@ -17,14 +17,18 @@ const OVERHEAD_BYTES: usize = 128;
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct History {
     updates: VecDeque<Kept>,
+    /// The keys and values of the small updates.
     chunks: Chunks,
-    /// The previous value of the next update.
+    /// The previous value of the next update. `Machine::apply_with` fills it, and [`History::push`] empties
+    /// it.
     pub(crate) previous: PreviousValue,
     /// Every update after this revision is here.
     complete_after: u64,
-    /// The last entry that it reflects.
+    /// The last entry that the history reflects.
     applied: Index,
+    /// The memory of `updates`.
     bytes: usize,
+    /// The limit of `bytes`, above which the oldest updates are removed.
     max_bytes: usize,
 }
 
@@ -60,14 +64,14 @@ impl History {
         self.bytes
     }
 
-    /// The next entry is applied.
+    /// Records that the entry at this index is being applied.
     pub(crate) fn go_on_to(&mut self, index: Index) {
         self.follow(Index(index.0.saturating_sub(1)));
         self.applied = index;
     }
 
-    /// Adds an update of this entry, and removes the oldest ones if all take too much memory. Those of the last entry stay
-    /// until [`History::drop_oversized`].
+    /// Adds an update of the current entry, and removes the oldest updates if all take too much memory. The
+    /// updates of the last entry stay until [`History::drop_oversized`].
     pub(crate) fn push(&mut self, mut update: Update) {
         let previous = update.previous.as_ref().map(|previous| self.previous.of(previous));
         let kept = match self.chunks.pack(&update, previous) {
@@ -128,8 +132,8 @@ impl History {
         self.bytes = 0;
     }
 
-    /// The state has been applied up to here. If it got there by other means than one entry after the other, such as a snapshot,
-    /// the updates before are unknown.
+    /// Records that the state is at this index. If it did not get there entry by entry, but by a snapshot for
+    /// example, the earlier updates are unknown.
     pub(crate) fn follow(&mut self, applied: Index) {
         if self.applied == applied {
             return;
@@ -147,7 +151,7 @@ impl History {
         self.complete_after
     }
 
-    /// Whether every update after a revision is here.
+    /// Returns `true` if every update after a revision is here.
     pub(crate) fn reaches_back_to(&self, revision: u64) -> bool {
         revision >= self.complete_after
     }

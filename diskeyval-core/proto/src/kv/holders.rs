@@ -1,4 +1,4 @@
-//! Tells operators for how long locks have been held. The key of a holder only shows when it began to wait.
+//! Reports to operators for how long locks have been held. The key of a holder only shows when it began to wait.
 
 use alloc::collections::BTreeMap;
 
@@ -6,25 +6,28 @@ use super::Machine;
 use crate::types::lock_key::is_lock_key;
 use crate::types::{Activity, Update};
 
-/// The most handovers that are kept. A snapshot of the leader ends holders without an update.
+/// The maximum number of handovers that are kept. It is needed because an installed snapshot removes holders
+/// without an update.
 const MAX_HANDOVERS: usize = 1 << 14;
 
-/// The most keys that a count looks at.
+/// The maximum number of keys that [`count_locks`] reads.
 const MAX_COUNTED: usize = 1 << 17;
 
-/// A queue is sorted by leases, and so nearly by tokens. Its holder is among so many first keys.
+/// The number of keys at the front of a queue among which the holder is sought. A queue is sorted by leases,
+/// and so nearly by tokens.
 const FRONT: usize = 8;
 
-/// For the token of each holder that has waited, the revision at which its turn came.
+/// For the fencing token of each holder that had to wait, the revision at which it got the lock.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Handovers(pub(crate) BTreeMap<u64, u64>);
 
+/// Returns the prefix that all keys of one lock share: the key without the 16 hex digits of its lease.
 fn queue_of(key: &[u8]) -> &[u8] {
     &key[..key.len() - 16]
 }
 
 impl Handovers {
-    /// Takes an update that was just applied.
+    /// Records a handover, if an update that was just applied removes a key from the queue of a lock.
     #[inline(always)]
     pub(crate) fn note(&mut self, update: &Update, kv: &Machine) {
         if update.value.is_none()
@@ -35,6 +38,7 @@ impl Handovers {
         }
     }
 
+    /// Forgets a token that has left a queue. If it held the lock, records that the next token gets it now.
     #[cold]
     fn record_departure(&mut self, queue: &[u8], token: u64, kv: &Machine) {
         self.0.remove(&token);
@@ -51,7 +55,7 @@ impl Handovers {
     }
 }
 
-/// Adds the figures of locks.
+/// Adds the number of locks, their waiters and the oldest holders to `activity`.
 pub(crate) fn count_locks(kv: &Machine, activity: &mut Activity) {
     // The length of a name follows the prefix.
     let keys = kv.map().range(b"lock/0", Some(b"lock/:")).take(MAX_COUNTED);

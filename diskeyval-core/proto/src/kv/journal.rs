@@ -13,7 +13,7 @@ use crate::types::{
     Action, Cause, Expiry, Index, LeaseAction, Op, OpResult, Operations, Update, WriteResult, compact,
 };
 
-/// So many bytes of other values are kept. They show the type of a value.
+/// How much of a value is kept if its key is no message. The first bytes show the type of a value.
 const VALUE_PREFIX_BYTES: usize = 16;
 
 /// Which steps a reader wants.
@@ -43,7 +43,8 @@ pub struct Step {
 pub enum StepKind {
     /// The key is a note to the readers of the journal: a check without a condition, at the start of its batch.
     Note,
-    /// Nothing has changed. Only batches with a note have such steps, so that the note can name each operation by its place.
+    /// Nothing has changed. Only batches with a note have such steps, so that the note can name each
+    /// operation by its position.
     Nothing,
     /// The key was set, with a time to live or without a new one.
     Set {
@@ -70,15 +71,19 @@ pub struct JournalPage {
     pub steps: Vec<Step>,
     /// Messages up to this revision may be missing; 0 if none are.
     pub messages_lost: u64,
-    /// The same for the steps of other keys.
+    /// Steps of other keys up to this revision may be missing; 0 if none are.
     pub others_lost: u64,
 }
 
+/// The steps that the reader has not taken yet.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Journal {
     pub(crate) scope: JournalScope,
+    /// The next page for the reader.
     page: JournalPage,
+    /// The memory of the steps in `page`.
     bytes: usize,
+    /// The limit of `bytes`, above which steps are dropped.
     max_bytes: usize,
     /// The last entry that the journal reflects.
     applied: Index,
@@ -101,7 +106,8 @@ impl Journal {
         Journal { scope, page: JournalPage::default(), bytes: 0, max_bytes, applied }
     }
 
-    /// Notes that the state is at this index. If it has not got there entry by entry, the steps between are lost.
+    /// Records that the state is at this index. If it has not got there entry by entry, the steps between are
+    /// lost.
     pub(crate) fn follow(&mut self, applied: Index) {
         if self.applied != applied {
             let lost = applied.max(self.applied).0;

@@ -9,7 +9,7 @@ pub(super) fn bytes_of(key: &[u8], value_len: usize) -> usize {
     state_bytes::of_pair(key.len(), value_len) + state_bytes::of_expiry(key.len())
 }
 
-/// Returns the same for all keys.
+/// Returns what all keys of a map take of the reserve for locks.
 pub(super) fn bytes_in(map: &Map) -> usize {
     let queues = map.with_prefix(PREFIX).map(|pair| (pair.key().to_bytes(), pair.found().value.len()));
     queues.filter(|(key, _)| is_lock_key(key)).map(|(key, value_len)| bytes_of(&key, value_len)).sum()

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::Machine;
 use crate::types::{Lookup, Lookups};
 
-/// An answer takes no further value once it has so many bytes.
+/// The size of its values at which an answer takes no further value.
 const MAX_BYTES: usize = 1 << 20;
 
 impl Machine {

@@ -30,27 +30,33 @@ pub(crate) const CHECKPOINT_EVERY: u64 = 1024;
 /// The replicated state, as one node has it.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Machine {
+    /// The index of the last applied entry.
     applied: Index,
-    /// The highest level of an applied entry.
+    /// The highest level (feature version of the log) of an applied entry.
     level: Level,
+    /// All keys with their values and revisions.
     map: Map,
     /// The sum of the hashes of all keys with their values and revisions.
     map_hash: u128,
-    /// What all keys and values count for the quota, without their expiry.
+    /// The bytes that all keys and values count for the quota, without their expiry.
     pair_bytes: usize,
-    /// What the keys of locks count, with their expiry.
+    /// The bytes that the keys of locks count for the quota, with their expiry.
     lock_bytes: usize,
     /// The number of pairs that are too large to be packed.
     large_pairs: usize,
-    /// The memory that changes have replaced in this process, besides the leaves of `map`.
+    /// The bytes that changes have replaced in this process, besides the leaves of `map`. Not replicated.
     replaced: u64,
     /// The bytes of all keys and values that changes have written, replaced or deleted in this process.
     touched: u64,
-    /// Shared, so that a view is small.
+    /// When keys and leases expire. Shared, so that a view is small.
     expiries: Arc<Expiries>,
+    /// The latest deletions.
     deletions: Deletions,
+    /// The results of the writes of nodes, by which a repeated write is recognized.
     sessions: Sessions,
+    /// The results of the writes of remote clients, for the same purpose.
     clients: Clients,
+    /// The id of the cluster. The genesis entry sets it.
     cluster: Option<ClusterId>,
     members: Option<Members>,
 }
@@ -87,7 +93,7 @@ pub(crate) enum Applied {
     Session { owner: Owner, id: Option<SessionId> },
     /// A write of one key has an outcome.
     Write { session: SessionId, seq: u64, decision: Decision, update: Option<Update> },
-    /// A batch has one. There is an update for each key that it has changed.
+    /// A batch has an outcome. There is an update for each key that it has changed.
     Batch { session: SessionId, seq: u64, decision: Decision, updates: Vec<Update> },
     /// These keys have expired.
     Expired { updates: Vec<Update> },
@@ -98,7 +104,7 @@ pub(crate) enum Applied {
 pub(crate) enum Decision {
     /// It took effect now, with this result.
     First(WriteResult),
-    /// It is a repetition. The first copy had this result.
+    /// It is a repetition. This is the result of its first application.
     Repeated(WriteResult),
     /// Its owner had declared it as ended before, so it has no effect.
     Stale,
@@ -117,7 +123,8 @@ impl Machine {
         applied
     }
 
-    /// Does the same, but may leave the previous value of an [`Applied::Write`] in the buffer, which is empty.
+    /// Works like [`apply`](Self::apply), but may leave the previous value of an [`Applied::Write`] in
+    /// `buffer`, which must be empty.
     pub(crate) fn apply_with(&mut self, at: Index, payload: Payload, buffer: &mut PreviousValue) -> Applied {
         assert_eq!(at, self.applied.next(), "entries are applied one after the other");
         self.applied = at;
@@ -182,19 +189,21 @@ impl Machine {
         }
     }
 
-    /// Loads the memory that the next writes need ([`Map::prefetch`]). Returns for how many entries that is done.
+    /// Loads the keys of the next entries into the CPU cache ([`Map::prefetch`]). Returns the maximum number
+    /// of entries that one call covers.
     pub(crate) fn touch<'p>(&self, payloads: impl Iterator<Item = &'p Payload>) -> usize {
         self.map.prefetch(payloads.take(TOUCHED).filter_map(only_key));
         TOUCHED
     }
 
-    /// Loads the memory that one write needs.
+    /// Loads the key of one entry into the CPU cache.
     pub(crate) fn touch_one(&self, payload: &Payload) {
         if let Some(key) = only_key(payload) {
             self.map.prefetch_one(key);
         }
     }
 
+    /// Applies a write, unless its session refuses it or has applied it before.
     fn write(&mut self, at: Index, write: Write, buffer: &mut PreviousValue) -> Applied {
         let Write { session, seq, floor, content } = write;
         let verdict = self.sessions.check_repeat(session, seq, floor);
@@ -225,6 +234,7 @@ impl Machine {
         Applied::Write { session, seq, decision, update: None }
     }
 
+    /// Executes a new command. Returns its outcome, and the update if it has changed its key.
     #[inline(always)]
     fn execute(
         &mut self,
@@ -315,7 +325,7 @@ impl Machine {
         Update { key, value: Some(new.value), revision, previous, cause, previous_end }
     }
 
-    /// Takes a value that has left the map out of the sums.
+    /// Subtracts a pair that has left the map from the hash and the byte counts.
     #[inline(always)]
     fn subtract_from_totals(&mut self, key: &[u8], value: &[u8], revision: u64) {
         let bytes = state_bytes::of_pair(key.len(), value.len());
@@ -337,7 +347,7 @@ impl Machine {
         self.remove(key, revision, Cause::Deleted, previous_end)
     }
 
-    /// Deletes a key that does not expire.
+    /// Deletes a key whose expiry was already removed.
     fn remove(
         &mut self,
         key: Bytes,
@@ -369,6 +379,7 @@ impl Machine {
         self.applied
     }
 
+    /// Returns the number of keys.
     pub(crate) fn keys(&self) -> usize {
         self.map.len()
     }
@@ -378,23 +389,23 @@ impl Machine {
         self.pair_bytes + self.expiries.bytes()
     }
 
-    /// Returns about the memory that the keys really take. The quota counts packed pairs as if they were loose.
+    /// Estimates the memory that the keys really take. The quota counts packed pairs as if they were loose.
     pub(crate) fn memory_bytes(&self) -> usize {
         let packed = self.keys() - self.large_pairs + self.expiries.len();
         self.bytes() - packed * state_bytes::SAVED_BY_PACKING
     }
 
-    /// Returns about the size of a snapshot of this state.
+    /// Estimates the size of a snapshot of this state.
     pub(crate) fn snapshot_bytes(&self) -> u64 {
         state_bytes::of_snapshot(self.keys(), self.pair_bytes, self.expiries.bytes())
     }
 
-    /// Returns the part of these bytes that locks take.
+    /// Returns the part of [`bytes`](Self::bytes) that locks take.
     pub(crate) fn lock_bytes(&self) -> usize {
         self.lock_bytes
     }
 
-    /// Returns the part that keys and values take, without their expiry.
+    /// Returns the part of [`bytes`](Self::bytes) that keys and values take, without their expiry.
     pub(crate) fn pair_bytes(&self) -> usize {
         self.pair_bytes
     }
@@ -413,7 +424,7 @@ impl Machine {
         }
     }
 
-    /// Returns the most memory that a view of an earlier state can keep alive besides this state.
+    /// Returns an upper bound of the bytes that a view of an earlier state keeps alive besides this state.
     pub(crate) fn replaced_since(&self, view: Usage) -> u64 {
         self.replaced().saturating_sub(view.replaced)
     }
@@ -428,7 +439,7 @@ impl Machine {
         self.touched
     }
 
-    /// Replaces the whole state, by that of a snapshot. Returns the former state.
+    /// Replaces the whole state by the state of a snapshot. Returns the previous state.
     pub(crate) fn replace_by(&mut self, next: Machine) -> Machine {
         let next = Machine { replaced: self.replaced() + self.bytes() as u64, touched: self.touched, ..next };
         core::mem::replace(self, next)
@@ -439,7 +450,7 @@ impl Machine {
         self.clients.bytes_of(session)
     }
 
-    /// Returns `true` if no write of a client's session with a lower number than this can take effect.
+    /// Returns `true` if no write of a client's session with a number below `seq` can take effect.
     pub(crate) fn refuses_numbers_below(&self, session: LeaseId, seq: u64) -> bool {
         self.expiries.owner(session).is_none() || self.clients.floor_of(session) >= seq
     }
@@ -475,12 +486,12 @@ impl Machine {
         &self.expiries
     }
 
-    /// Returns what a write changes. Views keep what they have.
+    /// Returns the expiries for a change. Clones them first if a view shares them.
     fn expiries_mut(&mut self) -> &mut Expiries {
         Arc::make_mut(&mut self.expiries)
     }
 
-    /// A key that was set or deleted does not expire any more. Returns when it did.
+    /// Removes the expiry of a key that is set or deleted, and returns it.
     fn clear_expiry(&mut self, key: &[u8]) -> Option<KeyExpiry> {
         if self.expiries.is_empty() { None } else { self.expiries_mut().set(key, None) }
     }
@@ -534,7 +545,7 @@ impl Machine {
         Machine { applied: at, cluster: Some(cluster), members: Some(members.into()), ..self }
     }
 
-    /// Used by a mutant only.
+    /// Drops all sessions. Only a mutant calls this.
     pub(super) fn forget_sessions(&mut self) {
         self.sessions = Sessions::default();
         self.clients = Clients::default();
@@ -587,7 +598,7 @@ fn only_key(payload: &Payload) -> Option<&[u8]> {
     }
 }
 
-/// Decides about a write. `execute` carries it out, if it is new.
+/// Turns the verdict of a session into a decision. Calls `execute` if the write is new.
 fn decision(verdict: Verdict, execute: impl FnOnce() -> WriteResult) -> Decision {
     match verdict {
         Verdict::New => Decision::First(execute()),
@@ -597,15 +608,15 @@ fn decision(verdict: Verdict, execute: impl FnOnce() -> WriteResult) -> Decision
     }
 }
 
-/// Copies key and value into separate memory. The memory of their entry also contains an expected value, and
-/// would be held as long as they are.
+/// Copies a key and its value into one new allocation. As slices of their log entry, they would keep the
+/// whole entry alive, with an expected value or other operations.
 fn copy_pair(key: &[u8], value: &[u8]) -> (Bytes, Bytes) {
     let mut key = compact(&[key, value]);
     let value = key.split_off(key.len() - value.len());
     (key, value)
 }
 
-/// Used by a mutant only.
+/// Returns the update of a command that is reported again. Only a mutant calls this.
 fn repeated_update(command: Command, revision: u64) -> Option<Update> {
     let update = |key, value, cause| Update::new(key, value, revision, None, cause);
     match command {
@@ -615,6 +626,7 @@ fn repeated_update(command: Command, revision: u64) -> Option<Update> {
     }
 }
 
+/// Returns what a pair adds to the hash of the state.
 pub(super) fn pair_hash(key: &[u8], value: &[u8], revision: u64) -> u128 {
     xxh3_128_with_seed(value, xxh3_64_with_seed(key, revision))
 }
@@ -698,7 +710,7 @@ pub(super) mod tests {
     }
 
     /// The memory of an expected value is released: otherwise a program that replaces values by
-    /// compare-and-set would keep all former ones.
+    /// compare-and-set would keep all previous values.
     #[test]
     fn the_memory_of_an_expected_value_is_released() {
         let mut machine = founded();

@@ -31,13 +31,15 @@ pub(crate) use leaf::{Pair, Slot, is_small};
 use node::{Kind, Node, Split};
 pub(crate) use range::Range;
 
-/// The first write to a leaf after a clone copies the whole leaf, and an insertion moves half of it. Wider leaves would take a
-/// little less memory.
+/// The number of pairs at which a leaf is split. The first write to a leaf after a clone copies the whole
+/// leaf, and an insertion moves half of it. Wider leaves would take a little less memory.
 pub(crate) const LEAF_WIDTH: usize = 24;
-/// With 64 children, maps of 100,000 and of 10 million keys would be one level deeper.
+/// The maximum number of children of an inner node. With 64, maps of 100,000 and of 10 million keys would be
+/// one level deeper.
 const INNER_WIDTH: usize = 128;
 
-/// A map whose values have times. Finding the earliest one reads all children of the nodes on its way, so they are fewer.
+/// A map whose values have times. Its inner nodes are narrower, because finding the earliest time reads all
+/// children of each node on the path.
 pub(crate) type TimedMap<V> = Map<V, LEAF_WIDTH, TIMED_WIDTH>;
 pub(crate) type TimedAscending<V> = Ascending<V, LEAF_WIDTH, TIMED_WIDTH>;
 pub(crate) type TimedEmptied<V> = Emptied<V, LEAF_WIDTH, TIMED_WIDTH>;
@@ -45,10 +47,10 @@ const TIMED_WIDTH: usize = 32;
 
 /// What a map needs to know of its values.
 pub(crate) trait Value: Clone {
-    /// Whether [`time`](Value::time) ever returns one.
+    /// Whether [`time`](Value::time) ever returns a time.
     const HAS_TIME: bool = false;
 
-    /// Makes the value of a [`Slot::Packed`] again.
+    /// Rebuilds a value from the fields of a [`Slot::Packed`].
     fn unpack(_number: u64, _bytes: &[u8]) -> Self {
         unreachable!("nobody packs such a value")
     }
@@ -59,12 +61,12 @@ pub(crate) trait Value: Clone {
         None
     }
 
-    /// Reads a loose value as far as it lies in its leaf.
+    /// Loads the part of a loose value that lies in its leaf into the CPU cache. The result means nothing.
     fn prefetch_inline(&self) -> usize {
         0
     }
 
-    /// Reads the memory that a loose value points to.
+    /// Loads the memory that a loose value points to into the CPU cache. The result means nothing.
     fn prefetch(&self) -> u8 {
         0
     }
@@ -102,7 +104,7 @@ impl<V: Value> Slot<'_, V> {
 #[derive(Clone, Hash)]
 pub(crate) struct Map<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
     root: Node<V, LEAF, INNER>,
-    /// The memory of the leaf of each change so far.
+    /// The sum, over all insertions and removals, of the size of the changed leaf.
     max_copied_bytes: u64,
 }
 
@@ -123,7 +125,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
         self.len() == 0
     }
 
-    /// Returns the most memory that all changes so far have copied for clones. It does not depend on whether there were any.
+    /// Returns an upper bound of the bytes of leaves that were copied on write. Each change counts as if a
+    /// clone had shared its leaf, so the result does not depend on clones.
     pub(crate) fn max_copied_bytes(&self) -> u64 {
         self.max_copied_bytes
     }
@@ -139,17 +142,17 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
         self.root.earliest
     }
 
-    /// Returns the pair with the earliest time. Among equal times, that is the one with the least key.
+    /// Returns the pair with the earliest time. Among equal times, the smallest key wins.
     pub(crate) fn first_due(&self) -> Option<Pair<'_, V, LEAF>> {
         self.root.first_at(self.earliest())
     }
 
-    /// Gives a key a value, and returns the one that it had.
+    /// Sets the value of a key, and returns the previous value.
     pub(crate) fn insert(&mut self, key: &[u8], slot: Slot<'_, V>) -> Option<V> {
         self.insert_with(key, slot, V::unpack)
     }
 
-    /// Does the same, and lets `unpack` make the former value of a packed pair.
+    /// Works like [`insert`](Self::insert), but `unpack` rebuilds a previous value that was packed.
     pub(crate) fn insert_with(
         &mut self,
         key: &[u8],
@@ -214,7 +217,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
     }
 }
 
-/// Says how large the map is, not what is in it: it may be huge, and its values are nobody's business.
+/// Prints only the number of keys: the map may be huge, and its values are confidential.
 impl<V, const LEAF: usize, const INNER: usize> fmt::Debug for Map<V, LEAF, INNER> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Map").field("len", &self.root.len).finish_non_exhaustive()

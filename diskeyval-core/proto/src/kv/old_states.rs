@@ -10,9 +10,10 @@ use super::Machine;
 use super::expiries::EmptiedExpiries;
 use super::map::Emptied;
 
-/// So many leaves are freed in one turn.
+/// The number of leaves that one turn frees.
 const LEAVES_PER_SLICE: usize = 512;
 
+/// The keys and expiries that remain to be freed, for each old state.
 #[derive(Clone, Default)]
 pub(crate) struct OldStates(Vec<(Emptied, EmptiedExpiries)>);
 

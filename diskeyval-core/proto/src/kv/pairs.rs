@@ -11,7 +11,7 @@ use crate::types::{Found, Update, Versioned, compact};
 const CACHE_LINE_BYTES: usize = 64;
 
 impl Value for Versioned {
-    /// Most such values are never cloned, and then a plain copy is the cheapest.
+    /// Copies the bytes. Most such values are never cloned, and then a plain copy is the cheapest.
     #[inline(always)]
     fn unpack(revision: u64, value: &[u8]) -> Versioned {
         Versioned { value: Bytes::copy_from_slice(value), revision }
@@ -38,12 +38,14 @@ impl Map {
         self.get(key).map(Pair::found)
     }
 
-    /// Gives a key a value, and returns the one that it had. A small pair is copied, and any other one is shared.
+    /// Sets the value of a key, and returns the previous value. A small pair is copied, and a large pair is
+    /// shared.
     pub(crate) fn set(&mut self, key: &Bytes, value: &Versioned) -> Option<Versioned> {
         self.insert(key, slot(key, value))
     }
 
-    /// Does the same, but moves the bytes of a packed former value into the buffer.
+    /// Works like [`set`](Self::set), but copies the bytes of a packed previous value into `buffer`, and
+    /// returns that value empty.
     #[inline(always)]
     pub(super) fn set_with(
         &mut self,
@@ -125,14 +127,16 @@ pub fn owned(key: Key<'_>, found: Found<'_>) -> (Bytes, Versioned) {
 /// Copies of many pairs, in memory that keeps no leaf alive. Packed pairs in a row share one allocation.
 #[derive(Default)]
 pub(super) struct Copies {
+    /// The finished copies.
     pairs: Vec<(Bytes, Versioned)>,
-    /// The bytes of the pairs that follow those, and the lengths and the revision of each.
+    /// The keys and values of the packed pairs that follow `pairs`.
     block: Vec<u8>,
+    /// The length of the key, the length of the value and the revision of each pair in `block`.
     in_block: Vec<(usize, usize, u64)>,
 }
 
 impl Copies {
-    /// A program that keeps one pair keeps about so many bytes alive.
+    /// The size at which a block ends. A program that keeps one pair keeps its whole block alive.
     const BLOCK_BYTES: usize = 2048;
 
     /// Adds a pair, with an empty value unless it is wanted. Returns the size of what was added.
@@ -161,6 +165,7 @@ impl Copies {
         self.pairs
     }
 
+    /// Copies `block` into one allocation, and adds its pairs to `pairs`.
     fn end_block(&mut self) {
         if self.in_block.is_empty() {
             return;

@@ -9,10 +9,10 @@ use super::pairs::Copies;
 use crate::mutants::mutate;
 use crate::types::{ClientKey, Error, KeyRange, Refusal, Versioned};
 
-/// The most pairs of one page.
+/// The maximum number of pairs of one page.
 const MAX_PAIRS: usize = 1000;
 
-/// The most keys that are counted at once for a client.
+/// The maximum number of keys that one page counts for a client.
 const MAX_COUNTED: usize = 1 << 16;
 
 /// The size at which a page ends, in bytes of keys and values.
@@ -39,34 +39,37 @@ pub struct Scan {
 /// The state that a scan reads.
 #[derive(Clone, Debug, Hash)]
 enum State {
+    /// The state at the time of the read: this is the first page.
     Present,
-    /// That of the page before.
+    /// The state of the previous page.
     Previous(View),
-    /// That of the page before, which the node of a client keeps.
+    /// The state of the previous page, which a node keeps for this remote client.
     AtNode(NextPage),
 }
 
-/// The next page of a scan, as the node of a client has numbered it. The number means something on one connection only, so it
-/// cannot be had without that.
+/// The next page of a scan, as the node of a client has numbered it. The number is valid on one connection
+/// only, so it is returned only for that connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct NextPage {
     connection: Connection,
     number: u64,
 }
 
-/// A connection of a client to a node. No other one is equal, of this or any other client.
+/// Identifies a connection of a client to a node, among all connections of all clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Connection {
     client: ClientKey,
+    /// The number of connections that the client has made, including this one.
     nth: u64,
 }
 
 impl Connection {
-    /// There is no connection yet.
+    /// Returns the value for a client that has not connected yet.
     pub(crate) fn none_of(client: ClientKey) -> Connection {
         Connection { client, nth: 0 }
     }
 
+    /// Returns the next connection of the same client.
     pub(crate) fn next(self) -> Connection {
         Connection { nth: self.nth + 1, ..self }
     }
@@ -128,7 +131,8 @@ impl Scan {
         Scan { reversed: true, ..self }
     }
 
-    /// Limits a page to so many pairs. A page never has more than 1000 pairs, and ends after 1 MiB of keys and values.
+    /// Limits a page to `limit` pairs. A page never has more than 1000 pairs, and ends after 1 MiB of keys
+    /// and values.
     #[must_use]
     pub fn limit(self, limit: usize) -> Scan {
         Scan { limit, ..self }
@@ -183,8 +187,8 @@ impl Scan {
 }
 
 impl View {
-    /// Returns one page of a scan, as [`scan`](View::scan) does. If the keys are only counted, a page has no more of them than an
-    /// engine has time for.
+    /// Returns one page of a scan, as [`scan`](View::scan) does. If the keys are only counted, a page counts
+    /// at most [`MAX_COUNTED`], as many as an engine has time for.
     pub(crate) fn scan_some(&self, scan: &Scan) -> Page {
         if !scan.count_only {
             return self.scan(scan);

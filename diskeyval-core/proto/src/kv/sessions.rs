@@ -25,6 +25,7 @@ pub(crate) struct Sessions {
     open: BTreeMap<SessionId, Session>,
 }
 
+/// The session of one process run of a node.
 #[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 pub(super) struct Session {
     owner: Owner,
@@ -32,8 +33,8 @@ pub(super) struct Session {
 }
 
 impl Sessions {
-    /// Opens a session at an index. If the same process repeats this, the id stays the same. The next process
-    /// of the owner ends the former session.
+    /// Opens a session at an index, and returns its id. If the same process repeats this, the id stays the
+    /// same. The next process of the node ends the previous session.
     pub(crate) fn open(&mut self, at: SessionId, owner: Owner) -> SessionId {
         let previous = self.open.iter().find(|(_, session)| session.owner.node == owner.node);
         if let Some((&id, session)) = previous {

@@ -10,7 +10,7 @@
 //!          | the same, and postcard(first revision of level 3, latest deletions) from version 3 on
 //!          | the same, and postcard(owners of leases, writes of clients) if there are any
 //! pair     = u32 length of key, u32 length of value, u64 revision, key, value
-//!          | the same, and the end from version 2 on: 0 for never, 1 and u64 time, or 2 and u64 lease
+//!          | the same, and the expiry from version 2 on: 0 for never, 1 and u64 time, or 2 and u64 lease
 //! checksum = 128 bits of XXH3 of everything before
 //! ```
 //!
@@ -61,7 +61,7 @@ const PREFIX_BYTES: usize = MAGIC.len() + 2 + 4;
 /// The number of bytes of a pair before its key.
 const PAIR_HEADER_BYTES: usize = 4 + 4 + 8;
 
-/// The most bytes after its value.
+/// The maximum size of the expiry after the value of a pair.
 const MAX_EXPIRY_BYTES: usize = 1 + 8;
 
 /// The state after an entry. Creating one copies no data.
@@ -76,6 +76,7 @@ pub(crate) struct Snapshot {
     pub(crate) machine: Machine,
 }
 
+/// The part of the head that all versions have.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Head {
     last: EntryId,
@@ -87,7 +88,7 @@ struct Head {
     hash: u128,
 }
 
-/// What follows the head in version 2.
+/// The replicated time and the leases, which follow [`Head`] from version 2 on.
 #[derive(Debug, Serialize, Deserialize)]
 struct Timing {
     time: u64,
@@ -95,10 +96,10 @@ struct Timing {
     leases: Vec<(LeaseId, Lease)>,
 }
 
-/// What follows then, if clients have sessions or other leases.
+/// The last part of the head, present only if clients have sessions or other leases.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct OfClients {
-    /// The leases of clients, and the keys of those clients.
+    /// The leases of clients, each with the id (`ClientKey`) of its client.
     #[serde(deserialize_with = "bounded::<MAX_LEASES, _, _>")]
     owners: Vec<(LeaseId, u128)>,
     /// The results of their writes, by session.
@@ -106,7 +107,7 @@ struct OfClients {
     sessions: Vec<(LeaseId, Answers)>,
 }
 
-/// The first byte of the end of a pair in version 2.
+/// The tags with which the expiry of a pair begins, from version 2 on.
 const NEVER: u8 = 0;
 const AT: u8 = 1;
 const WITH: u8 = 2;
@@ -120,14 +121,19 @@ pub(crate) struct Corrupted;
 pub(crate) struct Encoder {
     last: EntryId,
     level: Level,
+    /// The pairs that are not encoded yet.
     pairs: Emptied,
     expiries: Arc<Expiries>,
     /// Encoded bytes that were not returned yet.
     output: BytesMut,
+    /// The number of encoded pairs.
     pairs_made: usize,
+    /// Whether the last pair was encoded.
     has_all_pairs: bool,
-    /// The sum of the hashes of all pairs, as it was stored and as it is computed now.
+    /// The sum of the hashes of all pairs, as the state has maintained it.
     stored_hash: u128,
+    /// The sum of the hashes of the encoded pairs. If it differs from `stored_hash` at the end, memory is
+    /// corrupted.
     map_hash: u128,
     checksum: Xxh3,
 }
@@ -218,6 +224,7 @@ impl Encoder {
     }
 }
 
+/// Encodes when a key expires.
 fn write_expiry(output: &mut BytesMut, expiry: Option<KeyExpiry>) {
     let (kind, number) = match expiry {
         None => {
@@ -299,7 +306,7 @@ impl fmt::Display for NotASnapshot {
     }
 }
 
-/// Decodes a snapshot from pieces of any size. The bytes may be arbitrary: memory grows only with the bytes
+/// Decodes a snapshot from chunks of any size. The bytes may be arbitrary: memory grows only with the bytes
 /// that were received, whatever lengths they claim.
 #[derive(Clone)]
 pub(crate) struct Decoder {
@@ -313,6 +320,7 @@ pub(crate) struct Decoder {
     packs: bool,
 }
 
+/// The part of the snapshot that a decoder expects next.
 #[derive(Clone)]
 enum Reading {
     Head,
@@ -320,7 +328,7 @@ enum Reading {
     Done(Box<Snapshot>),
 }
 
-/// A state without its last pairs.
+/// A state whose head is decoded, and whose pairs are still arriving.
 #[derive(Clone)]
 struct Partial {
     level: Level,
@@ -331,9 +339,12 @@ struct Partial {
     sessions: (Sessions, Clients),
     expiries: Loading,
     deletions: Deletions,
+    /// The hash of the whole state, as the head claims it.
     hash: u128,
+    /// The number of pairs that are still to come.
     pairs_left: u64,
     map: Ascending,
+    /// The sum of the hashes of the pairs in `map`.
     map_hash: u128,
     pair_bytes: usize,
     large_pairs: usize,
@@ -407,6 +418,8 @@ impl Decoder {
         Ok(Some(len))
     }
 
+    /// Verifies the checksum, if it is complete, and finishes the snapshot. Returns the length of the
+    /// checksum.
     fn read_checksum(&mut self, bytes: &[u8]) -> Result<Option<usize>, NotASnapshot> {
         let Some(checksum) = bytes.first_chunk().map(|bytes| u128::from_le_bytes(*bytes)) else {
             return Ok(None);
@@ -484,7 +497,7 @@ fn read_pair_head(
     (key_len as usize, value_len as usize, u64::from_le_bytes(revision))
 }
 
-/// Decodes when a key expires, if that is complete. Returns its length with it.
+/// Decodes when a key expires, if the bytes are complete. Returns their length, and the expiry.
 fn read_expiry(bytes: &[u8]) -> Result<Option<(usize, Option<KeyExpiry>)>, NotASnapshot> {
     let Some((kind, rest)) = bytes.split_first() else { return Ok(None) };
     let number = rest.first_chunk().map(|number| u64::from_le_bytes(*number));

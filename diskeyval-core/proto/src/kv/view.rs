@@ -26,7 +26,7 @@ pub struct View {
     pub(super) position: Position,
     pub(super) expiries: Arc<Expiries>,
     pub(super) deletions: Deletions,
-    /// When it was created, by the clock of `expiries`.
+    /// The replicated time (see `expiries.rs`) at which the view was created, in milliseconds.
     pub(super) time: u64,
     pub(crate) usage: Usage,
     pub(super) lent: Lent,
@@ -41,7 +41,7 @@ pub struct Usage {
     pub quota: usize,
     /// The node is still loading its keys, so any key may be missing.
     pub is_incomplete: bool,
-    /// The memory that changes had replaced until then.
+    /// The bytes that changes had replaced when the view was taken.
     pub(crate) replaced: u64,
 }
 
@@ -95,13 +95,13 @@ impl View {
         self.map.get(key).map(|pair| self.lent.lend(pair).1)
     }
 
-    /// Returns the same as [`get`](View::get), and keeps no copy.
+    /// Works like [`get`](View::get), but keeps no copy.
     #[inline]
     pub(crate) fn find(&self, key: &[u8]) -> Option<Found<'_>> {
         self.map.find(key)
     }
 
-    /// Returns the same as [`range`](View::range), and keeps no copies.
+    /// Works like [`range`](View::range), but keeps no copies.
     pub(crate) fn pairs(&self, range: &KeyRange) -> Pairs<'_> {
         Pairs(self.map_range(range))
     }
@@ -116,7 +116,7 @@ impl View {
         self.expiries.time_left(key, self.time).map(Duration::from_millis)
     }
 
-    /// Loads the memory that reads of these keys need ([`Map::prefetch`]).
+    /// Loads these keys into the CPU cache ([`Map::prefetch`]).
     pub(crate) fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
         self.map.prefetch(keys);
     }
@@ -167,7 +167,7 @@ impl View {
         self.expiries.count(range.start(), range.end().map(|end| &end[..]))
     }
 
-    /// Returns the key that has so many keys of a range before it, without walking over them.
+    /// Returns the key at a position in a range, counted from 0, without walking over the keys before it.
     pub(crate) fn nth(&self, range: &KeyRange, position: usize) -> Option<Bytes> {
         let before = self.map.count(&[], Some(range.start()));
         self.map.nth(before + position).map(|pair| pair.key().to_bytes()).filter(|key| range.contains(key))

@@ -8,10 +8,10 @@ use alloc::vec::Vec;
 
 use crate::types::{Cause, PreviousEnd, Update, Versioned, compact};
 
-/// The size of a chunk.
+/// The size of a chunk in bytes.
 const CHUNK: usize = 4096;
 
-/// The most bytes of key and values of an update that is copied.
+/// The maximum size of an update that is copied: key, value and previous value together.
 const MAX_PACKED_BYTES: usize = 512;
 
 /// An update whose key, value and previous value are in [`Chunks`], in this order.
@@ -19,11 +19,14 @@ const MAX_PACKED_BYTES: usize = 512;
 pub(super) struct Packed {
     pub(super) revision: u64,
     previous_revision: u64,
-    /// The number of the chunk, which wraps around, and the offset in the chunk.
+    /// The number of the chunk, which wraps around.
     chunk: u32,
+    /// The offset of the key in the chunk.
     offset: u16,
     key_len: u16,
+    /// The length of the new value; `None` for a deletion.
     value_len: Option<u16>,
+    /// The length of the previous value; `None` if the key is new.
     previous_len: Option<u16>,
     cause: Cause,
     previous_end: PreviousEnd,
@@ -107,7 +110,7 @@ impl Chunks {
         }
     }
 
-    /// Frees the chunks before that of an update.
+    /// Frees the chunks before the chunk of an update.
     pub(super) fn free_before(&mut self, packed: &Packed) {
         self.chunks.drain(..packed.chunk.wrapping_sub(self.first) as usize);
         self.first = packed.chunk;

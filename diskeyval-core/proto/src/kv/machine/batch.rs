@@ -17,7 +17,7 @@ use crate::types::{
     millis,
 };
 
-/// The longest value that is read back. Thousands of answers can wait at once.
+/// The size of the longest value that is returned with a result. Thousands of answers can wait at once.
 const MAX_READ_BACK_BYTES: usize = 64 << 10;
 
 /// Returns a copy of a key, with a value that is no part of the batch. A long value is not copied: a batch can name a thousand.
@@ -29,20 +29,23 @@ fn copy_unless_long(key: &[u8], value: Bytes) -> (Bytes, Bytes) {
 #[derive(Default)]
 struct Changes {
     updates: Vec<Update>,
-    /// When the key of each update expired before it.
+    /// For each update, the expiry that its key had before.
     previous_expiries: Vec<Option<KeyExpiry>>,
+    /// Whether any update is a deletion.
     has_deleted: bool,
-    /// Keys that were deleted on condition that they are absent. So a transaction says that it has set and deleted them.
+    /// Keys that were deleted on condition that they are absent. This is how a transaction reports a key that
+    /// it has set and then deleted.
     transient: Vec<Bytes>,
     /// Whether a key may have changed more than once.
     has_repeated: bool,
-    /// The key of the client that has sent the batch, if it was one.
+    /// The id (`ClientKey`) of the remote client that has sent the batch. `None` if a node's program has.
     client: Option<u128>,
     /// The leases that were revoked.
     revoked_leases: Vec<LeaseId>,
 }
 
 impl Changes {
+    /// Adds an update, with the expiry that its key had before.
     fn record(&mut self, update: Update, previous_expiry: Option<KeyExpiry>) {
         let has_changed = |previous: &Versioned| previous.revision == update.revision;
         self.has_repeated |= update.previous.as_ref().map_or(self.has_deleted, has_changed);
@@ -51,7 +54,8 @@ impl Changes {
         self.previous_expiries.push(previous_expiry);
     }
 
-    /// Returns one update for each key that is another one now, in the order of the first changes.
+    /// Merges the updates into one for each changed key, in the order of the first changes. A key that was
+    /// created and deleted again has none.
     fn into_updates(self) -> Vec<Update> {
         if !self.has_repeated {
             return self.updates;
@@ -81,7 +85,7 @@ impl Changes {
 }
 
 impl Machine {
-    /// Decides about a batch, and carries it out if it is new.
+    /// Applies a batch, unless its session refuses it or has applied it before.
     pub(super) fn write_batch(
         &mut self,
         revision: u64,
@@ -122,8 +126,9 @@ impl Machine {
         Applied::Batch { session, seq, decision, updates }
     }
 
-    /// Carries out a batch by `execute`. If a client has sent it by another node before, it changes nothing and returns the first
-    /// result. If the session of the client has ended, there is no result of any operation.
+    /// Calls `execute`, unless a client has already sent this batch through another node: then nothing
+    /// changes, and the first result is returned. If the session of the client has ended, the result lists no
+    /// operations.
     fn execute_once(
         &mut self,
         revision: u64,
@@ -196,7 +201,7 @@ impl Machine {
         let mut results = Vec::with_capacity(operations.len());
         let mut skips_rest = false;
         let ops: Vec<Op> = operations.iter().collect();
-        // A copy makes the next changes slower. Nodes write several operations for leases only in batches that are never undone.
+        // Cloning the expiries makes the next changes slower. Nodes write several operations for leases only in batches that are never undone.
         let may_undo = ops.len() > 1 && !operations.independent;
         let has_lease = may_undo && ops.iter().any(|op| matches!(op.action, Action::Lease(_)));
         let expiries_before = has_lease.then(|| self.expiries.clone());
@@ -240,6 +245,7 @@ impl Machine {
         (BatchResult::new(revision, applied, results), changes.into_updates())
     }
 
+    /// Executes one operation, and adds what it changes to `changes`.
     fn execute_op(&mut self, revision: u64, op: &Op, changes: &mut Changes) -> OpResult {
         let Op { key, action, condition, .. } = op;
         let is_plain = condition.is_none() && matches!(action, Action::Set(..) | Action::Delete);
@@ -314,12 +320,14 @@ impl Machine {
         result
     }
 
-    /// Returns whether a lease exists, and this client may use it.
+    /// Returns `true` if a lease exists, and the sender may use it: a client only its own leases, a node
+    /// (`None`) all.
     fn may_use(&self, lease: LeaseId, client: Option<u128>) -> bool {
         self.expiries.owner(lease).is_some_and(|owner| client.is_none_or(|client| client == owner))
     }
 
-    /// Sets when a key expires, and returns when it expired before.
+    /// Sets when a key expires. Returns the previous expiry, or the result of an operation whose lease
+    /// refuses the key.
     fn set_expiry(
         &mut self,
         key: &[u8],
@@ -342,6 +350,7 @@ impl Machine {
         Ok(self.expiries_mut().set(key, Some(key_expiry)))
     }
 
+    /// Grants, renews or revokes a lease. The id of a new lease is the revision of its batch.
     fn execute_lease(&mut self, revision: u64, action: LeaseAction, changes: &mut Changes) -> OpResult {
         let owner = changes.client.unwrap_or_default();
         match action {
@@ -369,7 +378,7 @@ impl Machine {
         }
     }
 
-    /// Gives the changed keys the values that they had before, and lets them expire as before.
+    /// Restores the previous value and expiry of each changed key.
     fn undo(&mut self, changes: &Changes) {
         for (Update { key, previous, .. }, previous_expiry) in
             changes.updates.iter().zip(&changes.previous_expiries).rev()

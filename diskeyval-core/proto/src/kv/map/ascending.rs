@@ -1,4 +1,4 @@
-//! A map that is built of keys that come in ascending order, as from a snapshot: leaf by leaf, without a way down
+//! Builds a map from keys in ascending order, as a snapshot has them: leaf by leaf, without a search from the root
 //! for each key.
 
 use alloc::vec::Vec;
@@ -11,8 +11,9 @@ use super::{INNER_WIDTH, LEAF_WIDTH, Leaf, Map, Node, Slot, Value, Versioned};
 /// A map that is being built.
 #[derive(Clone)]
 pub(crate) struct Ascending<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
+    /// The finished leaves.
     leaves: Vec<Node<V, LEAF, INNER>>,
-    /// What stands between each leaf and the next.
+    /// The separator between each finished leaf and the next leaf.
     separators: Vec<Separator>,
     /// The pairs of the next leaf, with their whole keys.
     open: Leaf<V, LEAF>,
@@ -25,7 +26,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Default for Ascending<V, L
 }
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Ascending<V, LEAF, INNER> {
-    /// Puts a pair at the end. Returns `false`, and does nothing, if its key is not greater than all before.
+    /// Appends a pair. Returns `false`, and does nothing, unless its key is greater than all earlier keys.
     #[must_use]
     pub(crate) fn push(&mut self, key: &[u8], slot: Slot<'_, V>) -> bool {
         // A leaf is closed only by the next pair, so there always is one to compare with.
@@ -44,6 +45,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Ascending<V, LEAF, INNER> 
         true
     }
 
+    /// Moves the pairs of `open` to a finished leaf.
     fn close_leaf(&mut self) {
         self.leaves.push(Node::leaf(Leaf::from_pairs(&self.open.pairs().collect::<Vec<_>>())));
         self.open.clear();
@@ -65,7 +67,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Ascending<V, LEAF, INNER> 
     }
 }
 
-/// Joins the last node of a level with the one before, if it has too few items.
+/// Joins the last node of a level with its left neighbour, if it has too few items.
 fn join_last<V: Value, const LEAF: usize, const INNER: usize>(
     nodes: &mut Vec<Node<V, LEAF, INNER>>,
     separators: &mut Vec<Separator>,
@@ -81,7 +83,7 @@ fn join_last<V: Value, const LEAF: usize, const INNER: usize>(
     }
 }
 
-/// Returns the inner nodes above a level, and what stands between them.
+/// Returns the parents of the nodes of a level, and the separators between the parents.
 fn level_above<V: Value, const LEAF: usize, const INNER: usize>(
     nodes: Vec<Node<V, LEAF, INNER>>,
     separators: Vec<Separator>,
@@ -99,7 +101,7 @@ fn level_above<V: Value, const LEAF: usize, const INNER: usize>(
     (above, between)
 }
 
-/// Says how large it is, as a map does.
+/// Prints only the number of leaves.
 impl<V, const LEAF: usize, const INNER: usize> fmt::Debug for Ascending<V, LEAF, INNER> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Ascending").field("leaves", &self.leaves.len()).finish_non_exhaustive()

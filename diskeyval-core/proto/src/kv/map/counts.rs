@@ -1,4 +1,4 @@
-//! Counts keys, and finds them by their place, without walking over them. Each node knows how many pairs are below it.
+//! Counts keys, and finds them by their position, without walking over them. Each node knows how many pairs are below it.
 
 use super::{Kind, Map, Node, Pair, Value};
 
@@ -10,7 +10,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
             .saturating_sub(self.root.count_below(lower))
     }
 
-    /// Returns the pair that has so many pairs before it.
+    /// Returns the pair at a position in the order of the keys, counted from 0.
     pub(crate) fn nth(&self, mut position: usize) -> Option<Pair<'_, V, LEAF>> {
         let mut node = &self.root;
         loop {
@@ -30,7 +30,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
 }
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
-    /// Returns the number of keys that are less than this one.
+    /// Returns the number of keys that are less than `key`.
     fn count_below(&self, key: &[u8]) -> usize {
         match &self.kind {
             Kind::Leaf(leaf) => leaf.find(key).unwrap_or_else(|index| index),

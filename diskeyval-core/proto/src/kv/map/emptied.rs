@@ -1,20 +1,21 @@
-//! A map that is read once, from its first key to its last, and let go on the way.
+//! A map that is read once, from its first key to its last, and dropped on the way.
 //!
-//! What nobody else holds any more is given back leaf by leaf, not all at once at the end; and what was read already
-//! need not be copied by the thread that changes the map that it was cloned from.
+//! Leaves that no clone shares are freed one by one, not all at once at the end. And a leaf that was read is no longer
+//! shared, so the thread that changes the original map need not copy it.
 
 use alloc::sync::Arc;
 use alloc::vec::{self, Vec};
 
 use super::{INNER_WIDTH, Kind, LEAF_WIDTH, Leaf, Map, Node, Pair, Value, Versioned};
 
-/// What is left of a map.
+/// The part of a map that was not read yet.
 #[derive(Clone)]
 pub(crate) struct Emptied<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
     /// For each inner node on the way to the leaf, the children that are still to come.
     ahead: Vec<vec::IntoIter<Node<V, LEAF, INNER>>>,
+    /// The leaf that is being read.
     leaf: Arc<Leaf<V, LEAF>>,
-    /// How many pairs of the leaf were read.
+    /// The number of pairs of `leaf` that were returned.
     read_count: usize,
 }
 
@@ -33,7 +34,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Emptied<V, LEAF, INNER> {
         Some(self.leaf.pair(self.read_count - 1))
     }
 
-    /// Lets go of the present leaf. Returns `None` if it is the last one.
+    /// Drops the current leaf, and moves to the next. Returns `None` if there is no next leaf.
     pub(crate) fn next_leaf(&mut self) -> Option<()> {
         loop {
             match self.ahead.last_mut()?.next().map(|node| node.kind) {

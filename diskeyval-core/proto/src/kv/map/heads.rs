@@ -1,4 +1,4 @@
-//! The index of a node: the common prefix of its keys, and the next few bytes of each key.
+//! The search structure of a node: the common prefix of its keys, and the *head* of each key, which is its next few bytes.
 
 use super::prefix::Prefix;
 
@@ -6,6 +6,7 @@ use super::prefix::Prefix;
 pub(super) trait Head: Copy + Ord + Into<u64> {
     const MAX: Self;
 
+    /// Keeps as many of the most significant bytes as the type holds.
     fn of(bytes: u64) -> Self;
 }
 
@@ -55,7 +56,8 @@ impl<H: Head, const N: usize> Heads<H, N> {
         &self.prefix
     }
 
-    /// Returns where the key is among `len` keys, or else where it belongs.
+    /// Searches `len` keys. Returns `Ok` with the index of the key, or `Err` with the index at which to
+    /// insert it.
     #[inline(always)]
     pub(super) fn find(&self, key: &[u8], len: usize, keys: &impl Suffixes) -> Result<usize, usize> {
         let Some(prefix_len) = self.prefix.length_in(key) else {
@@ -66,7 +68,7 @@ impl<H: Head, const N: usize> Heads<H, N> {
         if self.heads.get(less) != Some(&head) {
             return Err(less);
         }
-        // If the head is the whole suffix, the length tells the keys apart.
+        // If the head is the whole suffix, the length distinguishes the keys.
         let wanted = &key[prefix_len..];
         if wanted.len() <= size_of::<H>() && less < len && keys.suffix(less).len() == wanted.len() {
             return Ok(less);
@@ -96,7 +98,8 @@ impl<H: Head, const N: usize> Heads<H, N> {
         Err(first)
     }
 
-    /// Reads the prefix and some of the heads, so that all of them are loaded.
+    /// Loads the prefix and all heads into the CPU cache, by one read of each cache line. The result means
+    /// nothing.
     #[inline(always)]
     pub(super) fn prefetch(&self) -> u64 {
         let lines = (0..N).step_by(64 / size_of::<H>()).chain([N - 1]);
@@ -105,7 +108,7 @@ impl<H: Head, const N: usize> Heads<H, N> {
         })
     }
 
-    /// Returns where the key probably is, without a look at any key.
+    /// Returns the probable index of the key, without reading any stored key.
     #[inline(always)]
     pub(super) fn guess(&self, key: &[u8]) -> usize {
         let head = H::of(head(key, self.prefix.len().min(key.len())));
@@ -140,14 +143,14 @@ impl<H: Head, const N: usize> Heads<H, N> {
 }
 
 /// Returns the eight bytes of a key from `from` on as a number that is ordered as they are. Missing bytes count as zeros, so
-/// different keys can have equal heads, and only their full keys tell them apart.
+/// different keys can have equal heads, and only the full keys distinguish them.
 fn head(key: &[u8], from: usize) -> u64 {
     const HEAD: usize = 8;
     let rest = &key[from..];
     if let Some(bytes) = rest.first_chunk::<HEAD>() {
         return u64::from_be_bytes(*bytes);
     }
-    // All bytes at once, if there are as many with those before `from`.
+    // If the whole key has eight bytes, read its last eight at once: the shift drops the bytes before `from`.
     let bytes = match key.last_chunk::<HEAD>() {
         Some(bytes) => u64::from_be_bytes(*bytes),
         None => rest.iter().fold(0, |bytes, byte| bytes << 8 | u64::from(*byte)),

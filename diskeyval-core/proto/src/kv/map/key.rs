@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::types::compact;
 
-/// A borrowed key. That of a packed pair has two parts, since its leaf stores the common prefix once.
+/// A borrowed key. The key of a packed pair has two parts, since its leaf stores the common prefix once.
 #[derive(Clone, Copy, Debug)]
 pub struct Key<'a> {
     prefix: &'a [u8],
@@ -39,7 +39,7 @@ impl<'a> Key<'a> {
         self.shared.map_or_else(|| compact(&self.parts()), Bytes::clone)
     }
 
-    /// Returns the whole key. Only that of a packed pair is copied, into the buffer.
+    /// Returns the whole key. A key that has two parts is copied into the buffer.
     #[inline]
     pub fn join<'b>(self, buffer: &'b mut Vec<u8>) -> &'b [u8]
     where

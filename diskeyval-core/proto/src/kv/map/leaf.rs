@@ -1,11 +1,16 @@
-//! A leaf of the map. Small pairs are packed into one buffer, and the others are loose: they keep their own allocations.
+//! A leaf of the B+tree that holds the keys.
+//!
+//! A *pair* is a key with its value. A small pair is *packed*: it is a *record* in the one buffer of its leaf.
+//! Any other pair is *loose*: it keeps its own allocations, and its record is empty.
 //!
 //! ```text
-//! records = record*                                   in the order of the keys; a loose pair has none
-//! record  = u8 length of suffix, u64 number, suffix, bytes
+//! records = record*                             in the order of the keys
+//! record  = header, suffix, bytes
+//! header  = u8 length of suffix, u64 number     little endian
 //! ```
 //!
-//! The suffix is the key without the prefix that all keys of the leaf share.
+//! The *suffix* is the key without the prefix that all keys of the leaf share. `number` and `bytes` are the
+//! value ([`Slot::Packed`]): for the keys of programs, the revision and the bytes that were written.
 
 use alloc::vec::Vec;
 use core::{mem, ptr};
@@ -15,35 +20,31 @@ use bytes::Bytes;
 use super::heads::{Heads, Suffixes};
 use super::{Key, LEAF_WIDTH, Value};
 
-/// The most bytes that key and value of a packed pair have together.
+/// The maximum size of a packed pair: key and value together.
 const MAX_PACKED_BYTES: usize = 255;
 
-/// The bytes of a record before the suffix.
+/// The size of the header of a record: the length of the suffix, and the number.
 const HEADER_BYTES: usize = 1 + 8;
 
-/// For how many more loose pairs memory is reserved at once.
+/// The number of pairs by which a full [`Leaf::loose`] grows.
 const LOOSE_GROWTH: usize = 4;
 
-/// Returns `true` if a pair with these lengths can be packed.
+/// Returns `true` if a pair can be packed, given the lengths of its key and value in bytes.
 #[inline(always)]
 pub(crate) fn is_small(key_len: usize, value_len: usize) -> bool {
     key_len + value_len <= MAX_PACKED_BYTES
 }
 
-/// A value in the form in which a leaf holds it, or is to hold it.
+/// A value in the form in which a leaf stores it. Writers choose the form, and readers get it back.
 pub(crate) enum Slot<'a, V> {
-    /// [`Value::unpack`] makes the value of these two. The pair [`is_small`].
-    Packed {
-        number: u64,
-        bytes: &'a [u8],
-    },
-    Loose {
-        key: &'a Bytes,
-        value: &'a V,
-    },
+    /// Copied into the buffer of the leaf. [`Value::unpack`] rebuilds the value from `number` and `bytes`.
+    /// The pair must be small ([`is_small`]).
+    Packed { number: u64, bytes: &'a [u8] },
+    /// Cloned into the leaf, together with its whole key.
+    Loose { key: &'a Bytes, value: &'a V },
 }
 
-/// A pair in its leaf.
+/// A reference to a key and its value in a leaf.
 pub(crate) struct Pair<'a, V, const N: usize = LEAF_WIDTH> {
     leaf: &'a Leaf<V, N>,
     index: usize,
@@ -58,11 +59,17 @@ pub(crate) struct Pair<'a, V, const N: usize = LEAF_WIDTH> {
 /// 3. Neither vector keeps much more memory than it uses.
 #[derive(Clone, Hash)]
 pub(super) struct Leaf<V, const N: usize> {
+    /// The common prefix of the keys, and the next four bytes of each key. Searches compare these first.
     heads: Heads<u32, N>,
+    /// For each pair, the offset in `records` at which its record ends.
     ends: [u16; N],
+    /// The number of pairs, packed and loose.
     len: u8,
+    /// Bit `i` is set if pair `i` is loose.
     loose_bits: u32,
+    /// The records of the packed pairs, without gaps.
     records: Vec<u8>,
+    /// The loose pairs, with their whole keys.
     loose: Vec<(Bytes, V)>,
 }
 
@@ -73,6 +80,7 @@ impl<V: Value, const N: usize> Default for Leaf<V, N> {
 }
 
 impl<V: Value, const N: usize> Leaf<V, N> {
+    /// Creates an empty leaf for keys that start with `prefix`.
     fn with_prefix(prefix: &[u8]) -> Self {
         const { assert!(N < u32::BITS as usize && N * (HEADER_BYTES + MAX_PACKED_BYTES) <= u16::MAX as usize) };
         Self {
@@ -85,13 +93,14 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         }
     }
 
-    /// Creates a leaf of pairs that ascend, with the longest possible prefix.
+    /// Creates a leaf from pairs in ascending order, with the longest prefix that their keys share.
     pub(super) fn from_pairs(pairs: &[Pair<'_, V, N>]) -> Self {
         let (Some(first), Some(last)) = (pairs.first(), pairs.last()) else { return Self::default() };
         let prefix: Vec<u8> = first.key().bytes().take(first.key().common_prefix_len(last.key())).collect();
         Self::from_pairs_with_prefix(pairs, &prefix)
     }
 
+    /// Creates a leaf from pairs in ascending order, whose keys all start with `prefix`.
     fn from_pairs_with_prefix(pairs: &[Pair<'_, V, N>], prefix: &[u8]) -> Self {
         let mut leaf = Self::with_prefix(prefix);
         let mut record_bytes = 0;
@@ -111,7 +120,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         leaf
     }
 
-    /// Adds a pair after all others. Its key has the prefix.
+    /// Appends a pair. Its key must start with the prefix, and be greater than all other keys.
     pub(super) fn push(&mut self, key: Key<'_>, slot: Slot<'_, V>) {
         let index = self.len();
         let prefix_len = self.heads.prefix().len();
@@ -150,7 +159,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         self.len.into()
     }
 
-    /// Returns the memory that a copy of the leaf takes.
+    /// Returns the memory that a clone of the leaf takes.
     #[inline(always)]
     pub(super) fn memory_bytes(&self) -> usize {
         size_of::<Self>() + self.records.len() + size_of_val(&self.loose[..])
@@ -165,15 +174,16 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         (0..self.len()).map(|index| self.pair(index))
     }
 
-    /// Returns where the key is, or else where it belongs.
+    /// Returns `Ok` with the index of the key, or `Err` with the index at which to insert it.
     #[inline(always)]
     pub(super) fn find(&self, key: &[u8]) -> Result<usize, usize> {
         self.heads.find(key, self.len(), self)
     }
 
-    /// Inserts a pair where [`find`](Self::find) said that its key belongs.
+    /// Inserts a pair at the index that [`find`](Self::find) returned for its key.
     pub(super) fn insert(&mut self, index: usize, key: &[u8], slot: Slot<'_, V>) {
         if !key.starts_with(self.heads.prefix()) {
+            // Rebuild the leaf with the shorter prefix that the new key shares.
             let prefix = &key[..Key::from(key).common_prefix_len(self.heads.prefix().into())];
             *self = Self::from_pairs_with_prefix(&self.pairs().collect::<Vec<_>>(), prefix);
         }
@@ -189,7 +199,8 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         self.store(index, key, slot);
     }
 
-    /// Replaces a pair by one with an equal key, and returns the former value. `unpack` makes that of a packed pair.
+    /// Replaces a pair by one with an equal key, and returns the previous value. If that value was packed,
+    /// `unpack` rebuilds it.
     #[inline(always)]
     pub(super) fn replace(
         &mut self,
@@ -200,13 +211,14 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     ) -> V {
         let start = self.record_start(index);
         match (slot, &mut self.records[start..self.ends[index].into()]) {
-            // The key too, though it is equal: key and value are slices of one allocation, and the old key would keep the old
-            // value's memory.
+            // Loose replaces loose (an empty record). The key is replaced too, though it is equal: key and value are
+            // slices of one allocation, so the old key would keep the memory of the old value.
             (Slot::Loose { key, value }, []) => {
                 let loose_index = self.count_loose_before(index);
                 let (_, previous) = mem::replace(&mut self.loose[loose_index], (key.clone(), value.clone()));
                 return previous;
             }
+            // Packed replaces packed of the same length: overwrite the record in place.
             (Slot::Packed { number, bytes }, record) => {
                 if let Some(([suffix_len, stored_number @ ..], rest)) =
                     record.split_first_chunk_mut::<HEADER_BYTES>()
@@ -221,6 +233,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
             }
             (Slot::Loose { .. }, _) => {}
         }
+        // The form or the length changes.
         let previous = self.take_value(index, unpack);
         self.store(index, key, slot);
         previous
@@ -240,7 +253,8 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         value
     }
 
-    /// Returns the value of a pair, which is no longer loose afterwards. Its record stays.
+    /// Returns the value of a pair. A loose pair is removed from `loose`; a packed pair keeps its record. The
+    /// caller then stores another value at this index, or removes the index.
     fn take_value(&mut self, index: usize, unpack: impl FnOnce(u64, &[u8]) -> V) -> V {
         if let Some((_, number, bytes)) = parse_record(self.record(index)) {
             return unpack(number, bytes);
@@ -253,7 +267,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         value
     }
 
-    /// Stores a pair at a place that has its head, and no loose pair.
+    /// Stores a pair at an index. The key must already be in `heads`, and the index must have no loose pair.
     fn store(&mut self, index: usize, key: &[u8], slot: Slot<'_, V>) {
         match slot {
             Slot::Packed { number, bytes } => {
@@ -277,7 +291,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         }
     }
 
-    /// Gives the record of a pair another length, and returns it with any content.
+    /// Changes the length of a record, and returns the record for the caller to overwrite.
     fn resize_record(&mut self, index: usize, len: usize) -> &mut [u8] {
         let start = self.record_start(index);
         let end = usize::from(self.ends[index]);
@@ -304,28 +318,31 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         &mut self.records[start..start + len]
     }
 
+    /// Returns the offset in `records` at which the record of a pair begins.
     #[inline(always)]
     fn record_start(&self, index: usize) -> usize {
         index.checked_sub(1).map_or(0, |previous| self.ends[previous].into())
     }
 
+    /// Returns the record of a pair, which is empty if the pair is loose.
     #[inline(always)]
     fn record(&self, index: usize) -> &[u8] {
         &self.records[self.record_start(index)..self.ends[index].into()]
     }
 
-    /// Returns how many loose pairs precede a pair.
+    /// Returns the number of loose pairs before a pair. For a loose pair, this is its index in `loose`.
     fn count_loose_before(&self, index: usize) -> usize {
         (self.loose_bits & ((1 << index) - 1)).count_ones() as usize
     }
 
-    /// Reads all memory of the leaf itself.
+    /// Loads the leaf into the CPU cache, without its records and loose pairs. The result means nothing: the
+    /// caller passes it to `black_box`, so that the compiler keeps the reads.
     #[inline(always)]
     pub(super) fn prefetch(&self) -> u64 {
         self.heads.prefetch() ^ u64::from(self.ends[0] ^ self.ends[N - 1]) ^ self.records.len() as u64
     }
 
-    /// Returns the pair that probably has this key, without a look at any pair.
+    /// Returns the pair that probably has this key. Reads only `heads`, and no pair.
     #[inline(always)]
     pub(super) fn guess(&self, key: &[u8]) -> Option<Pair<'_, V, N>> {
         let index = self.heads.guess(key);
@@ -389,15 +406,16 @@ impl<'a, V: Value, const N: usize> Pair<'a, V, N> {
         }
     }
 
-    /// Returns a number that no other leaf of the map has, and the place of the pair in its leaf.
+    /// Returns the address of the leaf and the index in it, which together identify the pair in its map.
     pub(crate) fn location(self) -> (usize, usize) {
         (ptr::from_ref(self.leaf).addr(), self.index)
     }
 
-    /// Reads the record, or the fields of a loose pair.
+    /// Loads the record, or the entry in [`Leaf::loose`], into the CPU cache. The result means nothing.
     #[inline(always)]
     pub(super) fn prefetch(self) -> usize {
         match self.leaf.record(self.index) {
+            // A record may span several cache lines of 64 bytes.
             record @ [first, .., last] => usize::from(first ^ last ^ record.get(64).unwrap_or(&0)),
             _ => {
                 let (key, value) = self.loose_entry();
@@ -406,7 +424,7 @@ impl<'a, V: Value, const N: usize> Pair<'a, V, N> {
         }
     }
 
-    /// Reads what a loose pair points to.
+    /// Loads the allocations of a loose pair into the CPU cache. The result means nothing.
     #[inline(always)]
     pub(super) fn prefetch_loose(self) -> u8 {
         let is_packed = (self.leaf.loose_bits >> self.index) & 1 == 0;
@@ -417,11 +435,13 @@ impl<'a, V: Value, const N: usize> Pair<'a, V, N> {
         key.first().unwrap_or(&0) ^ value.prefetch()
     }
 
+    /// Returns the key and the value of this pair, which must be loose.
     fn loose_entry(self) -> &'a (Bytes, V) {
         &self.leaf.loose[self.leaf.count_loose_before(self.index)]
     }
 }
 
+// Not derived: that would require `V: Copy`, although only references are copied.
 impl<V> Clone for Slot<'_, V> {
     fn clone(&self) -> Self {
         *self
@@ -438,7 +458,7 @@ impl<V, const N: usize> Clone for Pair<'_, V, N> {
 
 impl<V, const N: usize> Copy for Pair<'_, V, N> {}
 
-/// Returns suffix, number and bytes of a record, or `None` if it is empty.
+/// Returns the suffix, the number and the bytes of a record, or `None` for the empty record of a loose pair.
 #[inline(always)]
 fn parse_record(record: &[u8]) -> Option<(&[u8], u64, &[u8])> {
     let (&[suffix_len, number @ ..], rest) = record.split_first_chunk::<HEADER_BYTES>()?;
@@ -446,6 +466,7 @@ fn parse_record(record: &[u8]) -> Option<(&[u8], u64, &[u8])> {
     Some((suffix, u64::from_le_bytes(number), bytes))
 }
 
+/// Encodes the header of a record.
 #[inline(always)]
 fn header(suffix_len: usize, number: u64) -> [u8; HEADER_BYTES] {
     let mut header = [suffix_len.to_le_bytes()[0]; HEADER_BYTES];
@@ -453,19 +474,21 @@ fn header(suffix_len: usize, number: u64) -> [u8; HEADER_BYTES] {
     header
 }
 
+/// Converts an offset in [`Leaf::records`] to the type in which [`Leaf::ends`] stores it.
 #[inline(always)]
 #[expect(clippy::cast_possible_truncation, reason = "`with_prefix` asserts that a full buffer fits")]
 fn to_offset(bytes: usize) -> u16 {
     bytes as u16
 }
 
-/// Rounds the size of a buffer up to one of four steps for each doubling, as allocators do.
+/// Rounds the size of a buffer up as allocators do: to one of four sizes for each power of two.
 fn size_class(bytes: usize) -> usize {
     let step = 1 << ((bytes | 64).ilog2() - 2);
     (bytes + step - 1) & !(step - 1)
 }
 
-/// Returns `true` if a buffer should shrink. The margin keeps a leaf at the end of a step from being copied by each write.
+/// Returns `true` if a buffer should shrink. Without the margin of an eighth, a leaf at the boundary of two
+/// size classes would be copied by each write.
 fn is_wasteful(capacity: usize, used: usize) -> bool {
     capacity > size_class(used + used / 8)
 }

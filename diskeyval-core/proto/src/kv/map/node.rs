@@ -7,7 +7,7 @@ use super::leaf::Leaf;
 use super::separators::{Separator, Separators, separator};
 use super::{Pair, Slot, Value};
 
-/// A node, with what its parent needs to know without a look at its memory.
+/// A node of the tree, with the totals that its parent needs without following the pointer.
 #[derive(Clone, Hash)]
 pub(super) struct Node<V, const LEAF: usize, const INNER: usize> {
     pub(super) kind: Kind<V, LEAF, INNER>,
@@ -23,8 +23,8 @@ pub(super) enum Kind<V, const LEAF: usize, const INNER: usize> {
     Inner(Inner<V, LEAF, INNER>),
 }
 
-/// Both parts are shared by themselves: only a split or a join of children changes the separators, so most writes
-/// after a clone need not copy them.
+/// An inner node. Its two parts are shared separately: only a split or a join of children changes the
+/// separators, so most writes after a clone need not copy them.
 #[derive(Clone, Hash)]
 pub(super) struct Inner<V, const LEAF: usize, const INNER: usize> {
     pub(super) separators: Arc<Separators<INNER>>,
@@ -37,15 +37,17 @@ pub(super) struct Split<V, const LEAF: usize, const INNER: usize> {
     pub(super) right: Node<V, LEAF, INNER>,
 }
 
-/// The children on the way from the root to a leaf. The bits suffice for more pairs than any memory holds.
+/// The way from the root to a leaf. The bits suffice for more pairs than any memory holds.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Path {
+    /// The index of the child at each level, that of the root in the highest used bits.
     children: u64,
+    /// The number of bits of `children` that lead from the current node to the leaf.
     bits: u32,
 }
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
-    /// The bits of a path for each level.
+    /// The size of the index of one child in a [`Path`].
     const BITS_PER_LEVEL: u32 = INNER.next_power_of_two().ilog2();
 
     pub(super) fn leaf(leaf: Leaf<V, LEAF>) -> Self {
@@ -76,7 +78,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         }
     }
 
-    /// Returns the same to change it, and the path to it.
+    /// Returns the leaf of a key for a change, and the path to it. Copies the nodes on the path that a clone
+    /// shares.
     #[inline(always)]
     pub(super) fn leaf_mut(&mut self, key: &[u8]) -> (&mut Leaf<V, LEAF>, Path) {
         let mut node = self;
@@ -96,8 +99,10 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         }
     }
 
-    /// Notes along a path that its leaf has got a pair, or another value. Splits the nodes that are full now, and returns what was
-    /// split off this one. `index` is the place of the pair in its leaf.
+    /// Updates the totals along a path, after the pair at `index` of its leaf was inserted or replaced.
+    /// Splits the nodes that are full now, and returns what was split off this node.
+    ///
+    /// `previous` is the replaced value, and `time` is the time of the new value.
     pub(super) fn record_insertion(
         &mut self,
         path: Path,
@@ -135,7 +140,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         None
     }
 
-    /// Notes that one time below this node has gone, and that another one has come.
+    /// Updates `earliest` after a time below this node was removed, or added, or both.
     #[inline(always)]
     fn update_earliest(&mut self, removed: Option<u64>, new: Option<u64>) {
         match new {
@@ -145,7 +150,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         }
     }
 
-    /// Removes a key. Returns its value, and the memory of its leaf.
+    /// Removes a key. Returns its value, and the size that its leaf had in bytes.
     pub(super) fn remove(&mut self, key: &[u8]) -> Option<(V, usize)> {
         let removed = match &mut self.kind {
             Kind::Leaf(leaf) => {
@@ -209,7 +214,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         }
     }
 
-    /// Adds all items of the next node to this one. If they are too many, returns half of them.
+    /// Adds all items of the next node to this node. If they are too many, splits off half of them.
     pub(super) fn join(&mut self, between: Separator, next: &Self) -> Option<Split<V, LEAF, INNER>> {
         let (joined, split) = match (&self.kind, &next.kind) {
             (Kind::Leaf(left), Kind::Leaf(right)) => {
@@ -228,7 +233,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         split
     }
 
-    /// Makes a leaf of the first `left_len` pairs, and one of the others if there are any.
+    /// Creates a leaf from the first `left_len` pairs, and a second leaf from the rest, if there is any.
     fn split_pairs(pairs: &[Pair<'_, V, LEAF>], left_len: usize) -> (Self, Option<Split<V, LEAF, INNER>>) {
         let (left, right) = pairs.split_at(left_len);
         let split = left.last().zip(right.first()).map(|(before, after)| Split {
@@ -238,7 +243,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         (Node::leaf(Leaf::from_pairs(left)), split)
     }
 
-    /// Makes an inner node of the first `left_len` children, and one of the others if there are any.
+    /// Creates an inner node from the first `left_len` children, and a second node from the rest, if there is
+    /// any.
     fn split_children(
         mut separators: Vec<Separator>,
         mut children: Vec<Self>,
@@ -266,14 +272,14 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Kind<V, LEAF, INNER> {
 }
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Inner<V, LEAF, INNER> {
-    /// Inserts what was split off the child at `index`.
+    /// Inserts the node that was split off the child at `index`.
     fn insert_child(&mut self, index: usize, Split { separator, right }: Split<V, LEAF, INNER>) {
         Arc::make_mut(&mut self.separators).insert(index, separator);
         Arc::make_mut(&mut self.children).insert(index + 1, right);
     }
 
-    /// Joins the child at `index`, which has too few items, with a neighbour. If they have too many for one node,
-    /// both get half of them.
+    /// Joins the child at `index`, which has too few items, with a neighbour. If they have too many for one
+    /// node, both get half of them.
     fn refill(&mut self, index: usize) {
         let left = index.saturating_sub(1);
         let between = Arc::make_mut(&mut self.separators).remove(left);
@@ -300,16 +306,17 @@ fn make_unique<T: Clone>(part: &mut Arc<T>) -> &mut T {
     }
 }
 
-/// Returns the fewest items of a node other than the root, if `full` are too many. At least two, for an inner
-/// node.
+/// Returns the minimum number of items of a node other than the root, given its width. It is at least two, as
+/// an inner node needs.
 pub(super) const fn min_items(full: usize) -> usize {
     assert!(full >= 8);
     full / 4
 }
 
-/// Returns how many items a full node keeps when it is split because one was inserted at `index`.
+/// Returns how many items a full node keeps when an insertion at `index` splits it.
 ///
-/// Half of them; but keys that come in ascending order only ever go to the end, and would leave all nodes half empty.
+/// That is usually half of them. But keys that come in ascending order only ever go to the end, and would
+/// leave all nodes half empty.
 const fn split_point(index: usize, full: usize) -> usize {
     if index + 1 == full { full - min_items(full) } else { full / 2 }
 }

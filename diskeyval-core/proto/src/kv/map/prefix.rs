@@ -3,13 +3,14 @@
 use alloc::sync::Arc;
 use core::ops::Deref;
 
-/// The most bytes that are stored in place.
+/// The length of the longest prefix that needs no allocation.
 const MAX_INLINE_BYTES: usize = 22;
 
 /// A byte string that needs no memory of its own if it is short. Every search compares it, and another allocation would
 /// rarely be in a cache.
 #[derive(Clone, Hash)]
 pub(super) enum Prefix {
+    /// The length, and the bytes.
     Short(u8, [u8; MAX_INLINE_BYTES]),
     Long(Arc<[u8]>),
 }

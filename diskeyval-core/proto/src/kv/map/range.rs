@@ -19,7 +19,7 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Range<'a, V, LEAF, INN
         Self { front: Position::before(root, Some(lower)), back: Position::before(root, upper) }
     }
 
-    /// Whether both ends are in the same leaf.
+    /// Returns `true` if both ends are in the same leaf.
     fn in_one_leaf(&self) -> bool {
         ptr::eq(self.front.leaf, self.back.leaf)
     }
@@ -65,21 +65,22 @@ impl<V: Value, const LEAF: usize, const INNER: usize> DoubleEndedIterator for Ra
 /// For each inner node on the way to a leaf, its children, and which of them is on the way.
 type Path<'a, V, const LEAF: usize, const INNER: usize> = Vec<(&'a [Node<V, LEAF, INNER>], usize)>;
 
-/// A place between two pairs of a map.
+/// A cursor between two pairs of a map.
 #[derive(Clone)]
 struct Position<'a, V, const LEAF: usize, const INNER: usize> {
     path: Path<'a, V, LEAF, INNER>,
     leaf: &'a Leaf<V, LEAF>,
+    /// The index in `leaf` of the pair after the cursor.
     index: usize,
 }
 
 impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, INNER> {
-    /// Returns the place before the first key that is not less than the given one, or after all keys.
+    /// Returns the position before the first key that is not less than `key`. `None` means after all keys.
     fn before(root: &'a Node<V, LEAF, INNER>, key: Option<&[u8]>) -> Self {
         Self::below(Vec::new(), root, key)
     }
 
-    /// Returns the same below the node to which a path leads.
+    /// Works like [`before`](Self::before), within the node to which `path` leads.
     fn below(
         mut path: Path<'a, V, LEAF, INNER>,
         mut node: &'a Node<V, LEAF, INNER>,

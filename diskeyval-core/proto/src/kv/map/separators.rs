@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use super::Key;
 use super::heads::{Heads, Suffixes};
 
-/// As much of a key as tells two neighbours apart: a copy, never a slice of the key, which would keep the key's
-/// allocation, and the value in it, alive after the pair is gone.
+/// The start of a key, just long enough to distinguish two neighbours. It is a copy: a slice of the key would
+/// keep the key's allocation, and the value in it, alive after the pair is gone.
 pub(super) type Separator = Arc<[u8]>;
 
 /// Returns the shortest key that is greater than `before` and not greater than `after`.
@@ -23,7 +23,7 @@ pub(super) struct Separators<const N: usize> {
 }
 
 impl<const N: usize> Separators<N> {
-    /// For how many more separators memory is reserved at once. Doubling it would leave a third of it unused.
+    /// The number of separators by which a full vector grows. Doubling would leave a third of it unused.
     const GROWTH: usize = 4;
 
     pub(super) fn new(mut keys: Vec<Separator>) -> Self {
@@ -43,7 +43,7 @@ impl<const N: usize> Separators<N> {
         &self.keys
     }
 
-    /// Returns the child below which the key is or would be.
+    /// Returns the index of the child below which the key is or would be.
     #[inline(always)]
     pub(super) fn child_for(&self, key: &[u8]) -> usize {
         match self.heads.find(key, self.keys.len(), self) {

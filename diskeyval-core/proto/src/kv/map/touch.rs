@@ -1,4 +1,4 @@
-//! Reads the memory of several keys at once, before they are written one after the other.
+//! Prefetching: loads the memory of several keys into the CPU cache at once, before they are written one after the other.
 
 use core::hint::black_box;
 
@@ -6,17 +6,18 @@ use super::{Kind, Map, Value};
 use crate::types::TOUCHED;
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
-    /// Reads what the next write to one key will read.
+    /// Loads what the next write to one key will read into the CPU cache.
     pub(crate) fn prefetch_one(&self, key: &[u8]) {
         black_box(self.root.leaf_for(key).guess(key).map(|pair| (pair.prefetch(), pair.prefetch_loose())));
     }
 
-    /// Reads what the next writes to these keys will read: at most [`TOUCHED`] keys.
+    /// Loads what the next writes to these keys will read into the CPU cache, for at most [`TOUCHED`] keys.
     ///
-    /// A map of many keys is mostly outside of the caches. A write waits for its leaf, then for its pair, then for a
-    /// loose value. Here the processor waits for all keys at the same time. Each loop waits for one kind of memory, and is short, so
-    /// that the processor sees all of its reads at once.
+    /// A map of many keys is mostly outside of the caches. A write waits for its leaf, then for its pair,
+    /// then for a loose value. Here the processor waits for all keys at the same time. Each loop waits for
+    /// one kind of memory, and is short, so that the processor sees all of its reads at once.
     pub(crate) fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
+        // For each key, the node that its search has reached.
         let mut cursors = [(&self.root, &[][..]); TOUCHED];
         let mut count = 0;
         for (cursor, key) in cursors.iter_mut().zip(keys) {

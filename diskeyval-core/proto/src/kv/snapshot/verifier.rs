@@ -10,25 +10,28 @@ use super::{
 };
 use crate::types::{ClusterId, Level};
 
-/// So many bytes of the head are tried first, and then twice as many. Its length may be damaged, and claim the whole file.
+/// How much of the head is decoded at the first try; each further try doubles it. The stored length of the
+/// head may be corrupted, and claim the whole file.
 const FIRST_TRY_BYTES: usize = 64;
 
-/// Verifies a snapshot in pieces of any size. Its memory does not grow with the keys and values.
+/// Verifies a snapshot in chunks of any size. Its memory does not grow with the keys and values.
 pub(in crate::kv) struct Verifier {
     /// What is read next, once `skipped` is zero.
     step: Step,
-    /// The bytes that this step needs, and those of them that have arrived.
+    /// The number of bytes that `step` needs.
     wanted: usize,
+    /// The bytes of `step` that have arrived.
     held: Vec<u8>,
-    /// So many bytes only go into the checksum.
+    /// The number of bytes before `step` that only go into the checksum.
     skipped: u64,
     checksum: Xxh3,
     level: Level,
     /// What the head says: the cluster, the revision, and the number of pairs.
     summary: Option<(ClusterId, u64, u64)>,
     pairs_left: u64,
-    /// The offset of the first held byte, and that of the head, pair or checksum to which it belongs.
+    /// The offset of the first byte of `held` in the snapshot.
     offset: u64,
+    /// The offset of the head, pair or checksum that is being verified.
     item_offset: u64,
 }
 

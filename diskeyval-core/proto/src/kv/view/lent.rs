@@ -10,15 +10,16 @@ use once_cell::race::OnceBox;
 use crate::kv::map::{LEAF_WIDTH, Pair, Slot};
 use crate::types::Versioned;
 
-/// A level of the trie takes so many bits of the hash of a leaf.
+/// The bits of the hash of a leaf that one level of the trie uses.
 const BITS_PER_LEVEL: u32 = 3;
 
 /// The lent pairs. They only grow, so threads share them without a lock.
 #[derive(Default)]
 pub(in crate::kv) struct Lent(OnceBox<First>);
 
-/// Many views lend only one pair, which needs no trie.
+/// The first pair that was lent. Many views lend only one pair, which needs no trie.
 struct First {
+    /// The [`Pair::location`] of `pair`.
     location: (usize, usize),
     pair: (Bytes, Versioned),
     others: Trie,
@@ -28,9 +29,12 @@ struct First {
 #[derive(Default)]
 struct Trie(OnceBox<OfLeaf>);
 
+/// A node of the trie: the lent pairs of one leaf of the map.
 #[derive(Default)]
 struct OfLeaf {
+    /// The address of the leaf.
     leaf: usize,
+    /// The copies, by their index in the leaf.
     pairs: [OnceBox<(Bytes, Versioned)>; LEAF_WIDTH],
     below: [Trie; 1 << BITS_PER_LEVEL],
 }
@@ -63,6 +67,7 @@ impl Lent {
 }
 
 impl Trie {
+    /// Returns the node for the address of a leaf, and creates it if necessary.
     fn of_leaf(&self, leaf: usize) -> &OfLeaf {
         let mut cell = self;
         // An odd factor gives different leaves different hashes.
