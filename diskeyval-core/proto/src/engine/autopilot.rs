@@ -21,7 +21,7 @@ use crate::fleet::founding::{FORGETS_CLUSTER, Founding};
 use crate::fleet::handover::{CatchUps, Notice};
 use crate::fleet::ranking::Profile;
 use crate::fleet::replicas::{Introduction, Pace, Placement};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::transport::Service;
 use crate::types::{
@@ -180,12 +180,15 @@ impl Autopilot {
         let Some(replicas) = node.transport.replicas_mut().filter(|replicas| replicas.met.is_some()) else {
             return;
         };
-        if !may_forget {
-            if node.raft.log().genesis().is_none() && !is(Mutant::DirectoryForgetsCluster) {
-                node.raft.store_mut().forbid_bootstrap();
+        if may_forget {
+            if replicas.forget_vanished_cluster(node.now) {
+                node.decide(FORGETS_CLUSTER.into());
             }
-        } else if replicas.forget_vanished_cluster(node.now) {
-            node.decide(FORGETS_CLUSTER.into());
+        } else if node.raft.log().genesis().is_none() {
+            if is(Mutant::DirectoryForgetsCluster) {
+                return;
+            }
+            node.raft.store_mut().forbid_bootstrap();
         }
     }
 
@@ -329,8 +332,11 @@ impl Autopilot {
             |seat: &Seat| seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound;
         let is_latest =
             !members.is_joint() && node.raft.configuration().entry().index <= node.state.kv.applied();
-        self.has_settled = members.seat(&node.own.id).is_some()
-            || is_latest && members.seats.len() >= discovery.voters && members.seats.iter().all(is_linked)
-            || is(Mutant::ReadyBeforeRepair);
+        let is_voter = members.seat(&node.own.id).is_some();
+        let sees_all_voters =
+            is_latest && members.seats.len() >= discovery.voters && members.seats.iter().all(is_linked);
+        let has_settled = is_voter || sees_all_voters;
+        mutate!(has_settled, ReadyBeforeRepair => true);
+        self.has_settled = has_settled;
     }
 }

@@ -25,7 +25,7 @@ use crate::engine::parts::{Belonging, Facts, InLog, Parts};
 use crate::fleet::replicas::Replica;
 use crate::io::{Input, Origin};
 use crate::kv::Snapshot;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
     Address, CloseReason, ClusterId, Configuration, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat,
     Status, Term, Timer, is_successor,
@@ -167,7 +167,10 @@ impl Observer {
             || node.belonging() == Belonging::Member
                 && !node.transport.has_no_member_link()
                 && !is_outdated();
-        if is_called || node.transport.original().is_some() || is(Mutant::NobodyObserves) {
+        if is_called || node.transport.original().is_some() {
+            return None;
+        }
+        if is(Mutant::NobodyObserves) {
             return None;
         }
         let is_full = |(_, one, cluster): &(&Address, &Replica, ClusterId)| {
@@ -179,9 +182,11 @@ impl Observer {
         let by_probe = node.transport.found_members().find(is_full).map(|(.., cluster)| cluster);
         // A learner that has given its place to another replica need not wait for a probe.
         let was_full = matches!(node.raft.configuration(), Configuration::Seats(_, members) if members.learners.len() + 1 >= MAX_LEARNERS);
-        by_probe
-            .or(own.filter(|_| was_full && node.belonging() == Belonging::Outside))
-            .filter(|_| !(node.belonging() >= Belonging::Expected && is(Mutant::RemovedFounderWaits)))
+        let cluster = by_probe.or(own.filter(|_| was_full && node.belonging() == Belonging::Outside));
+        if cluster.is_some() && node.belonging() >= Belonging::Expected && is(Mutant::RemovedFounderWaits) {
+            return None;
+        }
+        cluster
     }
 
     /// Returns the addresses that have to answer before this replica knows whether its cluster is gone.
@@ -385,10 +390,10 @@ impl Observer {
             let is_it = |one: &Replica| one.id == seat.id && Some(one.said.incarnation) == seat.bound;
             // A linked member is not probed. Links remain of an admission that was never committed.
             let is_linked = seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound;
-            is_linked
-                || replicas.answered().any(|(_, one)| is_it(one) && replicas.is_fresh(one, node.now))
-                || is(Mutant::ObserverReadyBeforeRepair)
+            is_linked || replicas.answered().any(|(_, one)| is_it(one) && replicas.is_fresh(one, node.now))
         };
-        Some(members.seats.iter().filter(|seat| !is_seen(seat)).collect())
+        let unseen: Vec<&Seat> = members.seats.iter().filter(|seat| !is_seen(seat)).collect();
+        mutate!(unseen, ObserverReadyBeforeRepair => Vec::new());
+        Some(unseen)
     }
 }

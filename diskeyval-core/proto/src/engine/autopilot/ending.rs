@@ -10,7 +10,7 @@ use crate::engine::own::{Ending, Phase};
 use crate::engine::parts::{Belonging, Facts, InLog, Parts};
 use crate::fleet::handover::{CatchUps, Departure, Handover, Notice, Sighting, Situation, Step, Voters};
 use crate::io::Answer;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::transport::Service;
 use crate::types::{Asker, NodeId, Seat, default_handover};
 
@@ -40,7 +40,10 @@ impl Autopilot {
     ) -> Option<Ending> {
         let hands_over = self.discovery.is_some() || departure == Departure::Leave;
         let has_a_part = node.facts().belonging() != Belonging::Outside || observer.uplink().is_some();
-        if !hands_over || !has_a_part || is(Mutant::EndsWithoutHandover) {
+        if !hands_over || !has_a_part {
+            return None;
+        }
+        if is(Mutant::EndsWithoutHandover) {
             return None;
         }
         let limit = self.discovery.as_ref().map_or(HANDOVER_LIMIT, |discovery| discovery.handover);
@@ -146,22 +149,22 @@ impl Autopilot {
 
     /// Returns `true` if this node is a temporary voter, and a successor could still get its data and its vote. That needs no leader now.
     fn is_awaited(&self, node: Facts<'_>) -> bool {
-        let (configuration, Some(members)) = (node.raft.configuration(), node.members()) else {
+        let Some(members) = node.members() else { return false };
+        let configuration = node.raft.configuration();
+        let is_being_replaced = node.raft.may_still_be_needed();
+        let is_voter = is_being_replaced || configuration.counts(&node.own.id, node.own.incarnation);
+        if !is_temporary(node) || !is_voter {
             return false;
-        };
+        }
         // A new voter is a successor until both entries of its change are committed.
-        let is_replaced = node.raft.may_still_be_needed();
-        let is_new = |seat: &&Seat| {
-            (is_replaced || members.is_joint() && members.outgoing.iter().all(|old| old.id != seat.id))
-                && !is(Mutant::NewVoterIsNoSuccessor)
-        };
-        let could_copy = |seat: &Seat| self.stays(node, seat) && !node.raft.is_disk_full(&seat.id);
-        let has_successor =
-            members.learners.iter().chain(members.seats.iter().filter(is_new)).any(could_copy);
-        is_temporary(node)
-            && (is_replaced || configuration.counts(&node.own.id, node.own.incarnation))
-            && (has_successor || is(Mutant::LastHolderWaitsForNobody))
-            && configuration.is_majority(0, |id| *id == node.own.id || node.transport.is_linked(id))
+        let is_incoming =
+            |seat: &Seat| members.is_joint() && members.outgoing.iter().all(|old| old.id != seat.id);
+        let new_voters = members.seats.iter().filter(|seat| is_being_replaced || is_incoming(seat));
+        let can_take_data = |seat: &Seat| self.stays(node, seat) && !node.raft.is_disk_full(&seat.id);
+        let has_successor = members.learners.iter().chain(new_voters).any(can_take_data);
+        mutate!(has_successor, NewVoterIsNoSuccessor => members.learners.iter().any(can_take_data));
+        mutate!(has_successor, LastHolderWaitsForNobody => true);
+        has_successor && configuration.is_majority(0, |id| *id == node.own.id || node.transport.is_linked(id))
     }
 
     /// Takes the steps that are due. Returns `true` once the handover is over.

@@ -10,7 +10,7 @@ use crate::fleet::founding::mismatch;
 use crate::fleet::handover::{Departure, STOP_TOGETHER};
 use crate::fleet::ranking::{Choice, Health, Newcomer, Observed, Profile, Roles};
 use crate::fleet::replicas::{Pace, Replica, Replicas};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::Requester;
 use crate::small::SmallMap;
 use crate::transport::Service;
@@ -128,10 +128,12 @@ impl Autopilot {
                 signs.ready_at = Some(signs.heard_at);
             }
             let has_moved = core::mem::replace(&mut signs.stored, stored) != stored || stored.0 >= last;
+            mutate!(has_moved, HungVoterStays => true);
+            let has_room = !node.raft.is_disk_full(&seat.id);
+            mutate!(has_room, FullVoterStays => true);
             // The time of an absence is not the fault of a disk. A member that cannot store the term sends only pings.
             let is_away = seat.id != node.own.id && !node.transport.is_linked(&seat.id);
-            let has_room = || !node.raft.is_disk_full(&seat.id) || is(Mutant::FullVoterStays);
-            if is_away || has_room() && (has_moved || is(Mutant::HungVoterStays)) {
+            if is_away || (has_room && has_moved) {
                 signs.worked_at = now;
             }
         }
@@ -189,8 +191,8 @@ impl Autopilot {
                 && notice.departure == Departure::End
                 && !profile.is_temporary
                 && node.now.since(notice.since) < STOP_TOGETHER
-                && !is(Mutant::PassesVotesAtOnce)
         });
+        mutate!(keeps_vote, PassesVotesAtOnce => false);
         let is_found = |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
         let is_absent = seat.bound.is_none()
             && node.raft.linked_incarnation(&id).is_none()
@@ -211,22 +213,31 @@ impl Autopilot {
     }
 
     fn is_duplicate(&self, node: Facts<'_>, id: &NodeId) -> bool {
-        node.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some())
-            && !is(Mutant::PromotesCopy)
+        let is_duplicate =
+            node.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some());
+        mutate!(is_duplicate, PromotesCopy => false);
+        is_duplicate
     }
 
     /// Returns the replicas that this node's own probes have found, and that it could admit.
     pub(super) fn newcomers(&self, node: Facts<'_>, members: &Membership) -> Vec<Newcomer> {
         let Some(replicas) = node.transport.replicas() else { return Vec::new() };
-        if !node.transport.is_own_cluster_meant() && !is(Mutant::UnlistedLeaderAdmits) {
+        let name_means_own_cluster = node.transport.is_own_cluster_meant();
+        mutate!(name_means_own_cluster, UnlistedLeaderAdmits => true);
+        if !name_means_own_cluster {
             return Vec::new();
         }
         let own = node.transport.own_probe();
+        let is_compatible = |address: &Address, replica: &Replica| {
+            let is_compatible = mismatch(address, replica, &own).is_none();
+            mutate!(is_compatible, AdmitsOtherCluster => true);
+            is_compatible
+        };
         let fit = replicas.preferred().filter(|(address, replica)| {
             members.member(&replica.id).is_none()
                 && !self.departures.contains_key(&replica.id)
                 && !replica.introduction.placement.as_ref().is_some_and(|it| it.is_ending)
-                && (mismatch(address, replica, &own).is_none() || is(Mutant::AdmitsOtherCluster))
+                && is_compatible(address, replica)
                 && !self.is_duplicate(node, &replica.id)
         });
         let newcomer = |(address, replica): (&Address, &Replica)| Newcomer {

@@ -5,7 +5,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::kv::{Decoder, Snapshot};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::{Gap, Raft};
 use crate::transport::ClientMessage;
 use crate::types::{CloseReason, Entry, Index};
@@ -100,9 +100,10 @@ impl Backlog {
     }
 
     pub(super) fn has_message(&self, applied: Index) -> bool {
-        self.messages
-            .front()
-            .is_some_and(|(needed, _)| *needed <= applied || is(Mutant::AnswerOvertakesEntries))
+        let Some((needed, _)) = self.messages.front() else { return false };
+        let is_ready = *needed <= applied;
+        mutate!(is_ready, AnswerOvertakesEntries => true);
+        is_ready
     }
 
     /// Returns the next message, if the entries before it are applied.

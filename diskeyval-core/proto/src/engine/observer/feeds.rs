@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::engine::peers::peer_facts::LAG_INTERVAL;
 use crate::kv::{Encoder, Machine};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::snapshot::{Allowance, Frozen};
 use crate::transport::{Queued, Transport};
@@ -53,7 +53,9 @@ impl Feeds {
         election_timeout: Duration,
     ) -> bool {
         self.led_at = lags.map(|_| now).or(self.led_at);
-        if lags == Some(false) || is(Mutant::LaggingMemberKeepsObservers) {
+        let keeps_up = lags == Some(false);
+        mutate!(keeps_up, LaggingMemberKeepsObservers => true);
+        if keeps_up {
             self.current_at = Some(now);
         }
         let is_within = |at: Option<Instant>, limit| at.is_some_and(|at| now.since(at) < limit);

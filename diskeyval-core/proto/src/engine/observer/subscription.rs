@@ -7,7 +7,7 @@ use super::backlog::Backlog;
 use crate::client::{Uplink, Waiting};
 use crate::io::{Input, Read};
 use crate::kv::Snapshot;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::store::gate::Receipt;
@@ -104,16 +104,13 @@ impl Subscription {
     /// Returns after which entry the feed should begin. The commit index is not stored, so a restarted node asks for its last entry
     /// again: if that is the same at the member, so is the whole log.
     fn resume_after(&self, raft: &Raft) -> Index {
-        match raft.log().last().index.0.checked_sub(1) {
-            Some(before_last)
-                if raft.is_bootstrapped()
-                    && !self.has_wrong_tail
-                    && !is(Mutant::RestartedObserverForgetsLog) =>
-            {
-                raft.commit().max(Index(before_last))
-            }
-            _ => raft.commit(),
+        let last = raft.log().last().index;
+        if last == Index(0) || !raft.is_bootstrapped() || self.has_wrong_tail {
+            return raft.commit();
         }
+        let after = raft.commit().max(Index(last.0 - 1));
+        mutate!(after, RestartedObserverForgetsLog => raft.commit());
+        after
     }
 
     /// Takes news of a connection. Returns the connection if messages may have arrived on it.
@@ -310,14 +307,12 @@ impl Subscription {
     pub(super) fn send_requests(&mut self, node: &mut Subscriber<'_>) {
         self.uplink.send_writes(node.requests);
         node.requests.refuse_late_writes();
-        match node.requests.take_question() {
-            None => {}
-            Some((question, _)) if is(Mutant::ObserverReadsLocally) => {
-                node.requests.question_answered(question, Some(node.applied));
-            }
-            Some((question, true)) => self.ask_for_read(question, Read::Lease),
-            Some((question, false)) => self.ask_for_read(question, Read::Linearizable),
+        let Some((question, by_lease)) = node.requests.take_question() else { return };
+        if is(Mutant::ObserverReadsLocally) {
+            node.requests.question_answered(question, Some(node.applied));
+            return;
         }
+        self.ask_for_read(question, if by_lease { Read::Lease } else { Read::Linearizable });
     }
 
     /// Returns `true` if [`advance`](Self::advance) has something to do.

@@ -22,7 +22,7 @@ use core::time::Duration;
 
 use crate::engine::parts::{Facts, Parts};
 use crate::engine::peers::peer_facts::LAG_INTERVAL;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::transport::{Complaint, Service, Urgency};
 use crate::types::{Instant, NodeId, Term, millis};
@@ -104,11 +104,14 @@ impl SlowLeaders {
     /// observers.
     pub(in crate::engine) fn check_copies(&mut self, node: &mut Parts<'_>, fed: u64) -> bool {
         let is_grave = node.now < self.grave_until;
-        let excuses = match self.copies.check(node.raft, fed) {
-            Advance::None => node.raft.configuration().has_learners() && is(Mutant::StuckCopyExcuses),
-            Advance::Outrun => !is_grave || is(Mutant::OutrunCopyExcuses),
+        let advance = self.copies.check(node.raft, fed);
+        let excuses = match advance {
+            Advance::None => false,
+            Advance::Outrun => !is_grave,
             Advance::Gaining => true,
         };
+        mutate!(excuses, OutrunCopyExcuses => advance != Advance::None);
+        mutate!(excuses, StuckCopyExcuses => excuses || (advance == Advance::None && node.raft.configuration().has_learners()));
         let is_copying = excuses && node.raft.is_leader();
         if is_copying {
             self.note_copy(node);
@@ -119,10 +122,11 @@ impl SlowLeaders {
     /// Notes that a copy of the leader has advanced.
     pub(in crate::engine) fn note_copy(&mut self, node: &mut Parts<'_>) {
         node.raft.expect_copy();
-        if !is(Mutant::CopyDeposesLeader) {
-            let lasts = node.settings.election_timeout * COPY_TIMEOUTS + LAG_INTERVAL * 2;
-            self.round_trips.note_copy(node.now, lasts);
+        if is(Mutant::CopyDeposesLeader) {
+            return;
         }
+        let lasts = node.settings.election_timeout * COPY_TIMEOUTS + LAG_INTERVAL * 2;
+        self.round_trips.note_copy(node.now, lasts);
     }
 
     /// Judges the round trips since the last round, and begins the next ones.
@@ -181,27 +185,31 @@ impl SlowLeaders {
             self.grave_until = now + timeout * COPY_TIMEOUTS;
         }
         let is_majority = |least| {
-            voters.is_majority(usize::from(is(Mutant::MinorityDeposesLeader)), |id| {
-                self.complaints.get(id).is_some_and(|(one, _)| one.urgency >= least)
-            })
+            let complains =
+                |id: &NodeId| self.complaints.get(id).is_some_and(|(one, _)| one.urgency >= least);
+            let is_majority = voters.is_majority(0, complains);
+            mutate!(is_majority, MinorityDeposesLeader => voters.is_majority(1, complains));
+            is_majority
         };
-        let is_urgent = self.complaints.iter().any(|(_, (one, _))| one.urgency == Urgency::CallsFail)
-            || is(Mutant::PreferredLeaderYields);
+        let is_urgent = self.complaints.iter().any(|(_, (one, _))| one.urgency == Urgency::CallsFail);
+        mutate!(is_urgent, PreferredLeaderYields => true);
         let outranks = |id: &NodeId| node.raft.priority_of(id) >= node.raft.priority_of(&leader);
         let holds = self.round_trips.is_copying(now) || !self.complaints.keys().any(outranks);
         if !is_majority(Urgency::Patient) || holds && !is_urgent {
             return;
         }
         self.reported = Some((leader.clone(), complaint, now));
-        let may_miss_reports = !node.raft.is_leader()
-            && !voters.counts(&node.own.id, node.own.incarnation)
-            && !is(Mutant::LearnerBreaksOffItsCopy);
-        if is_majority(Urgency::Due) && (is_urgent || !may_miss_reports) && !is(Mutant::SlowLeaderStays) {
+        let may_miss_reports = !node.raft.is_leader() && !voters.counts(&node.own.id, node.own.incarnation);
+        mutate!(may_miss_reports, LearnerBreaksOffItsCopy => false);
+        if is_majority(Urgency::Due) && (is_urgent || !may_miss_reports) {
             self.take_step(node, &leader, complaint);
         }
     }
 
     fn take_step(&mut self, node: &mut Parts<'_>, leader: &NodeId, complaint: Complaint) {
+        if is(Mutant::SlowLeaderStays) {
+            return;
+        }
         let timeouts = match (node.raft.is_leader(), self.yields_at) {
             (_, Some(at)) if node.now < at => return,
             (true, None) => {

@@ -13,7 +13,7 @@
 //! A program that drives an engine by hand may stop when no message is left, so adapters have to ask for it.
 
 use crate::kv::Machine;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::types::{Index, Instant, Settings};
 
@@ -92,8 +92,8 @@ impl Applying {
     #[inline]
     pub(in crate::engine) fn has_budget(&mut self, raft: &Raft, kv: &Machine) -> bool {
         let is_spent = (kv.touched() >= self.ends_at || raft.log().total_taken_bytes() >= self.snapshot_at)
-            && kv.applied() < raft.commit()
-            && !is(Mutant::TurnUnbounded);
+            && kv.applied() < raft.commit();
+        mutate!(is_spent, TurnUnbounded => false);
         self.is_due |= is_spent;
         !is_spent
     }

@@ -15,7 +15,7 @@ use core::time::Duration;
 
 use crate::io::Event;
 use crate::kv::{Growth, Machine};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::small::SmallMap;
 use crate::transport::{Service, Transport};
@@ -257,9 +257,11 @@ impl Quota {
         // Far from the quota, no key has to be looked up.
         let fits =
             kv.bytes() + pending + content.most_growth() <= *quota || fits_near(*quota, content, pending, kv);
-        match fits || is(Mutant::QuotaIgnored) {
-            true => Ok(()),
-            false => Err(OverQuota { used: kv.bytes() as u64, quota: *quota as u64, member: member.clone() }),
+        mutate!(fits, QuotaIgnored => true);
+        if fits {
+            Ok(())
+        } else {
+            Err(OverQuota { used: kv.bytes() as u64, quota: *quota as u64, member: member.clone() })
         }
     }
 }
@@ -281,7 +283,8 @@ fn fits_near(quota: usize, content: &Content, pending: usize, kv: &Machine) -> b
     } else {
         expected.saturating_sub(kv.lock_bytes()) <= with_reserve(quota) && kv.is_balanced(content)
     };
-    is_in_reserve && !is(Mutant::NoReserve)
+    mutate!(is_in_reserve, NoReserve => false);
+    is_in_reserve
 }
 
 /// A write would take the state above the quota of a member.

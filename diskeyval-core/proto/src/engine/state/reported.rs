@@ -39,6 +39,12 @@ impl Reported {
     /// Returns one `Resync` in place of all changes before. The state is complete.
     pub(in crate::engine) fn resync(&mut self, applied: Index) -> Option<Event> {
         let is_due = core::mem::take(&mut self.resync_pending) && self.listening;
-        (is_due && !is(Mutant::NoResync)).then_some(Event::Resync { revision: applied.0 })
+        if !is_due {
+            return None;
+        }
+        if is(Mutant::NoResync) {
+            return None;
+        }
+        Some(Event::Resync { revision: applied.0 })
     }
 }

@@ -1,6 +1,6 @@
 //! Checks whether the log and the disks have room for an entry.
 
-use crate::mutants::{Mutant, is, mutate};
+use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::transport::WriteRejection;
 use crate::types::Limits;
@@ -26,30 +26,33 @@ pub(in crate::engine) fn check_room(
 ) -> Result<(), WriteRejection> {
     let (log, size) = (raft.log(), payload + OVERHEAD);
     let is_log_full = log.bytes() + size > limits.log_bytes - limits.log_bytes / 64;
+    mutate!(is_log_full, LogUnbounded => false);
     // Followers can commit entries faster than the disk of the leader takes them.
     let unfinished = log.untaken_bytes().max(raft.store().queued_bytes());
     mutate!(unfinished, DiskQueueUnbounded => log.untaken_bytes());
     let is_behind = unfinished + size > limits.max_uncommitted;
-    let exceeded = (is_log_full, is_behind);
-    mutate!(exceeded, LogUnbounded => (false, is_behind), UncommittedUnbounded => (is_log_full, false));
-    match exceeded {
-        // A write waits for room in the log, and not for room on a disk.
-        (true, _) => check_disks(raft).and(Err(WriteRejection::LogFull)),
-        (false, true) => check_disks(raft).and(Err(WriteRejection::Overloaded)),
-        (false, false) => check_disks(raft),
+    mutate!(is_behind, UncommittedUnbounded => false);
+    // The disks come first: a write waits for room in the log, but not for room on a disk.
+    check_disks(raft)?;
+    if is_log_full {
+        Err(WriteRejection::LogFull)
+    } else if is_behind {
+        Err(WriteRejection::Overloaded)
+    } else {
+        Ok(())
     }
 }
 
 /// Returns an error if the disks have no room for a write. A leader whose own disk is full is about to
 /// transfer leadership, so the write goes to the next leader.
 fn check_disks(raft: &Raft) -> Result<(), WriteRejection> {
-    let refused = match (raft.majority_has_room(), raft.store().is_full()) {
-        (false, _) => Some(WriteRejection::DiskFull),
-        (true, true) => Some(WriteRejection::NotLeader),
-        (true, false) => None,
+    let result = if !raft.majority_has_room() {
+        Err(WriteRejection::DiskFull)
+    } else if raft.store().is_full() {
+        Err(WriteRejection::NotLeader)
+    } else {
+        Ok(())
     };
-    match refused {
-        Some(why) if !is(Mutant::FullUnnoticed) => Err(why),
-        Some(_) | None => Ok(()),
-    }
+    mutate!(result, FullUnnoticed => Ok(()));
+    result
 }

@@ -64,9 +64,14 @@ impl ExpiryClock {
     #[inline(always)]
     pub(in crate::engine) fn advance(&mut self, now: Instant, longest: Duration, expiries: &Expiries) {
         let since = self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
-        self.reading += if since > longest && !is(Mutant::SleepAges) { longest } else { since };
+        let counted = if since > longest { longest } else { since };
+        mutate!(counted, SleepAges => since);
+        self.reading += counted;
         let most = Duration::from_millis(expiries.time().saturating_add(expiries.most_ahead()));
-        if self.reading > most && !is(Mutant::OutageAges) {
+        if self.reading > most {
+            if is(Mutant::OutageAges) {
+                return;
+            }
             self.reading = most;
         }
     }
@@ -98,8 +103,9 @@ impl ExpiryClock {
         if !raft.is_leader() {
             return None;
         }
-        let first = kv.expiries().first().or(is(Mutant::TicksUnasked).then_some(u64::MAX))?;
-        self.tick_for(first, now, raft, kv)
+        let first = kv.expiries().first();
+        mutate!(first, TicksUnasked => first.or(Some(u64::MAX)));
+        self.tick_for(first?, now, raft, kv)
     }
 
     /// Returns the time of the next tick if `first` is the earliest expiry.
@@ -109,7 +115,10 @@ impl ExpiryClock {
         let due = first.min(expiries.time().saturating_add(expiries.most_ahead() / 2));
         let is_under_way = self.round.term == raft.term() && self.round.last > kv.applied();
         let is_ready = !is_under_way && raft.takes_proposals() && self.stamp(raft, kv).is_some();
-        if !is_ready || is(Mutant::NoTickWhenIdle) {
+        if !is_ready {
+            return None;
+        }
+        if is(Mutant::NoTickWhenIdle) {
             return None;
         }
         if self.has_backlog(kv) {
@@ -121,9 +130,10 @@ impl ExpiryClock {
 
     /// Returns `true` if something that was due for the last round has not expired.
     fn has_backlog(&self, kv: &Machine) -> bool {
-        self.round.ticks > 0
-            && kv.expiries().first().is_some_and(|first| first <= self.round.time)
-            && !is(Mutant::OneTickAtATime)
+        let has_backlog =
+            self.round.ticks > 0 && kv.expiries().first().is_some_and(|first| first <= self.round.time);
+        mutate!(has_backlog, OneTickAtATime => false);
+        has_backlog
     }
 
     /// Notes a write that this leader appends. Only batches can make keys expire.
@@ -162,7 +172,10 @@ impl ExpiryClock {
         let ticks = self.operations / OPERATIONS_FOR_TICK;
         self.operations %= OPERATIONS_FOR_TICK;
         let is_due = kv.expiries().first().is_some_and(|first| first <= self.time());
-        if is_due && raft.takes_proposals() && !is(Mutant::OneTickAtATime) {
+        if is_due && raft.takes_proposals() {
+            if is(Mutant::OneTickAtATime) {
+                return;
+            }
             (0..ticks).for_each(|_| _ = self.append(settings, raft, kv));
         }
     }

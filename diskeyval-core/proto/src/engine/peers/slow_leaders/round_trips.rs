@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::transport::Urgency;
 use crate::types::{Configuration, Instant, NodeId, millis};
@@ -82,7 +82,9 @@ impl RoundTrips {
 
     /// A copy begins some seconds before its first report, so the calls that have failed until then do not count.
     pub(super) fn note_copy(&mut self, now: Instant, lasts: Duration) {
-        if !self.is_copying(now) && !is(Mutant::DelaysOfACopyAreUrgent) {
+        let is_first_report = !self.is_copying(now);
+        mutate!(is_first_report, DelaysOfACopyAreUrgent => false);
+        if is_first_report {
             self.failing_for = Duration::ZERO;
         }
         self.copies_until = now + lasts;
@@ -94,14 +96,19 @@ impl RoundTrips {
 
     /// Returns `true` if only calls that keep failing are urgent.
     fn expects_delays(&self, now: Instant) -> bool {
-        self.is_copying(now) && !is(Mutant::DelaysOfACopyAreUrgent)
+        let expects_delays = self.is_copying(now);
+        mutate!(expects_delays, DelaysOfACopyAreUrgent => false);
+        expects_delays
     }
 
     /// Notes that a leader has yielded.
     pub(super) fn back_off(&mut self, now: Instant) {
         self.forget_leader();
         self.note_complaint(now);
-        self.back_offs = MOST_BACK_OFFS.min(self.back_offs + u32::from(!is(Mutant::ComplaintsNeverBackOff)));
+        if is(Mutant::ComplaintsNeverBackOff) {
+            return;
+        }
+        self.back_offs = MOST_BACK_OFFS.min(self.back_offs + 1);
     }
 
     fn note_complaint(&mut self, now: Instant) {
@@ -151,12 +158,9 @@ impl RoundTrips {
         // A pause of this process says nothing about the leader.
         let weight = now.since(core::mem::replace(&mut self.judged_at, now)).min(timeout);
         let took = self.to(leader, now)?;
-        let is_near = |id: &NodeId| {
-            id == own
-                || self.to(id, now).is_some_and(|near| near * FACTOR < took)
-                || is(Mutant::EqualLeaderYields)
-        };
+        let is_near = |id: &NodeId| id == own || self.to(id, now).is_some_and(|near| near * FACTOR < took);
         let is_slow = took >= LEAST && voters.is_majority(0, is_near);
+        mutate!(is_slow, EqualLeaderYields => took >= LEAST);
         self.last = took;
         let first = timeout * WINDOW_TIMEOUTS;
         let window = first * BACK_OFF.pow(self.back_offs);
