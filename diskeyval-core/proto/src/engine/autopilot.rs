@@ -9,6 +9,7 @@ mod obstacles;
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec;
 use alloc::vec::Vec;
 use core::net::IpAddr;
 use core::time::Duration;
@@ -106,10 +107,9 @@ impl Autopilot {
     pub(super) fn steer(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         self.check_settled(node, observer);
         let waits_for_disk = observer.disk_obstacle(node.facts()).is_some();
-        node.transport
-            .replicas_mut()
-            .into_iter()
-            .for_each(|replicas| replicas.placement.waits_for_disk = waits_for_disk);
+        if let Some(replicas) = node.transport.replicas_mut() {
+            replicas.placement.waits_for_disk = waits_for_disk;
+        }
         let outlook = if node.raft.is_leader() {
             self.manage_members(node)
         } else {
@@ -162,7 +162,9 @@ impl Autopilot {
                 let names: Vec<&str> = voters.iter().map(|seat| seat.id.as_str()).collect();
                 node.decide(format!("founds a cluster with the voters {}", names.join(", ")));
                 node.raft.found(voters);
-                node.transport.replicas_mut().into_iter().for_each(|replicas| replicas.may_found = false);
+                if let Some(replicas) = node.transport.replicas_mut() {
+                    replicas.may_found = false;
+                }
             }
             _ => {}
         }
@@ -194,31 +196,15 @@ impl Autopilot {
 
     /// Returns what a node that does not lead needs of its probes.
     fn outlook_of_a_follower(&mut self, node: &mut Parts<'_>, observer: &Observer) -> Outlook {
-        let with = |pace, focus| Outlook { obstacles: Vec::new(), pace, focus };
+        let outlook = |pace, focus| Outlook { obstacles: Vec::new(), pace, focus };
         if observer.uplink().is_some_and(Uplink::is_connected) {
-            let wanted = self.discovery.as_ref().map_or(0, |discovery| discovery.voters);
-            let unseen = observer
-                .unseen_voters(node.facts(), wanted)
-                .filter(|_| !self.has_settled)
-                .unwrap_or_default();
-            // The log of a clone also has addresses of production, and its member has no links to those.
-            let status = (!unseen.is_empty()).then(|| observer.status_of_member()).flatten();
-            let is_linked = |seat: &&Seat| {
-                status
-                    .iter()
-                    .flat_map(|status| &status.members)
-                    .any(|one| one.node_id == seat.id && one.linked)
-            };
-            let linked: Vec<Address> =
-                unseen.iter().copied().filter(is_linked).filter_map(|seat| seat.address.clone()).collect();
-            let focus: Vec<Address> = unseen.into_iter().filter_map(|seat| seat.address.clone()).collect();
-            node.transport.learn_addresses(&linked);
-            return with(Pace::Calm, focus);
+            return outlook(Pace::Calm, self.look_for_unseen_voters(node, observer));
         }
         let in_doubt = observer.addresses_in_doubt(node.facts());
-        let Some(replicas) = node.transport.replicas().filter(|_| in_doubt.is_empty()) else {
-            return with(Pace::Calm, in_doubt);
-        };
+        if !in_doubt.is_empty() {
+            return outlook(Pace::Calm, in_doubt);
+        }
+        let Some(replicas) = node.transport.replicas() else { return outlook(Pace::Calm, Vec::new()) };
         let mut members =
             replicas.answered().filter(|(_, one)| one.said.cluster().is_some() && one.id != node.own.id);
         let (member, answer) = members.next().unzip();
@@ -229,13 +215,13 @@ impl Autopilot {
             replicas.yielded_at.is_some_and(|at| node.now.since(at) < replicas.interval() * PATIENCE);
         let is_outside = node.facts().belonging() < Belonging::Expected
             && (replicas.met.is_some() || node.raft.is_bootstrapped());
+        let must_find_cluster =
+            is_outside && (member.is_some() || !self.may_forget_cluster(node.facts(), observer));
         let pace = if self.looks_for_successor(node.facts()) {
             Pace::All
-        } else if node.raft.has_living_leader() || is_outside && has_just_found {
+        } else if node.raft.has_living_leader() || (is_outside && has_just_found) {
             Pace::Calm
-        } else if is_outside && (member.is_some() || !self.may_forget_cluster(node.facts(), observer))
-            || has_yielded
-        {
+        } else if must_find_cluster || has_yielded {
             Pace::Searching
         } else if node.raft.is_bootstrapped() {
             let is_linked = |id: &NodeId| *id == node.own.id || node.transport.is_linked(id);
@@ -243,10 +229,34 @@ impl Autopilot {
         } else {
             Pace::All
         };
-        with(
-            pace,
-            member.filter(|_| is_outside && !node.raft.has_living_leader()).into_iter().cloned().collect(),
-        )
+        let focus = match member {
+            Some(address) if is_outside && !node.raft.has_living_leader() => vec![address.clone()],
+            _ => Vec::new(),
+        };
+        outlook(pace, focus)
+    }
+
+    /// Returns the addresses of the voters that a new observer has yet to see running. The transport learns
+    /// the addresses of the voters to which the observer's member has a link.
+    fn look_for_unseen_voters(&self, node: &mut Parts<'_>, observer: &Observer) -> Vec<Address> {
+        if self.has_settled {
+            return Vec::new();
+        }
+        let wanted = self.discovery.as_ref().map_or(0, |discovery| discovery.voters);
+        let unseen = observer.unseen_voters(node.facts(), wanted).unwrap_or_default();
+        if unseen.is_empty() {
+            return Vec::new();
+        }
+        // The log of a cloned cluster also has addresses of production, to which its member has no links.
+        let status = observer.status_of_member();
+        let members = status.as_ref().map_or(&[][..], |status| &status.members);
+        let is_linked =
+            |seat: &&Seat| members.iter().any(|member| member.node_id == seat.id && member.linked);
+        let linked: Vec<Address> =
+            unseen.iter().copied().filter(is_linked).filter_map(|seat| seat.address.clone()).collect();
+        let addresses = unseen.into_iter().filter_map(|seat| seat.address.clone()).collect();
+        node.transport.learn_addresses(&linked);
+        addresses
     }
 
     /// Exchanges introductions with a newly linked member. Its process may run another release than the last one.
@@ -256,9 +266,12 @@ impl Autopilot {
         };
         let introduces_itself = node.transport.send_service(peer, Service::Introduction(said.clone()), &[]);
         node.transport.send_service(peer, Service::Placement(said.placement.unwrap_or_default()), &[]);
-        self.introductions.retain(|id, _| match id == peer {
-            true => introduces_itself,
-            false => node.raft.configuration().has_name(id) || node.transport.is_linked(id),
+        self.introductions.retain(|id, _| {
+            if id == peer {
+                introduces_itself
+            } else {
+                node.raft.configuration().has_name(id) || node.transport.is_linked(id)
+            }
         });
         if let Some(name) = self.host_name_of(node.facts(), &node.own.id) {
             node.transport.send_service(peer, Service::HostName(name), &[]);
@@ -272,9 +285,10 @@ impl Autopilot {
     }
 
     pub(super) fn host_name_of(&self, node: Facts<'_>, id: &NodeId) -> Option<String> {
-        match *id == node.own.id {
-            true => self.discovery.as_ref()?.host_name.clone(),
-            false => self.host_names.get(id).cloned(),
+        if *id == node.own.id {
+            self.discovery.as_ref()?.host_name.clone()
+        } else {
+            self.host_names.get(id).cloned()
         }
     }
 
@@ -317,7 +331,9 @@ impl Autopilot {
     }
 
     fn check_settled(&mut self, node: &mut Parts<'_>, observer: &Observer) {
-        if let Some(discovery) = self.discovery.as_ref().filter(|_| !self.has_settled) {
+        if !self.has_settled
+            && let Some(discovery) = &self.discovery
+        {
             self.has_settled = observer
                 .unseen_voters(node.facts(), discovery.voters)
                 .is_some_and(|unseen| unseen.is_empty());

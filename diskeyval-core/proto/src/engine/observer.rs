@@ -27,8 +27,8 @@ use crate::io::{Input, Origin};
 use crate::kv::Snapshot;
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Address, CloseReason, ClusterId, Configuration, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat,
-    Status, Term, Timer, is_successor,
+    Address, CloseReason, ClusterId, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat, Status, Term,
+    Timer, is_successor,
 };
 pub(super) use feeds::Feeds;
 use subscription::{Subscriber, Subscription};
@@ -59,7 +59,8 @@ impl Observer {
     /// Returns the connection through which requests go, unless they go to the leader.
     #[inline]
     pub(super) fn uplink(&self) -> Option<&Uplink> {
-        self.active.as_ref().filter(|it| it.unknown_before.is_some()).map(|it| &it.feed.uplink)
+        let observing = self.active.as_ref()?;
+        if observing.unknown_before.is_some() { Some(&observing.feed.uplink) } else { None }
     }
 
     #[inline]
@@ -70,7 +71,8 @@ impl Observer {
     /// Returns the leader and its term as the member of an observer knows them, once the log has caught up with that member.
     #[inline]
     pub(super) fn observed_leader(&self, node: Facts<'_>) -> Option<(Option<&NodeId>, Term)> {
-        self.uplink().and(self.active.as_ref())?.feed.leader(node.now, node.settings.election_timeout)
+        self.uplink()?;
+        self.active.as_ref()?.feed.leader(node.now, node.settings.election_timeout)
     }
 
     pub(super) fn status_of_member(&self) -> Option<Status> {
@@ -103,14 +105,16 @@ impl Observer {
         if !node.phase.is_damaged() {
             self.check_cluster(node);
         }
-        let (Some(observer), Some(replicas)) = (&mut self.active, node.transport.replicas()) else {
-            return;
-        };
-        let found = node.transport.found_members().filter(|(.., its)| *its == observer.feed.cluster);
-        let of_log = replicas.of_members().filter(|_| !observer.feed.is_inquiry);
-        let addresses = found.map(|(address, ..)| address).chain(of_log).cloned().collect();
-        observer.feed.uplink.set_addresses(addresses);
-        node.transport.redirect_clients(self.uplink().and(node.state.kv.members()));
+        let Some(Observing { feed, .. }) = self.active.as_deref_mut() else { return };
+        let Some(replicas) = node.transport.replicas() else { return };
+        let found = node.transport.found_members().filter(|(.., cluster)| *cluster == feed.cluster);
+        let mut addresses: Vec<Address> = found.map(|(address, ..)| address.clone()).collect();
+        if !feed.is_inquiry {
+            addresses.extend(replicas.of_members().cloned());
+        }
+        feed.uplink.set_addresses(addresses);
+        let redirect_to = if self.uplink().is_some() { node.state.kv.members() } else { None };
+        node.transport.redirect_clients(redirect_to);
     }
 
     fn subscribe(&mut self, node: &mut Parts<'_>, cluster: ClusterId, is_inquiry: bool) {
@@ -125,49 +129,68 @@ impl Observer {
 
     /// Turns to another cluster under the name once no member of the observed one answers, and back if one does.
     fn check_cluster(&mut self, node: &mut Parts<'_>) {
-        let (is_outside, transport) = (node.facts().belonging() == Belonging::Outside, &*node.transport);
+        let is_outside = node.facts().belonging() == Belonging::Outside;
+        let transport = &*node.transport;
         let Some(Observing { feed, doubts_since, .. }) = self.active.as_deref_mut() else { return };
-        let found = || transport.found_members().map(|(.., cluster)| cluster);
-        let (own, answers) = (transport.own_probe().cluster(), found().any(|its| its == feed.cluster));
+        let found_clusters = || transport.found_members().map(|(.., cluster)| cluster);
+        let answers = |cluster: ClusterId| found_clusters().any(|found| found == cluster);
+        let own_cluster = transport.own_probe().cluster();
+        let observed_cluster_answers = answers(feed.cluster);
         if feed.is_inquiry {
-            if let Some(own) = own.filter(|own| !answers || !is_outside || found().any(|its| its == *own)) {
+            if let Some(own_cluster) = own_cluster
+                && (!observed_cluster_answers || !is_outside || answers(own_cluster))
+            {
                 self.abandon_feed(node);
-                self.subscribe(node, own, false);
+                self.subscribe(node, own_cluster, false);
             }
             return;
         }
-        let other = found().find(|its| *its != feed.cluster && transport.is_meant(*its));
-        let other = other.filter(|_| is_outside && !feed.uplink.is_connected());
-        *doubts_since = other.and(doubts_since.or(Some(node.now)));
-        match other.filter(|_| !answers && self.addresses_in_doubt(node.facts()).is_empty()) {
-            None => {}
-            Some(_) if own.is_none() => self.leave_observed_cluster(node),
-            Some(other) => {
-                self.abandon_feed(node);
-                self.subscribe(node, other, true);
-            }
+        if !is_outside || feed.uplink.is_connected() {
+            *doubts_since = None;
+            return;
+        }
+        let is_other = |cluster: &ClusterId| *cluster != feed.cluster && transport.is_meant(*cluster);
+        let Some(other_cluster) = found_clusters().find(is_other) else {
+            *doubts_since = None;
+            return;
+        };
+        doubts_since.get_or_insert(node.now);
+        if observed_cluster_answers || !self.addresses_in_doubt(node.facts()).is_empty() {
+            return;
+        }
+        if own_cluster.is_none() {
+            self.leave_observed_cluster(node);
+        } else {
+            self.abandon_feed(node);
+            self.subscribe(node, other_cluster, true);
         }
     }
 
     /// Returns the full cluster of a replica that no leader calls. A member with links would hear of its removal, unless its peers
     /// were removed with it. Then probes find members that its log lacks.
     fn cluster_to_observe(&self, node: Facts<'_>) -> Option<ClusterId> {
-        let (replicas, own) = (node.transport.replicas()?, node.transport.own_probe().cluster());
+        let replicas = node.transport.replicas()?;
+        let own_cluster = node.transport.own_probe().cluster();
         let is_dismissed = node.seat.removed_by.is_some()
             && node.raft.leader().is_none_or(|leader| !node.transport.is_linked(leader));
-        let is_outdated = || {
-            node.transport.found_members().any(|(_, one, cluster)| {
-                own == Some(cluster)
-                    && one.is_full()
-                    && one.id != node.own.id
-                    && !node.raft.configuration().has_name(&one.id)
+        // A member with links would learn of its removal, unless its peers were removed with it. Then probes
+        // find members that its log lacks.
+        let is_log_outdated = || {
+            node.transport.found_members().any(|(_, replica, cluster)| {
+                own_cluster == Some(cluster)
+                    && replica.is_full()
+                    && replica.id != node.own.id
+                    && !node.raft.configuration().has_name(&replica.id)
             })
         };
-        let is_called = node.raft.has_living_leader() && !is_dismissed
-            || node.belonging() == Belonging::Member
+        let is_linked_member = || {
+            node.belonging() == Belonging::Member
                 && !node.transport.has_no_member_link()
-                && !is_outdated();
-        if is_called || node.transport.original().is_some() {
+                && !is_log_outdated()
+        };
+        let has_leader = node.raft.has_living_leader() && !is_dismissed;
+        let is_cloned_process = || node.transport.original().is_some();
+        if has_leader || is_linked_member() || is_cloned_process() {
             return None;
         }
         if is(Mutant::NobodyObserves) {
@@ -176,13 +199,14 @@ impl Observer {
         let is_full = |(_, one, cluster): &(&Address, &Replica, ClusterId)| {
             one.is_full()
                 && replicas.is_fresh(one, node.now)
-                && own.is_none_or(|own| own == *cluster)
+                && own_cluster.is_none_or(|own| own == *cluster)
                 && node.transport.is_meant(*cluster)
         };
         let by_probe = node.transport.found_members().find(is_full).map(|(.., cluster)| cluster);
         // A learner that has given its place to another replica need not wait for a probe.
-        let was_full = matches!(node.raft.configuration(), Configuration::Seats(_, members) if members.learners.len() + 1 >= MAX_LEARNERS);
-        let cluster = by_probe.or(own.filter(|_| was_full && node.belonging() == Belonging::Outside));
+        let was_full = node.members().is_some_and(|members| members.learners.len() + 1 >= MAX_LEARNERS);
+        let by_log = if was_full && node.belonging() == Belonging::Outside { own_cluster } else { None };
+        let cluster = by_probe.or(by_log);
         if cluster.is_some() && node.belonging() >= Belonging::Expected && is(Mutant::RemovedFounderWaits) {
             return None;
         }
@@ -192,9 +216,10 @@ impl Observer {
     /// Returns the addresses that have to answer before this replica knows whether its cluster is gone.
     pub(super) fn addresses_in_doubt(&self, node: Facts<'_>) -> Vec<Address> {
         let since = self.active.as_ref().and_then(|observer| observer.doubts_since);
-        since
-            .zip(node.transport.replicas())
-            .map_or_else(Vec::new, |(since, replicas)| replicas.unchecked_since(since).cloned().collect())
+        match (since, node.transport.replicas()) {
+            (Some(since), Some(replicas)) => replicas.unchecked_since(since).cloned().collect(),
+            _ => Vec::new(),
+        }
     }
 
     #[inline]
@@ -238,10 +263,11 @@ impl Observer {
     #[cold]
     pub(super) fn owns(&mut self, node: &mut Parts<'_>, input: &Input) -> bool {
         // Before it has a log, a replica follows any leader that admits it.
-        let own = node.raft.log().genesis().filter(|_| node.raft.is_bootstrapped());
-        if own
-            .zip(self.active.as_ref().filter(|it| !it.feed.is_inquiry))
-            .is_some_and(|(own, observer)| own.cluster != observer.feed.cluster)
+        if node.raft.is_bootstrapped()
+            && let Some(genesis) = node.raft.log().genesis()
+            && let Some(observer) = &self.active
+            && !observer.feed.is_inquiry
+            && genesis.cluster != observer.feed.cluster
         {
             self.leave_observed_cluster(node);
         }
@@ -273,10 +299,9 @@ impl Observer {
         let Some((feed, mut subscriber)) = self.subscription(node) else { return };
         let status = feed.advance(&mut subscriber);
         feed.keep_connected(&mut subscriber);
-        let (is_damaged, is_called) = (
-            node.phase.is_damaged(),
-            node.facts().belonging() == Belonging::Member && node.raft.has_living_leader(),
-        );
+        let is_damaged = node.phase.is_damaged();
+        let is_member_with_leader =
+            node.facts().belonging() == Belonging::Member && node.raft.has_living_leader();
         node.transport.set_outside(node.facts().belonging() == Belonging::Outside);
         let Some(Observing { feed, unknown_before, must_reset, .. }) = self.active.as_deref_mut() else {
             return;
@@ -289,14 +314,17 @@ impl Observer {
             }
             Some(status) => *must_reset = is_successor(status.last_applied.0, node.raft.log().last().index.0),
         }
-        let unknown = node.requests.metrics.writes_unknown;
-        if is_called {
-            if unknown_before
-                .is_some_and(|before| node.requests.end_observing(feed.uplink.session(), unknown > before))
-            {
-                feed.uplink.abandon_session();
+        if is_member_with_leader {
+            if let Some(before) = *unknown_before {
+                let has_unknown_writes = node.requests.metrics.writes_unknown > before;
+                let is_session_needed =
+                    node.requests.end_observing(feed.uplink.session(), has_unknown_writes);
+                if is_session_needed {
+                    feed.uplink.abandon_session();
+                }
             }
-            return self.end_feed(node, &CloseReason::Replaced);
+            self.end_feed(node, &CloseReason::Replaced);
+            return;
         }
         // A member that has restarted has not applied its admission yet.
         if unknown_before.is_none()
@@ -327,7 +355,9 @@ impl Observer {
     pub(super) fn wake(&mut self, node: &mut Parts<'_>) {
         // Without heartbeats, turns are further apart.
         node.state.clock.advance(node.now, node.settings.election_timeout * 4, node.state.kv.expiries());
-        self.active.iter_mut().for_each(|observer| observer.feed.uplink.wake(node.now));
+        if let Some(observer) = &mut self.active {
+            observer.feed.uplink.wake(node.now);
+        }
     }
 
     /// Passes on what the observer has to send.
@@ -340,7 +370,9 @@ impl Observer {
     }
 
     pub(super) fn renew_uplink(&mut self, node: &mut Parts<'_>) {
-        self.active.iter_mut().for_each(|observer| observer.feed.uplink.renew(node.requests));
+        if let Some(observer) = &mut self.active {
+            observer.feed.uplink.renew(node.requests);
+        }
     }
 
     #[cold]
@@ -353,11 +385,15 @@ impl Observer {
 
     /// Returns why the disk of an observer holds it up, if it does.
     pub(super) fn disk_obstacle(&self, node: Facts<'_>) -> Option<String> {
-        let waits = self.active.as_ref()?.feed.waits_for_disk(node.snapshots.is_installing());
-        waits.then(|| match node.raft.store().is_full() || node.snapshots.lacks_room() {
-            true => "the disk of this replica is full: make room, and it goes on by itself".into(),
-            false => "this replica waits for its disk to store what it has received".into(),
-        })
+        if !self.active.as_ref()?.feed.waits_for_disk(node.snapshots.is_installing()) {
+            return None;
+        }
+        let why = if node.raft.store().is_full() || node.snapshots.lacks_room() {
+            "the disk of this replica is full: make room, and it goes on by itself"
+        } else {
+            "this replica waits for its disk to store what it has received"
+        };
+        Some(why.into())
     }
 
     /// Returns why an observer cannot serve, or `None` if its member has named a leader.
@@ -382,10 +418,14 @@ impl Observer {
     /// Returns the voters that a new observer has not seen running yet; `None` until it has stored the log. The links of its member
     /// would not do: that to a machine that has just vanished is still up.
     pub(super) fn unseen_voters<'n>(&self, node: Facts<'n>, wanted: usize) -> Option<Vec<&'n Seat>> {
-        let members =
-            self.active.as_ref().filter(|it| it.feed.is_stored(node.raft)).and(node.state.kv.members())?;
-        let replicas =
-            node.transport.replicas().filter(|_| !members.is_joint() && members.seats.len() >= wanted)?;
+        if !self.active.as_ref()?.feed.is_stored(node.raft) {
+            return None;
+        }
+        let members = node.state.kv.members()?;
+        if members.is_joint() || members.seats.len() < wanted {
+            return None;
+        }
+        let replicas = node.transport.replicas()?;
         let is_seen = |seat: &Seat| {
             let is_it = |one: &Replica| one.id == seat.id && Some(one.said.incarnation) == seat.bound;
             // A linked member is not probed. Links remain of an admission that was never committed.

@@ -25,6 +25,13 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// The request that waits for the journal, with its deadline.
 type Reader = (Asker, Instant);
 
+/// A journal that records applied entries, and the request that waits for its next page.
+#[derive(Clone, Debug, Hash)]
+struct OpenJournal {
+    journal: Journal,
+    reader: Option<Reader>,
+}
+
 #[derive(Clone, Debug, Hash)]
 pub(super) struct State {
     pub(super) kv: Machine,
@@ -33,7 +40,7 @@ pub(super) struct State {
     pub(super) watches: Watches,
     pub(super) handovers: crate::kv::Handovers,
     /// Kept while there is a reader.
-    journal: Option<Box<(Journal, Option<Reader>)>>,
+    journal: Option<Box<OpenJournal>>,
     journal_bytes: usize,
     pub(super) quota: Quota,
     pub(super) memory: Memory,
@@ -43,19 +50,16 @@ pub(super) struct State {
 
 impl State {
     pub(super) fn new(limits: &Limits) -> State {
-        let watches = Watches::new(limits.history_bytes);
-        let (kv, clock, quota) = (Machine::default(), ExpiryClock::default(), Quota::new(limits));
-        let (largest_updates, journal_bytes) = (limits.largest_updates(), limits.buffer_bytes / 2);
         State {
-            kv,
-            clock,
-            watches,
+            kv: Machine::default(),
+            clock: ExpiryClock::default(),
+            watches: Watches::new(limits.history_bytes),
             handovers: Default::default(),
             journal: None,
-            journal_bytes,
-            quota,
+            journal_bytes: limits.buffer_bytes / 2,
+            quota: Quota::new(limits),
             memory: Memory::default(),
-            largest_updates,
+            largest_updates: limits.largest_updates(),
         }
     }
 
@@ -87,7 +91,9 @@ impl State {
             _ => None,
         };
         let applied = self.kv.apply(index, payload);
-        self.journal.iter_mut().for_each(|read| read.0.record(index, operations.as_ref(), &applied));
+        if let Some(open) = &mut self.journal {
+            open.journal.record(index, operations.as_ref(), &applied);
+        }
         applied
     }
 
@@ -99,25 +105,33 @@ impl State {
         deadline: Instant,
         requests: &mut PendingRequests,
     ) {
-        let (journal, former) = self.journal.take().map_or((None, None), |read| (Some(read.0), read.1));
-        let ended = former.map(|(former, _)| former).into_iter().chain(scope.is_none().then_some(ticket));
-        ended.for_each(|ticket| requests.answer(ticket, Answer::Journal(Ok(Box::default()))));
-        let Some(scope) = scope else { return };
+        let (journal, previous_reader) = match self.journal.take() {
+            Some(open) => (Some(open.journal), open.reader),
+            None => (None, None),
+        };
+        let empty_page = || Answer::Journal(Ok(Box::default()));
+        if let Some((previous_ticket, _)) = previous_reader {
+            requests.answer(previous_ticket, empty_page());
+        }
+        let Some(scope) = scope else {
+            requests.answer(ticket, empty_page());
+            return;
+        };
         let mut journal =
             journal.unwrap_or_else(|| Journal::new(scope.clone(), self.kv.applied(), self.journal_bytes));
         journal.scope = scope;
-        self.journal = Some(Box::new((journal, Some((ticket, deadline)))));
+        self.journal = Some(Box::new(OpenJournal { journal, reader: Some((ticket, deadline)) }));
     }
 
     #[cold]
     fn answer_journal(&mut self, now: Instant, requests: &mut PendingRequests) {
-        let Some((journal, reader)) = self.journal.as_deref_mut() else { return };
+        let Some(OpenJournal { journal, reader }) = self.journal.as_deref_mut() else { return };
         journal.follow(self.kv.applied());
-        if let Some((ticket, deadline)) = *reader
-            && let Some(page) = journal.take().or((deadline <= now).then(Default::default))
-        {
+        let Some((ticket, deadline)) = *reader else { return };
+        let page = journal.take();
+        if page.is_some() || deadline <= now {
             *reader = None;
-            requests.answer(ticket, Answer::Journal(Ok(Box::new(page))));
+            requests.answer(ticket, Answer::Journal(Ok(Box::new(page.unwrap_or_default()))));
         }
     }
 
@@ -129,7 +143,7 @@ impl State {
     /// Returns the first deadline of a watch, or of the reader of the journal.
     #[inline]
     pub(super) fn deadline(&self) -> Option<Instant> {
-        match self.journal.as_ref().and_then(|read| read.1) {
+        match self.journal.as_ref().and_then(|open| open.reader) {
             None => self.watches.deadline(),
             Some((_, reader)) => Some(self.watches.deadline().map_or(reader, |watch| watch.min(reader))),
         }
@@ -143,14 +157,13 @@ impl State {
         limit: usize,
         requests: &mut PendingRequests,
     ) {
-        let refusal = if watch.range.is_reversed() {
-            Some(Refusal::ReversedRange)
+        if watch.range.is_reversed() {
+            requests.answer(ticket, Answer::Watched(Err(Refusal::ReversedRange.into())));
+        } else if self.watches.len() >= limit {
+            let refusal = Refusal::Overloaded { limit: "maxReads" };
+            requests.answer(ticket, Answer::Watched(Err(refusal.into())));
         } else {
-            (self.watches.len() >= limit).then_some(Refusal::Overloaded { limit: "maxReads" })
-        };
-        match refusal {
-            Some(refusal) => requests.answer(ticket, Answer::Watched(Err(refusal.into()))),
-            None => self.watches.add(ticket, watch, self.kv.applied()),
+            self.watches.add(ticket, watch, self.kv.applied());
         }
     }
 
@@ -194,7 +207,7 @@ impl State {
 
     /// Refuses all watches, because the node ends.
     pub(super) fn close_watches(&mut self, refusal: &Refusal, requests: &mut PendingRequests) {
-        if let Some((ticket, _)) = self.journal.take().and_then(|read| read.1) {
+        if let Some((ticket, _)) = self.journal.take().and_then(|open| open.reader) {
             requests.answer(ticket, Answer::Journal(Err(refusal.clone().into())));
         }
         for ticket in self.watches.close() {

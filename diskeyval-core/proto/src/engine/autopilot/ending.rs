@@ -24,7 +24,8 @@ impl Autopilot {
     /// Lets the locks that the program still holds outlast the stop that follows, unless no other process could take them.
     pub(in crate::engine) fn prepare_end(&mut self, node: &mut Parts<'_>, asker: Asker, locks: Vec<u64>) {
         if self.is_alone(node.facts()) && node.transport.clients.is_empty() {
-            return node.requests.answer(asker, Answer::LeasesSpared(false));
+            node.requests.answer(asker, Answer::LeasesSpared(false));
+            return;
         }
         self.ending_since.get_or_insert(node.now);
         node.requests.spare_leases(asker, locks);
@@ -98,12 +99,13 @@ impl Autopilot {
             // No successor comes by itself, so it waits only for a removal that the other voters can commit.
             let others = members.seats.iter().filter(|seat| seat.id != *id);
             let understands = |id: &NodeId| node.transport.version_of(id) >= Service::NoSuccessor.version();
-            return others.clone().filter(|seat| node.transport.is_linked(&seat.id)).count()
-                <= others.count() / 2
-                || node
-                    .raft
-                    .leader()
-                    .is_some_and(|leader| node.transport.is_linked(leader) && !understands(leader));
+            let linked = others.clone().filter(|seat| node.transport.is_linked(&seat.id)).count();
+            let lacks_majority = linked <= others.count() / 2;
+            let has_old_leader = node
+                .raft
+                .leader()
+                .is_some_and(|leader| node.transport.is_linked(leader) && !understands(leader));
+            return lacks_majority || has_old_leader;
         };
         let lasts = |seat: &Seat| self.profile_of(node, &seat.id).is_none_or(|profile| !profile.is_temporary);
         let voters = Voters {
@@ -125,7 +127,7 @@ impl Autopilot {
     fn situation(&self, node: Facts<'_>, observer: &Observer, ending: &Ending) -> Situation {
         // Nothing else keeps an observer running until its last writes are answered.
         let is_busy =
-            node.requests.are_leases_ending() || observer.uplink().is_some() && node.requests.has_writes();
+            node.requests.are_leases_ending() || (observer.uplink().is_some() && node.requests.has_writes());
         // The leader may have begun to promote any other learner.
         let belonging = node.belonging();
         let is_waiting = node.in_log() != InLog::Incarnation
@@ -177,7 +179,9 @@ impl Autopilot {
             match step {
                 Step::Notify => {
                     let peers: Vec<NodeId> = node.transport.peers().map(|peer| peer.id.clone()).collect();
-                    peers.iter().for_each(|peer| self.tell_handover(node, peer));
+                    for peer in &peers {
+                        self.tell_handover(node, peer);
+                    }
                 }
                 Step::Stay(why) => node.decide(why.into()),
                 Step::Stop(why) => {
@@ -201,12 +205,14 @@ impl Autopilot {
     pub(in crate::engine) fn tell_handover(&self, node: &mut Parts<'_>, peer: &NodeId) {
         // The notice outlasts the handover: a leader may admit a replica that is writing its last entries, and must not promote it.
         let is_stopping = matches!(node.phase, Phase::Stopping { .. }) && self.discovery.is_some();
-        let last =
-            is_stopping.then_some(Notice { departure: Departure::End, since: node.now, is_overdue: false });
-        let Some(notice) = self.notice_of(node.facts(), &node.own.id).or(last) else { return };
+        let notice = match self.notice_of(node.facts(), &node.own.id) {
+            Some(notice) => notice,
+            None if is_stopping => Notice { departure: Departure::End, since: node.now, is_overdue: false },
+            None => return,
+        };
         // An earlier release removes a voter without a successor at once, or never.
         let is_earlier = node.transport.version_of(peer) < Service::Overdue.version();
-        let leaves = notice.departure == Departure::Leave || is_earlier && is_temporary(node.facts());
+        let leaves = notice.departure == Departure::Leave || (is_earlier && is_temporary(node.facts()));
         node.transport.send_service(peer, Service::Ending { leaves }, &[]);
         if notice.is_overdue {
             node.transport.send_service(peer, Service::Overdue, &[]);
@@ -233,13 +239,16 @@ impl Autopilot {
 
     /// Keeps a member that has ended from being admitted again by its last answer to a probe.
     pub(in crate::engine) fn link_down(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
-        if let Some(replicas) = self.departures.remove(peer).and(node.transport.replicas_mut()) {
+        let was_ending = self.departures.remove(peer).is_some();
+        if was_ending && let Some(replicas) = node.transport.replicas_mut() {
             replicas.forget(peer);
         }
     }
 
     pub(in crate::engine) fn peer_is_overdue(&mut self, peer: &NodeId) {
-        self.departures.get_mut(peer).into_iter().for_each(|notice| notice.is_overdue = true);
+        if let Some(notice) = self.departures.get_mut(peer) {
+            notice.is_overdue = true;
+        }
     }
 
     pub(in crate::engine) fn note_progress(&mut self, node: &mut Parts<'_>, from: &NodeId) {
@@ -252,7 +261,8 @@ impl Autopilot {
 
     /// While members end: a successor reports to its leader that it stores a snapshot, and a leader reports all progress to them.
     pub(in crate::engine) fn report_progress(&mut self, node: &mut Parts<'_>, disk_ops: u64) {
-        let has_written = core::mem::replace(&mut self.disk_ops, disk_ops) != disk_ops;
+        let has_written = self.disk_ops != disk_ops;
+        self.disk_ops = disk_ops;
         if has_written
             && node.snapshots.is_installing()
             && !node.snapshots.lacks_room()
@@ -261,14 +271,18 @@ impl Autopilot {
             node.transport.send_service(leader, Service::Progress, &[]);
         }
         if self.departures.is_empty() && node.phase.handover().is_none() {
-            return self.catch_ups = CatchUps::default();
+            self.catch_ups = CatchUps::default();
+            return;
         }
-        let Some(members) = node.facts().members().filter(|_| self.discovery.is_some()) else { return };
+        if self.discovery.is_none() {
+            return;
+        }
+        let Some(members) = node.facts().members() else { return };
         let sighting = |seat: &Seat| {
-            let known = node
-                .raft
-                .progress(&seat.id)
-                .filter(|_| node.transport.is_linked(&seat.id) && !self.departures.contains_key(&seat.id))?;
+            if !node.transport.is_linked(&seat.id) || self.departures.contains_key(&seat.id) {
+                return None;
+            }
+            let known = node.raft.progress(&seat.id)?;
             let stored = (known.matched, known.received.map_or(0, |(_, bytes)| bytes));
             Some((
                 seat.id.clone(),
@@ -276,14 +290,13 @@ impl Autopilot {
             ))
         };
         let seen = members.members().filter_map(sighting).collect();
-        if self.catch_ups.advance(
-            seen,
-            node.raft.log().last().index,
-            node.now,
-            node.settings.election_timeout,
-        ) {
+        let last = node.raft.log().last().index;
+        let has_progressed = self.catch_ups.advance(seen, last, node.now, node.settings.election_timeout);
+        if has_progressed {
             self.note_progress(node, &node.own.id);
-            self.departures.keys().for_each(|id| _ = node.transport.send_service(id, Service::Progress, &[]));
+            for id in self.departures.keys() {
+                node.transport.send_service(id, Service::Progress, &[]);
+            }
         }
     }
 }

@@ -28,8 +28,9 @@ pub(super) struct Observations {
     term: Term,
     began: Instant,
     members: SmallMap<NodeId, Signs>,
-    /// The entry of the members, and since when this leader has seen it.
-    calm: (EntryId, Instant),
+    /// The log entry of the latest membership, and since when this leader has seen it.
+    membership_entry: EntryId,
+    membership_since: Instant,
 }
 
 /// The signs of life of a member. They count from the election of this leader, or from the admission of the member.
@@ -97,43 +98,48 @@ impl Autopilot {
             promotes: discovery.is_some(),
             proven_after: replace_after,
             is_newly_led: node.now.since(self.observations.began) < node.raft.patience(),
-            is_calm: node.now.since(self.observations.calm.1) >= replace_after,
+            is_calm: node.now.since(self.observations.membership_since) >= replace_after,
         }
     }
 
     fn note_signs(&mut self, node: &mut Parts<'_>, members: &Membership) {
-        let (seen, now) = (&mut self.observations, node.now);
+        let now = node.now;
+        let seen = &mut self.observations;
         if seen.term != node.raft.term() {
             *seen = Observations { term: node.raft.term(), began: now, ..Observations::default() };
         }
         let entry = node.raft.configuration().entry();
-        if seen.calm.0 != entry {
-            seen.calm = (entry, now);
+        if seen.membership_entry != entry {
+            seen.membership_entry = entry;
+            seen.membership_since = now;
         }
         seen.members.retain(|id, _| members.member(id).is_some());
         let last = node.raft.log().last().index;
         for seat in members.members() {
-            let progress = node.raft.progress(&seat.id);
             // A leader whose disk stores nothing steps down by itself.
-            let (contact, stored) = match seat.id == node.own.id {
-                true => (Some(now), (last, None)),
-                false => {
-                    progress.map_or_else(Default::default, |it| (it.last_contact, (it.matched, it.received)))
-                }
+            let (contact, stored) = if seat.id == node.own.id {
+                (Some(now), (last, None))
+            } else if let Some(progress) = node.raft.progress(&seat.id) {
+                (progress.last_contact, (progress.matched, progress.received))
+            } else {
+                Default::default()
             };
             let new = Signs { heard_at: now, ready_at: None, worked_at: now, stored };
             let signs = seen.members.entry(seat.id.clone()).or_insert(new);
-            signs.heard_at = contact.map_or(signs.heard_at, |contact| contact.max(signs.heard_at));
+            if let Some(contact) = contact {
+                signs.heard_at = signs.heard_at.max(contact);
+            }
             if node.raft.is_ready_to_vote(seat) {
                 signs.ready_at = Some(signs.heard_at);
             }
-            let has_moved = core::mem::replace(&mut signs.stored, stored) != stored || stored.0 >= last;
-            mutate!(has_moved, HungVoterStays => true);
+            let keeps_up = signs.stored != stored || stored.0 >= last;
+            mutate!(keeps_up, HungVoterStays => true);
+            signs.stored = stored;
             let has_room = !node.raft.is_disk_full(&seat.id);
             mutate!(has_room, FullVoterStays => true);
             // The time of an absence is not the fault of a disk. A member that cannot store the term sends only pings.
             let is_away = seat.id != node.own.id && !node.transport.is_linked(&seat.id);
-            if is_away || (has_room && has_moved) {
+            if is_away || (has_room && keeps_up) {
                 signs.worked_at = now;
             }
         }
@@ -146,11 +152,12 @@ impl Autopilot {
         seat: &Seat,
         replace_after: Duration,
     ) -> Observed {
-        let (id, is_voter) = (seat.id.clone(), members.seat(&seat.id).is_some());
+        let id = seat.id.clone();
+        let is_voter = members.seat(&id).is_some();
         let signs = self.observations.members.get(&id);
-        let (silence, idleness) = signs.map_or_else(Default::default, |signs| {
-            (node.now.since(signs.heard_at), node.now.since(signs.worked_at))
-        });
+        let silence = signs.map_or(Duration::ZERO, |signs| node.now.since(signs.heard_at));
+        let idleness = signs.map_or(Duration::ZERO, |signs| node.now.since(signs.worked_at));
+        let ready_at = signs.and_then(|signs| signs.ready_at);
         let is_barred = !is_voter && (self.is_duplicate(node, &id) || node.raft.is_disk_full(&id));
         let health = if silence >= replace_after {
             Health::Silent
@@ -160,10 +167,7 @@ impl Autopilot {
             Health::Away
         } else if silence < node.raft.patience() && node.raft.is_ready_to_vote(seat) {
             Health::Ready
-        } else if signs
-            .and_then(|signs| signs.ready_at)
-            .is_some_and(|at| node.now.since(at) < node.raft.patience())
-        {
+        } else if ready_at.is_some_and(|at| node.now.since(at) < node.raft.patience()) {
             Health::Lagging
         } else {
             Health::Near
@@ -182,10 +186,14 @@ impl Autopilot {
         };
         let mut profile = self.profile_of(node, &id).unwrap_or_else(unknown);
         let notice = self.notice_of(node, &id);
-        let (departure, is_overdue) = (notice.map(|it| it.departure), notice.is_some_and(|it| it.is_overdue));
+        let departure = notice.map(|notice| notice.departure);
+        let is_overdue = notice.is_some_and(|notice| notice.is_overdue);
         let keeps_place = (1..Service::Overdue.version()).contains(&node.transport.version_of(&id));
-        // Such a replica leaves unless its directory lasts.
-        profile.is_temporary &= !(keeps_place && departure == Some(Departure::End));
+        // A replica of a release before `Service::Overdue` announces `End` only if its directory lasts.
+        // Otherwise it leaves.
+        if keeps_place && departure == Some(Departure::End) {
+            profile.is_temporary = false;
+        }
         let keeps_vote = notice.is_some_and(|notice| {
             is_voter
                 && notice.departure == Departure::End

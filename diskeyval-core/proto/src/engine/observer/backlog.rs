@@ -46,9 +46,9 @@ impl Backlog {
     }
 
     pub(super) fn push_entries(&mut self, first: Index, entries: Vec<Entry>) -> Result<(), CloseReason> {
-        if !(Index(1)..=Index::MAX_KEPT).contains(&first)
-            || self.has_entries() && first != self.received.next()
-        {
+        let is_valid_index = (Index(1)..=Index::MAX_KEPT).contains(&first);
+        let breaks_sequence = self.has_entries() && first != self.received.next();
+        if !is_valid_index || breaks_sequence {
             return Err(CloseReason::OutOfPlace);
         }
         self.received = Index(first.0 - 1 + entries.len() as u64);
@@ -60,9 +60,14 @@ impl Backlog {
     /// Takes the next bytes of a snapshot. Returns the snapshot once it is complete.
     pub(super) fn push_state(&mut self, bytes: &[u8], done: bool) -> Result<Option<Snapshot>, CloseReason> {
         self.snapshot.get_or_insert_default().push(bytes).map_err(|_| CloseReason::Malformed)?;
-        let Some(decoder) = self.snapshot.take_if(|_| done) else { return Ok(None) };
-        let snapshot = decoder.finish().ok().filter(|snapshot| snapshot.last.index <= Index::MAX_KEPT);
-        let snapshot = snapshot.ok_or(CloseReason::Malformed)?;
+        if !done {
+            return Ok(None);
+        }
+        let Some(decoder) = self.snapshot.take() else { return Ok(None) };
+        let snapshot = decoder.finish().map_err(|_| CloseReason::Malformed)?;
+        if snapshot.last.index > Index::MAX_KEPT {
+            return Err(CloseReason::Malformed);
+        }
         self.bytes -= self.entries.drain(..).map(|entry| entry.size()).sum::<usize>();
         self.received = snapshot.last.index;
         Ok(Some(snapshot))
@@ -108,7 +113,10 @@ impl Backlog {
 
     /// Returns the next message, if the entries before it are applied.
     pub(super) fn next_message(&mut self, applied: Index) -> Option<ClientMessage> {
-        let (_, message) = self.has_message(applied).then(|| self.messages.pop_front())??;
+        if !self.has_message(applied) {
+            return None;
+        }
+        let (_, message) = self.messages.pop_front()?;
         self.bytes -= size(&message);
         Some(message)
     }

@@ -52,7 +52,9 @@ impl Feeds {
         now: Instant,
         election_timeout: Duration,
     ) -> bool {
-        self.led_at = lags.map(|_| now).or(self.led_at);
+        if lags.is_some() {
+            self.led_at = Some(now);
+        }
         let keeps_up = lags == Some(false);
         mutate!(keeps_up, LaggingMemberKeepsObservers => true);
         if keeps_up {
@@ -98,7 +100,8 @@ impl Feeds {
         if done {
             self.forget(conn);
         }
-        (self.served, self.chunks) = (Some(conn), self.chunks + 1);
+        self.served = Some(conn);
+        self.chunks += 1;
         Some((bytes, done))
     }
 

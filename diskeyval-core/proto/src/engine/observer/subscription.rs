@@ -118,7 +118,8 @@ impl Subscription {
         if matches!(input, Input::Opened { .. }) && !self.is_inquiry {
             self.after = self.resume_after(node.raft);
         }
-        let (cluster, after) = (self.cluster, if self.is_inquiry { Index::MAX_KEPT } else { self.after });
+        let cluster = self.cluster;
+        let after = if self.is_inquiry { Index::MAX_KEPT } else { self.after };
         let hello = || ClientMessage::Observe { versions: CLIENT_VERSIONS, cluster, after };
         self.uplink.take_input(input, hello, node.requests)
     }
@@ -126,11 +127,8 @@ impl Subscription {
     /// Takes the messages that have arrived, up to a complete snapshot, which is returned.
     pub(super) fn receive(&mut self, conn: ConnId, node: &mut Subscriber<'_>) -> Option<Snapshot> {
         loop {
-            match self
-                .uplink
-                .next_message(conn)?
-                .and_then(|message| self.receive_message(conn, message, node))
-            {
+            let message = self.uplink.next_message(conn)?;
+            match message.and_then(|message| self.receive_message(conn, message, node)) {
                 Ok(None) => {}
                 Ok(snapshot) => return snapshot,
                 Err(why) => self.uplink.disconnect(conn, why, node.requests),
@@ -148,7 +146,9 @@ impl Subscription {
         match message {
             ClientMessage::Welcome { cluster, members, version } if !is_up && cluster == self.cluster => {
                 self.described = (version >= REPLICAS).then(Description::default);
-                (self.backlog, self.caught_up, self.status_at) = (Backlog::after(self.after), None, node.now);
+                self.backlog = Backlog::after(self.after);
+                self.caught_up = None;
+                self.status_at = node.now;
                 self.uplink.connected(conn, members, node.requests);
             }
             message if !is_up => self.uplink.receive(conn, message, node.requests)?,
@@ -177,7 +177,8 @@ impl Subscription {
                 if snapshot.genesis.cluster != self.cluster {
                     return Err(CloseReason::Malformed);
                 }
-                return node.raft.raise_term(snapshot.last.term).map(|()| Some(snapshot));
+                node.raft.raise_term(snapshot.last.term)?;
+                return Ok(Some(snapshot));
             }
             ClientMessage::LedBy { id: Some(_), .. }
                 if !node.is_installing && self.backlog.has_gap(node.raft) =>
@@ -204,23 +205,33 @@ impl Subscription {
 
     /// Lets the next connection begin at the commit index. Returns the reason to close this one.
     fn give_up_tail(&mut self) -> CloseReason {
-        (self.has_wrong_tail, self.backlog) = (true, Backlog::default());
+        self.has_wrong_tail = true;
+        self.backlog = Backlog::default();
         CloseReason::Replaced
     }
 
     /// Stores the entries and uses the messages that have waited. Returns the status of the member if that has arrived.
     pub(super) fn advance(&mut self, node: &mut Subscriber<'_>) -> Option<Status> {
-        let (mut result, mut status) = (self.store(node), None);
-        if let Some((.., current_at)) = self.leader.as_mut().filter(|_| self.caught_up.is_some()) {
+        let mut result = self.store(node);
+        let mut status = None;
+        if self.caught_up.is_some()
+            && let Some((.., current_at)) = &mut self.leader
+        {
             *current_at = node.now;
         }
         if let Some(conn) = self.uplink.conn() {
             while result.is_ok()
                 && let Some(message) = self.backlog.next_message(node.applied)
             {
-                result = self.use_message(conn, message, node).map(|new| status = new.or(status.take()));
+                match self.use_message(conn, message, node) {
+                    Ok(None) => {}
+                    Ok(Some(received)) => status = Some(received),
+                    Err(why) => result = Err(why),
+                }
             }
-            result.unwrap_or_else(|why| self.uplink.disconnect(conn, why, node.requests));
+            if let Err(why) = result {
+                self.uplink.disconnect(conn, why, node.requests);
+            }
         }
         self.note_disconnection();
         status
@@ -290,15 +301,16 @@ impl Subscription {
         }
         if self.uplink.is_connected() && self.status_at <= node.now {
             self.status_at = node.now + STATUS_EVERY;
-            if let Some(described) =
-                self.described.as_mut().filter(|described| *described != node.description)
+            if let Some(described) = &mut self.described
+                && described != node.description
             {
                 described.clone_from(node.description);
                 self.uplink.send(ClientMessage::Describe(described.clone().into()));
             }
-            match self.is_inquiry {
-                true => self.ask_for_read(BEFORE_STATUS, Read::Linearizable),
-                false => self.ask(STATUS, ClientQuestion::Status),
+            if self.is_inquiry {
+                self.ask_for_read(BEFORE_STATUS, Read::Linearizable);
+            } else {
+                self.ask(STATUS, ClientQuestion::Status);
             }
         }
     }
@@ -317,15 +329,12 @@ impl Subscription {
 
     /// Returns `true` if [`advance`](Self::advance) has something to do.
     pub(super) fn can_advance(&self, raft: &Raft, applied: Index, is_installing: bool) -> bool {
-        self.backlog.has_message(applied) || !is_installing && self.backlog.can_store(raft)
+        self.backlog.has_message(applied) || (!is_installing && self.backlog.can_store(raft))
     }
 
     pub(super) fn deadline(&self, requests: &PendingRequests, is_installing: bool) -> Option<Deadline> {
-        let status = self.uplink.is_connected().then_some(self.status_at);
-        Some(
-            self.uplink
-                .deadline(self.waiting(requests, is_installing)?, requests)?
-                .or(status, Timer::Request),
-        )
+        let status_at = self.uplink.is_connected().then_some(self.status_at);
+        let waiting = self.waiting(requests, is_installing)?;
+        Some(self.uplink.deadline(waiting, requests)?.or(status_at, Timer::Request))
     }
 }

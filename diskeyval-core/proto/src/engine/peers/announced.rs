@@ -19,8 +19,10 @@ pub(in crate::engine) struct Announced {
     watching: bool,
     /// When there was a watch last.
     watched_at: Instant,
-    /// The last entry that all members were reported to hold, and the bytes of log that were applied at the last look.
-    replicated: (Index, u64),
+    /// The last entry that this leader has reported as held by all members.
+    replicated_up_to: Index,
+    /// The total bytes of applied log when this node last checked what all members hold.
+    applied_bytes_at_check: u64,
 }
 
 impl Announced {
@@ -59,15 +61,16 @@ impl Announced {
     /// entry. No member ever needs these entries again: a process that restarts has lost everything, and gets a snapshot.
     #[inline]
     pub(in crate::engine) fn replicated(&mut self, raft: &Raft, transport: &mut Transport) -> Option<Index> {
-        let (reported, looked_at) = &mut self.replicated;
-        let applied = raft.log().total_taken_bytes();
-        if applied - *looked_at < REPLICATED_EVERY {
+        let applied_bytes = raft.log().total_taken_bytes();
+        if applied_bytes - self.applied_bytes_at_check < REPLICATED_EVERY {
             return None;
         }
-        *looked_at = applied;
-        let up_to =
-            raft.held_by_all().filter(|held| held > reported && raft.storage() == StorageKind::Memory)?;
-        *reported = up_to;
+        self.applied_bytes_at_check = applied_bytes;
+        let up_to = raft.held_by_all()?;
+        if up_to <= self.replicated_up_to || raft.storage() != StorageKind::Memory {
+            return None;
+        }
+        self.replicated_up_to = up_to;
         transport.send_to_all(|| Service::Replicated { up_to });
         Some(up_to)
     }

@@ -20,8 +20,10 @@ type Lags = Vec<(NodeId, Option<u64>)>;
 pub(in crate::engine) struct PeerFacts {
     /// The versions of linked members.
     versions: SmallMap<NodeId, ProgramVersion>,
-    /// The last report of a leader, this node included, with its term. A cluster whose members keep up has no reports.
-    lags: (Term, Lags),
+    /// The term of the report in `lags`.
+    lags_term: Term,
+    /// The last report of a leader, which may be this node. A cluster whose members keep up has no reports.
+    lags: Lags,
     look_at: Instant,
 }
 
@@ -56,30 +58,35 @@ impl PeerFacts {
 
     /// As a leader, tells the members if the lags have changed.
     pub(in crate::engine) fn report_lags(&mut self, raft: &Raft, transport: &mut Transport) {
-        let Some(lags) = raft.lags().filter(|lags| lags[..] != *self.lags_of_term(raft)) else { return };
+        let Some(lags) = raft.lags() else { return };
+        if lags == self.lags_of_term(raft) {
+            return;
+        }
         transport.send_to_all(|| Service::Lags { lags: lags.clone() });
-        self.lags = (raft.term(), lags);
+        self.note_lags(lags, raft);
     }
 
     /// As a leader, repeats the last report for a member that has linked.
     pub(in crate::engine) fn tell(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
-        if raft.is_leader() && self.lags.0 == raft.term() {
-            transport.send_service(peer, Service::Lags { lags: self.lags.1.clone() }, &[]);
+        if raft.is_leader() && self.lags_term == raft.term() {
+            transport.send_service(peer, Service::Lags { lags: self.lags.clone() }, &[]);
         }
     }
 
     /// Notes a report of the leader.
     pub(in crate::engine) fn note_lags(&mut self, lags: Lags, raft: &Raft) {
-        self.lags = (raft.term(), lags);
+        self.lags_term = raft.term();
+        self.lags = lags;
     }
 
     fn lags_of_term(&self, raft: &Raft) -> &[(NodeId, Option<u64>)] {
-        if self.lags.0 == raft.term() { &self.lags.1 } else { &[] }
+        if self.lags_term == raft.term() { &self.lags } else { &[] }
     }
 
     /// Returns whether the leader has reported that a member does not keep up; `None` without a leader.
     pub(in crate::engine) fn is_lagging(&self, member: &NodeId, raft: &Raft) -> Option<bool> {
-        raft.leader().map(|_| self.lags_of_term(raft).iter().any(|(id, lag)| id == member && lag.is_some()))
+        raft.leader()?;
+        Some(self.lags_of_term(raft).iter().any(|(id, lag)| id == member && lag.is_some()))
     }
 
     /// Returns how many committed entries a member lacks, as far as a leader has told this node.
@@ -89,9 +96,14 @@ impl PeerFacts {
         raft: &Raft,
         transport: &Transport,
     ) -> Option<u64> {
-        let own = raft.lags();
-        let reports = Service::Lags { lags: Vec::new() }.version() <= transport.version_of(raft.leader()?);
-        let lags = own.as_deref().or(reports.then(|| self.lags_of_term(raft)))?;
+        let own_lags = raft.lags();
+        let leader_reports_lags =
+            Service::Lags { lags: Vec::new() }.version() <= transport.version_of(raft.leader()?);
+        let lags = match own_lags.as_deref() {
+            Some(lags) => lags,
+            None if leader_reports_lags => self.lags_of_term(raft),
+            None => return None,
+        };
         lags.iter().find(|(id, _)| id == member).map_or(Some(0), |(_, lag)| *lag)
     }
 }

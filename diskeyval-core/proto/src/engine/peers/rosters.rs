@@ -25,7 +25,8 @@ pub(in crate::engine) struct Rosters {
 
 impl Rosters {
     pub(in crate::engine) fn note(&mut self, peer: &NodeId, roster: Roster) {
-        self.of_linked.insert(peer.clone(), Some(roster).filter(Roster::is_valid).unwrap_or_default());
+        let roster = if roster.is_valid() { roster } else { Roster::default() };
+        self.of_linked.insert(peer.clone(), roster);
     }
 
     pub(in crate::engine) fn link_up(&self, peer: &NodeId, transport: &mut Transport) {
@@ -93,14 +94,17 @@ struct Rotation {
 impl Rotation {
     fn note<'l>(&mut self, lists: impl Iterator<Item = &'l Vec<String>>, now: Instant) {
         let mut users: SmallMap<&Vec<String>, usize> = SmallMap::new();
-        lists.filter(|list| !list.is_empty()).for_each(|list| *users.entry(list).or_default() += 1);
+        for list in lists.filter(|list| !list.is_empty()) {
+            *users.entry(list).or_default() += 1;
+        }
         if !users.keys().copied().eq(self.fewest_users.keys()) {
             self.fewest_users = users.into_iter().map(|(list, count)| (list.clone(), count)).collect();
             self.progressed_at = now;
         } else if users.len() > 1 {
             for (fewest, count) in self.fewest_users.values_mut().zip(users.into_values()) {
                 if count < *fewest {
-                    (*fewest, self.progressed_at) = (count, now);
+                    *fewest = count;
+                    self.progressed_at = now;
                 }
             }
         }

@@ -24,8 +24,10 @@ const SMALLEST_PART: u64 = 32;
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Applying {
     may_wait: bool,
-    /// How many bytes a turn may touch: without new entries, and with the most of them.
-    allowance: (u64, u64),
+    /// The bytes that a turn without new entries may touch.
+    min_allowance: u64,
+    /// The bytes that a turn may touch, however many new entries there are.
+    max_allowance: u64,
     /// The [`Machine::touched`] at which this turn ends.
     ends_at: u64,
     /// The total size of the applied entries at which it ends, too.
@@ -43,13 +45,14 @@ pub(in crate::engine) struct Applying {
 impl Applying {
     pub(in crate::engine) fn new(settings: &Settings) -> Applying {
         let may_wait = settings.applies_later;
-        let least = settings.allowance() as u64;
+        let min_allowance = settings.allowance() as u64;
         // Enough for all plain writes that can arrive at once, with the values that they replace.
-        let most = least.max(2 * settings.limits.append_window as u64);
+        let max_allowance = min_allowance.max(2 * settings.limits.append_window as u64);
         Applying {
             may_wait,
-            allowance: (least, most),
-            ends_at: least,
+            min_allowance,
+            max_allowance,
+            ends_at: min_allowance,
             snapshot_at: u64::MAX,
             // The log that a node has read from its directory is not new.
             weight: u64::MAX,
@@ -63,16 +66,19 @@ impl Applying {
         let is_ahead = |at: &u64| self.may_wait && *at > raft.log().total_taken_bytes();
         self.snapshot_at = snapshot_at.filter(is_ahead).unwrap_or(u64::MAX);
         self.began_with = (raft.log().last().index, kv.applied());
-        let (weight, (least, most)) = (raft.log().total_weight(), self.allowance);
-        let new = weight.saturating_sub(core::mem::replace(&mut self.weight, weight));
-        self.ends_at = kv.touched().saturating_add(least.saturating_add(2 * new).min(most));
+        let weight = raft.log().total_weight();
+        let new_weight = weight.saturating_sub(self.weight);
+        self.weight = weight;
+        let allowance = self.min_allowance.saturating_add(2 * new_weight).min(self.max_allowance);
+        self.ends_at = kv.touched().saturating_add(allowance);
         self.is_continued = core::mem::take(&mut self.is_due);
     }
 
     /// Returns up to which entry this turn applies.
     #[inline]
     pub(in crate::engine) fn limit(&mut self, raft: &Raft, applied: Index) -> Index {
-        let (commit, (last, first)) = (raft.commit(), self.began_with);
+        let commit = raft.commit();
+        let (last, applied_before) = self.began_with;
         let has_news = raft.log().last().index > last;
         // If entries of this turn are committed already, no other node waits for them.
         let limit = if !self.may_wait || commit <= applied || commit > last {
@@ -80,7 +86,8 @@ impl Applying {
         } else if has_news && !self.is_continued {
             applied
         } else if raft.is_leader() {
-            commit.min(Index(first.0 + SMALLEST_PART.max(last.0.saturating_sub(first.0) / 2)))
+            let unapplied = last.0.saturating_sub(applied_before.0);
+            commit.min(Index(applied_before.0 + SMALLEST_PART.max(unapplied / 2)))
         } else {
             commit
         };

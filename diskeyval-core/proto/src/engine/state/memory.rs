@@ -55,15 +55,17 @@ impl Memory {
         let is_wasteful = has_grown || usage.available_bytes < limit / 4;
         // Without changes of keys, the excess is not theirs.
         if self.next.is_none() && is_wasteful && kv.touched().abs_diff(self.touched_then) > worth as u64 {
-            (self.next, self.usual_excess, self.touched_then) =
-                (Some((Bytes::new(), now)), excess, kv.touched());
+            self.next = Some((Bytes::new(), now));
+            self.usual_excess = excess;
+            self.touched_then = kv.touched();
         }
     }
 
     /// Returns when the next slice is due.
     #[inline]
     pub(in crate::engine) fn deadline(&self) -> Option<Instant> {
-        self.next.as_ref().filter(|_| self.allowance > 0).map(|(_, at)| *at)
+        let (_, at) = self.next.as_ref()?;
+        (self.allowance > 0).then_some(*at)
     }
 
     /// Copies the next slice if it is due.

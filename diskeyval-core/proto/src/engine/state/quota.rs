@@ -86,7 +86,8 @@ impl Quota {
         let least = quota / 8 * 5;
         let lowered = bytes.map(|bytes| bytes.clamp(least, self.lowered.unwrap_or(quota)));
         if lowered != self.lowered {
-            (self.lowered, self.checked) = (lowered, None);
+            self.lowered = lowered;
+            self.checked = None;
             transport.send_to_all(|| self.report());
         }
     }
@@ -127,10 +128,12 @@ impl Quota {
         let used = kv.bytes();
         // Keys and values get into the reserve only if batches race. In a directory from before quotas, they have simply grown.
         let has_had_quota = own.was_drawn_with(Level::Three);
-        let [all, pairs] = [used, kv.pair_bytes()].map(|bytes| bytes.saturating_sub(kv.lock_bytes()));
+        let all = used.saturating_sub(kv.lock_bytes());
+        let pairs = kv.pair_bytes().saturating_sub(kv.lock_bytes());
         let allows = |quota: &usize| all <= with_reserve(*quota) && (pairs <= *quota || has_had_quota);
         let quota = quotas.into_iter().find(allows).unwrap_or(highest);
-        (self.own, self.checked) = (OwnQuota::Is(quota), None);
+        self.own = OwnQuota::Is(quota);
+        self.checked = None;
         transport.send_to_all(|| self.report());
         (quota > default).then_some(Event::QuotaRaised { used, default, quota })
     }
@@ -166,7 +169,8 @@ impl Quota {
 
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
         if let Some(reported) = self.peers.get_mut(peer) {
-            (reported.quota, self.checked) = (reported.configured.take().unwrap_or(reported.quota), None);
+            reported.quota = reported.configured.take().unwrap_or(reported.quota);
+            self.checked = None;
         }
     }
 
@@ -198,18 +202,11 @@ impl Quota {
 
     /// Takes the quotas that the member of an observer knows, in place of all that no present link has reported.
     pub(in crate::engine) fn take_over(&mut self, members: &[MemberStatus], own: &NodeId) {
-        let reported = |member: &MemberStatus| {
-            let reported = Reported {
-                quota: member.quota_bytes?,
-                configured: None,
-                log_bytes: self.log_bytes,
-                ends_at: None,
-            };
-            (member.node_id != *own).then(|| (member.node_id.clone(), reported))
-        };
         self.peers.retain(|_, reported| reported.configured.is_some());
-        for (peer, reported) in members.iter().filter_map(reported) {
-            self.peers.entry(peer).or_insert(reported);
+        for member in members.iter().filter(|member| member.node_id != *own) {
+            let Some(quota) = member.quota_bytes else { continue };
+            let reported = Reported { quota, configured: None, log_bytes: self.log_bytes, ends_at: None };
+            self.peers.entry(member.node_id.clone()).or_insert(reported);
         }
         self.checked = None;
     }
@@ -274,8 +271,10 @@ fn with_reserve(quota: usize) -> usize {
 #[cold]
 fn fits_near(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
     let Growth { pairs, expiries, locks } = kv.growth(content);
-    let (growth, expected) = (pairs + expiries, kv.bytes() + pending);
-    if growth == 0 || expected + growth <= if pairs == 0 { with_reserve(quota) } else { quota } {
+    let growth = pairs + expiries;
+    let expected = kv.bytes() + pending;
+    let limit = if pairs == 0 { with_reserve(quota) } else { quota };
+    if growth == 0 || expected + growth <= limit {
         return true;
     }
     let is_in_reserve = if locks == growth {

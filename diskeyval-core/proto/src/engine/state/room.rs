@@ -24,7 +24,8 @@ pub(in crate::engine) fn check_room(
     limits: &Limits,
     payload: usize,
 ) -> Result<(), WriteRejection> {
-    let (log, size) = (raft.log(), payload + OVERHEAD);
+    let log = raft.log();
+    let size = payload + OVERHEAD;
     let is_log_full = log.bytes() + size > limits.log_bytes - limits.log_bytes / 64;
     mutate!(is_log_full, LogUnbounded => false);
     // Followers can commit entries faster than the disk of the leader takes them.

@@ -158,13 +158,18 @@ impl ExpiryClock {
             return;
         }
         let ticks = if self.has_backlog(kv) { (2 * self.round.ticks).min(MOST_IN_ROUND) } else { 1 };
-        match (0..ticks).map_while(|_| self.append(settings, raft, kv)).last() {
-            Some(last) => {
-                self.round = Round { term: raft.term(), last, time: self.time(), ticks };
-                self.not_before = now + PAUSE;
-            }
+        let mut last_appended = None;
+        for _ in 0..ticks {
+            let Some(index) = self.append(settings, raft, kv) else { break };
+            last_appended = Some(index);
+        }
+        if let Some(last) = last_appended {
+            self.round = Round { term: raft.term(), last, time: self.time(), ticks };
+            self.not_before = now + PAUSE;
+        } else {
             // Nothing expires until there is room.
-            None => (self.round.ticks, self.not_before) = (0, now + settings.heartbeat),
+            self.round.ticks = 0;
+            self.not_before = now + settings.heartbeat;
         }
     }
 
@@ -176,7 +181,9 @@ impl ExpiryClock {
             if is(Mutant::OneTickAtATime) {
                 return;
             }
-            (0..ticks).for_each(|_| _ = self.append(settings, raft, kv));
+            for _ in 0..ticks {
+                self.append(settings, raft, kv);
+            }
         }
     }
 
